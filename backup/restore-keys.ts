@@ -1,6 +1,9 @@
 /**
- * Restores keys from a backup into a running cluster. The CLI writes them through the client API, and a worker
- * through its service layer. Workers import this module, so it must not load the code that reads backups.
+ * Restores keys from a backup into a running cluster. Both the CLI and the workers use this module, and each
+ * supplies its own function for writing the keys.
+ *
+ * This module must not import the code that reads backup files, because every worker would then load that
+ * code.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import {
@@ -67,17 +70,25 @@ export interface KeyBatchResult {
   samples: KeySamples;
 }
 
-/** The destination of a key restore. */
+/**
+ * Callbacks through which a restore writes keys from a backup into a running cluster and reports its
+ * progress.
+ */
 export interface KeyRestoreDestination {
-  /** Writes a non-empty batch of rows. A key that has an owner key always arrives after that owner. */
+  /**
+   * Writes a non-empty batch of restored keys to the cluster. If a key has an owner (another key whose
+   * deletion also deletes it), the owner is always passed first.
+   */
   write(rows: readonly RestoredRow[]): Promise<KeyBatchResult>;
   /** Called after each batch with the totals so far and the number of completed partitions. */
   onProgress(totals: KeyRestoreTotals, partitionsDone: number): void;
 }
 
 /**
- * Writes every batch of `source` to `sink`, and returns the totals. To limit the load on the cluster, each
- * write is followed by a pause of the same duration. Errors of the source and the sink are propagated.
+ * Writes the batches of backed-up keys from `source` to `sink`, and returns the total counts.
+ *
+ * To limit the load on the cluster, the function pauses after each batch for as long as that batch took to
+ * write.
  */
 export async function restoreKeys(
   source: AsyncIterable<RestoredRowBatch>,

@@ -30,9 +30,11 @@ export interface ArchivedVersion {
 
 export interface ArchiveLookupOptions extends ConnectionOptions {
   /**
-   * ID of the cluster whose log archive is read. It may also name one timeline of that cluster (the separate
-   * history that starts after confirmed data loss). Defaults to the running cluster's ID if the backup target
-   * contains backups with that ID.
+   * ID of the cluster whose archived log is read from the backup target. Defaults to the running cluster, if
+   * the target contains backups of it.
+   *
+   * A cluster starts a new backup history (a timeline) after data loss. The value may also name one such
+   * timeline.
    */
   sourceCluster?: string;
 }

@@ -1,9 +1,11 @@
 /**
- * Finds and stops all processes of a command that the CLI started, including orphaned grandchildren.
+ * Finds and stops a child command that the CLI started, together with all of its descendant processes.
  *
- * A command normally runs in its own session and process group. An interactive command shares the CLI's
- * group, because a new session has no controlling terminal and Node.js cannot create a group without one.
- * Its processes are found by ancestry and, on Linux, by an inherited environment variable.
+ * A non-interactive command runs in its own Unix session and process group, which identify its processes.
+ *
+ * An interactive command needs the terminal, which it would lose in a new session. Node.js cannot create a
+ * process group without a new session, so the command stays in the CLI's group. Its processes are instead
+ * found through their parent process IDs and, on Linux, through an environment variable that they inherit.
  */
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -13,9 +15,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 export interface ProcessTreeIdentity {
   pid: number;
   /**
-   * A random ID in the environment of an interactive command. Child processes inherit it, which identifies
-   * them as part of the command. Null for a non-interactive command, whose processes are identified by their
-   * session ID.
+   * A random ID that the CLI sets as an environment variable when it starts an interactive command. The
+   * command's descendants inherit the variable and can be found by it. Null for a non-interactive command,
+   * whose processes are found by their Unix session ID.
    */
   marker: string | null;
   /** The CLI's process ID. An interactive command runs in the same session as the CLI. */

@@ -5,7 +5,7 @@ import { printNotice } from './output.js';
 interface DeprecatedName {
   /** The commands that accept the deprecated name, by their current names. */
   commands: readonly string[];
-  /** The deprecated option, or the deprecated command name if `option` is omitted. */
+  /** The deprecated name. It is an option name if `option` is set, and a command name otherwise. */
   old: string;
   /** The current name of the option. Omitted if the command itself was renamed. */
   option?: string;
@@ -49,7 +49,10 @@ export function addDeprecatedNames(program: Command): void {
   }
 }
 
-/** Help settings that omit the deprecated command names, which commander would list as aliases. */
+/**
+ * Help configuration for the commander library that hides deprecated command names. By default, commander
+ * would list them as aliases.
+ */
 export const withoutDeprecatedAliases = {
   subcommandTerm: (command: Command) => withoutAlias(new Help().subcommandTerm(command)),
   commandUsage: (command: Command) => withoutAlias(new Help().commandUsage(command)),

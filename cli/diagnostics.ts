@@ -30,8 +30,8 @@ export interface StatusResponse {
     settling?: number;
   };
   /**
-   * One entry for each configuration item, such as an access policy, that a worker has rejected. `reason` is
-   * set only if the rejecting worker itself served this response.
+   * The configuration items, such as an access policy, that workers have rejected. A worker includes `reason`
+   * for its own rejections. All other entries have no `reason`.
    */
   rejectedConfiguration?: { worker: string; kind: string; reason?: string }[];
   reportedBy: string;

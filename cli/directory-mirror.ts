@@ -1,11 +1,13 @@
 /**
- * The directory of `kvorum watch --sync-dir`: one file per key under a prefix, and nothing else.
+ * Implements `kvorum watch --sync-dir`, which mirrors the keys under a prefix to a local directory, one file
+ * per key.
  *
- * Files are replaced atomically. Files without a key are deleted, so the directory must be empty or have been
- * created by an earlier watch of the same prefix.
+ * Files are replaced atomically, and files that match no key are deleted. The directory must therefore be
+ * empty, or have been created by an earlier watch of the same prefix.
  *
- * The keys `a` and `a/b` cannot both be files. The directory takes precedence: the value of `a` is kept in
- * memory and written once nothing is left under `a/`. The contents therefore do not depend on the order of events.
+ * The keys `a` and `a/b` conflict, because the path `a` cannot be both a file and a directory. `a/b` always
+ * wins, regardless of the order of events. The value of `a` is kept in memory, and is written once no key is
+ * left under `a/`.
  */
 import { lstat, mkdir, readdir, readFile, rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -18,18 +20,20 @@ const markerName = '.kvorum-watch';
 const temporaryName = '.kvorum-new';
 const maxNameBytes = 255;
 /**
- * Matches the prefixes that can be mirrored: those that are empty or end with a separator. With a prefix such
- * as `cfg`, the keys `cfg/a` and `cfga` would compete for one file.
+ * Matches a key prefix that is empty or ends with a separator, as `--sync-dir` requires. File names are keys
+ * without the prefix. With the prefix `cfg`, the keys `cfg/a` and `cfga` would both map to the file `a`.
  */
 const endsWithSeparator = /(^|[/:._=-])$/;
 
 export class DirectoryMirror {
   /**
-   * The file names seen so far while the watch lists the existing keys; null once that listing is complete.
+   * File names of the keys received during the watch's initial listing of all keys. When the listing ends,
+   * all other files are deleted and this field becomes null.
    */
   private listed: Set<string> | null = new Set();
   /**
-   * Values whose file cannot be created yet because a directory exists at the same path, by relative path.
+   * Values that cannot be written yet, indexed by relative file path. For example, the value of key `a` waits
+   * here while key `a/b` makes `a` a directory.
    */
   private readonly shadowed = new Map<string, Uint8Array>();
 
@@ -104,8 +108,8 @@ export class DirectoryMirror {
   }
 
   /**
-   * Removes a file, and any parent directories that become empty. If a removed directory was blocking the
-   * file of another key (see `shadowed`), writes that file.
+   * Removes a key's file, and any parent directories that become empty. If another key has the same path as a
+   * removed directory, writes that key's file in its place.
    */
   private async remove(name: string): Promise<void> {
     if ((await this.kindOf(name)) === 'file') await rm(this.pathOf(name));

@@ -40,7 +40,12 @@ export class UsageError extends Error {
 
 const negativeResultErrors = [ConflictError, LockTimeoutError, OutOfBoundsError];
 
-/** Maps an error to an outcome. `isWrite` states whether the command may have changed data. */
+/**
+ * Classifies the error of a failed CLI command. The result determines the exit code.
+ *
+ * @param isWrite - Whether the command writes data. If so, an unexpected error is classified as `unknown`,
+ *   because the write may have been applied.
+ */
 export function toCommandOutcome(error: unknown, isWrite: boolean): CommandOutcome {
   if (error instanceof UsageError) return 'usage';
   // After an unexpected error, a write may already have been sent.

@@ -21,8 +21,10 @@ import { addDeprecatedNames, withoutDeprecatedAliases } from './deprecated-names
 import { exitCodes, type CommandOutcome } from './exit-codes.js';
 
 /**
- * Runs a command to completion. `isWrite` states whether an unexpected failure may have changed data. A
- * numeric result is the exit code of a child process.
+ * A function that executes a CLI command and determines the exit code.
+ *
+ * @param isWrite - Whether the command writes data, so that a failure may leave the result unknown.
+ * @param work - The command's implementation. Resolves to an outcome, or to the exit code of a child process.
  */
 type CommandRunner = (isWrite: boolean, work: () => Promise<CommandOutcome | number>) => Promise<void>;
 

@@ -1,4 +1,7 @@
-/** Runs a command as a child process, and ensures that none of its processes outlives its lock or claim. */
+/**
+ * Runs the user's command as a child process, for example for `kvorum lock`. If the CLI loses the lock or
+ * queue job that it holds for the command, all of the command's processes are stopped.
+ */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -36,15 +39,16 @@ export interface SubprocessExit {
 }
 
 /**
- * The signals that the CLI forwards to the command. Any other terminating signal ends the CLI, and the
- * watchdog process then stops the command.
+ * The signals that the CLI forwards to the user's command. If another signal terminates the CLI, a separate
+ * watchdog process stops the command.
  */
 const forwardedSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR2', 'SIGALRM'] as const;
 /** Time between SIGTERM and SIGKILL for processes that are left after the command has exited. */
 const leftoverGraceMs = 5_000;
 /**
- * Name of the environment variable that identifies the processes of an interactive command. Its value is a
- * comma-separated list with one ID per enclosing command, because `kvorum lock` can be nested.
+ * Name of the environment variable that tags the processes of an interactive command, so that the CLI can
+ * find and stop them. The value is a comma-separated list of IDs. Each nested `kvorum lock` appends its own
+ * ID.
  */
 const markerVariable = '_KVORUM_COMMAND_IDS';
 
@@ -107,8 +111,9 @@ function isInteractive(): boolean {
 }
 
 /**
- * Stops a command's processes when its lock or job claim is lost. It also keeps the watchdog process informed
- * of when to stop them, in case the CLI cannot.
+ * Stops the processes of the user's command when the CLI loses the lock or queue job that it holds for them.
+ * It also sends the deadline for stopping them to a separate watchdog process, which takes over if the CLI is
+ * killed or suspended.
  */
 class Supervisor {
   private readonly graceMs: number;

@@ -45,8 +45,8 @@ export class UiProxy {
   private readonly session = newSecret();
   private readonly link = newSecret();
   /**
-   * The secret in the sign-in URL that is passed to the browser at launch. It is valid only once, because
-   * other processes can see the browser's command-line arguments.
+   * Single-use secret in the sign-in URL with which the CLI launches the browser. Other processes can read
+   * the URL from the browser's command line, so the secret is replaced after its first use.
    */
   private singleUseLink = newSecret();
   private worker = 0;
@@ -127,7 +127,10 @@ export class UiProxy {
     return [...workers.slice(this.worker), ...workers.slice(0, this.worker)];
   }
 
-  /** Moves the active controller to the front. A standby serves only a placeholder page. */
+  /**
+   * Returns the controller URLs with the active controller first. Standby controllers serve only a
+   * placeholder instead of the status page.
+   */
   private async activeFirst(controllers: readonly string[]): Promise<readonly string[]> {
     if (controllers.length < 2) return controllers;
     for (const url of controllers) {

@@ -8,7 +8,9 @@ export interface ValueInput {
   contentType: string;
 }
 
-/** The highest value size limit that a cluster can be configured with. */
+/**
+ * Maximum size of a value that the CLI reads, in bytes. No cluster can be configured to accept larger values.
+ */
 const maxValueBytes = 16 * 1024 * 1024;
 const binaryType = 'application/octet-stream';
 
@@ -38,7 +40,8 @@ export function validateArgumentText(argument: string): string {
 }
 
 /**
- * Returns whether stdin is a pipe, file or socket. Prevents storing an empty value when stdin is `/dev/null`.
+ * Returns whether stdin is a pipe, file or socket. Only then is an omitted value argument read from stdin, so
+ * that `/dev/null` does not cause an empty value to be stored.
  */
 function isStdinRedirected(): boolean {
   const input = fstatSync(0);

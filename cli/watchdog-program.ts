@@ -25,8 +25,8 @@ function stopIfDue(): void {
 }
 
 /**
- * Schedules `stopIfDue`. It runs after pending input has been read, so that it never acts on a deadline that
- * the CLI has already replaced.
+ * Schedules a check of whether the supervised command must be stopped, after `waitMs` or at most one minute.
+ * The check runs after pending stdin input has been read, because the CLI may have sent a later deadline.
  */
 function scheduleCheck(waitMs: number): void {
   clearTimeout(timer);

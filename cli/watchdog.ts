@@ -16,8 +16,8 @@ import { printNotice } from './output.js';
 export interface WatchdogCommand {
   command: ProcessTreeIdentity;
   /**
-   * Time at which to send SIGTERM, on the {@link monotonicMs} clock; null if there is no deadline. `killAt`
-   * is the equivalent for SIGKILL.
+   * Time at which the watchdog sends SIGTERM to the command, in {@link monotonicMs} milliseconds. Null if
+   * there is no deadline.
    */
   terminateAt: number | null;
   killAt: number | null;

@@ -8,13 +8,13 @@ export interface Limits {
   /** Duration of a read lease, measured on the clock of the follower that grants it. */
   readLeaseDurationMs: number;
   /**
-   * Interval at which a primary renews its read leases and sends its commit position in the absence of
-   * writes.
+   * Interval between a primary's heartbeats to its followers when there are no writes, in milliseconds. Each
+   * heartbeat renews the read lease and carries the commit position.
    */
   readLeaseRenewIntervalMs: number;
   /**
-   * Time without reads after which a partition lets its read lease lapse. Its next read is confirmed by a
-   * quorum round instead.
+   * Time without reads after which a primary lets its read lease expire, in milliseconds. Before it serves
+   * the next read, the primary must then confirm its leadership with a quorum.
    */
   readLeaseIdleTimeoutMs: number;
   /** Heartbeat interval between a primary and its followers for an idle partition. */
@@ -36,10 +36,16 @@ export interface Limits {
   /** Time without messages after which a peer connection is closed. */
   peerIdleTimeoutMs: number;
   peerConnectTimeoutMs: number;
-  /** Timeout of a compare-and-swap on the ring store. After it, the outcome is unknown. */
+  /**
+   * Timeout for a compare-and-swap of the persisted ring configuration, in milliseconds. An update that times
+   * out may or may not have been applied.
+   */
   ringUpdateTimeoutMs: number;
   fenceTimeoutMs: number;
-  /** Time without progress after which a sync is aborted. */
+  /**
+   * Timeout for bringing a replica's log in sync with its leader, in milliseconds. The attempt is aborted if
+   * it makes no progress for this long.
+   */
   syncStallTimeoutMs: number;
   /**
    * Maximum time to wait for the slowest partitions when several are reconfigured together. After this time,
@@ -51,7 +57,10 @@ export interface Limits {
   /** Interval between timer ticks of the state machines. */
   tickIntervalMs: number;
   maxLogBytesPerPartition: number;
-  /** Amount of log history that one worker retains for watchers, disk space permitting. */
+  /**
+   * Size of the old replication log entries that each worker keeps so that watches can resume, in bytes. Less
+   * is kept if disk space is low.
+   */
   historyBytes: number;
   maxPeerQueueBytes: number;
   /** Maximum number of uncommitted entries per partition. */
@@ -73,8 +82,9 @@ export interface Limits {
    */
   idempotencyTtlMs: number;
   /**
-   * Number of idempotency records per partition beyond which the oldest are evicted early. Records younger
-   * than `idempotencyMinTtlMs` are never evicted.
+   * Soft limit on the number of write results that a partition stores for idempotent retries. Above the
+   * limit, the oldest results are evicted before their TTL expires. Results younger than
+   * `idempotencyMinTtlMs` are never evicted.
    */
   maxIdempotencyKeysPerPartition: number;
   idempotencyMinTtlMs: number;

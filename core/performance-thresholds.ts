@@ -5,35 +5,57 @@
  */
 
 export const defaultThresholds = Object.freeze({
-  /** Watchers that are notified of a small change in one event loop iteration. */
+  /**
+   * Maximum number of watchers to notify in one event loop iteration. A notification with a lot of data
+   * counts as several.
+   */
   watchFanOut: 100,
-  /** Log bytes that a watch reads from one partition per request. At least one entry is read. */
+  /**
+   * Maximum number of bytes that a watch reads from one partition's log per request. At least one entry is
+   * read, even if it is larger.
+   */
   watchReadBytes: 256 * 1024,
   /**
-   * Size, in bytes, at which no further partitions are added to a change feed response for another worker.
+   * Size limit for a response that sends log entries to another worker's watches, in bytes. Once the limit is
+   * reached, the entries of the remaining partitions are left out of the response.
    */
   watchResponseBytes: 4 * 1024 * 1024,
-  /** Bytes queued for delivery to watchers above which a worker stops reading the logs. */
+  /**
+   * Maximum size of the queue of changes that await delivery to watchers, in bytes. Above this size, the
+   * worker pauses reading new changes from the replication logs.
+   */
   watchQueueBytes: 4 * 1024 * 1024,
   /** Number of keys per page when a watch starts by listing the existing keys. */
   watchListingRows: 500,
-  /** Bytes after which a long poll that is catching up is answered. */
+  /**
+   * Size limit for the response to a long-poll watch request, in bytes. Once the collected keys and values
+   * exceed it, the response is sent without reading further changes.
+   */
   longPollBytes: 1024 * 1024,
   /** Approximate time budget for key listings in one event loop iteration, in microseconds. */
   listingCostPerIteration: 1_500,
-  /** Partitions from which a listing reads its first keys in one step. */
+  /**
+   * Number of partitions that a key listing reads in one batch when it fetches the first keys of each
+   * partition.
+   */
   listingPartitionsPerStep: 32,
-  /** Value bytes in one listing response between workers, which shares its connection with replication. */
+  /**
+   * Maximum total size of the values that a key listing fetches from another worker in one response, in
+   * bytes. It is limited because replication traffic uses the same connection.
+   */
   listingResponseBytes: 1024 * 1024,
-  /** Concurrent writes of one batch, import or range delete. */
+  /** Maximum number of concurrent writes for one batch request, import or range delete. */
   batchWritesInFlight: 256,
-  /** Bytes of an import that are validated before any of them are stored. */
+  /** Chunk size of an import, in bytes. All rows of a chunk are validated before any of them is written. */
   importChunkBytes: 8 * 1024 * 1024,
-  /** Keys that expire in one transaction. */
+  /** Maximum number of expired keys that are deleted in one transaction. */
   expiredKeysPerWrite: 200,
-  /** Job claims that expire in one transaction. Each rewrites the job, so its value is read. */
+  /**
+   * Maximum number of expired job claims that are released in one transaction. Releasing a claim reads and
+   * rewrites the job's value, so it costs more than deleting an expired key.
+   */
   expiredClaimsPerWrite: 25,
-  /** Dependent keys that are deleted in one transaction. */
+  /** Maximum number of keys that a cascading delete removes in one transaction. */
   dependentKeysPerWrite: 200,
 });
 

@@ -217,8 +217,11 @@ export function isRuleEnabled(rule: SafetyRuleName): boolean {
 }
 
 /**
- * Disables a rule until `enableAllRules` is called, at all call sites or at those that `isHere` selects. For tests
- * only.
+ * Turns off a safety rule of the replication protocol until `enableAllRules` is called. Mutation tests use
+ * this to verify that a violation of the rule is detected.
+ *
+ * @param isHere - Called each time the rule is checked. The rule is off for that check if it returns true. By
+ *   default, the rule is off everywhere.
  */
 export function disableRule(rule: SafetyRuleName, isHere: () => boolean = () => true): void {
   disabledRules.set(rule, isHere);

@@ -1,7 +1,7 @@
 /**
- * Entry point of the worker process. Reads the settings, opens the local store, starts the peer connections
- * and the client API, and shuts down gracefully. This is the composition root: the only module that selects
- * the adapters for the ports.
+ * Entry point of the worker process. Reads the settings, opens the database files, connects to other workers,
+ * starts the client API, and shuts down gracefully. This is the only module that chooses the real
+ * implementations of the I/O interfaces in `ports.ts`.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readWorkerConfiguration } from './config.js';
@@ -84,14 +84,15 @@ const closeTimeoutMs = 10_000;
 const stepTimeoutMs = 1_000;
 const handoverPollMs = 20;
 /**
- * Number of extra event loop iterations that run at shutdown, so that requests from workers with an outdated
- * ring configuration can still be redirected.
+ * Number of extra event loop iterations that the worker runs after its shutdown delay, before it closes the
+ * client API. If the process was starved of CPU, the delay can end while requests are still unread in the
+ * socket buffers. The extra iterations let the worker read them.
  */
 const finalIterations = 20;
 /**
- * Multiplier for the interval of the worker's periodic timer while the worker is idle. With the default
- * settings, the timer still fires twice per heartbeat interval. A message from the controller restores the
- * normal interval.
+ * Factor by which the worker's periodic timer slows down while the worker is idle. With the default settings,
+ * the slower timer still fires twice per heartbeat interval, so heartbeats stay on time. A message from the
+ * controller restores the normal speed.
  */
 const idleTicks = 5;
 
@@ -341,8 +342,9 @@ function quarantine(kind?: QuarantineKind): void {
 }
 
 /**
- * Deletes the files of a quarantined local store. If that fails, the worker keeps reporting them, so the
- * controller repeats the delete command.
+ * Deletes a set of database files that this worker took out of use (quarantined) earlier. `number` identifies
+ * the set. A failure is only logged: the files then still appear in the worker's status reports, so the
+ * controller requests their deletion again.
  */
 async function deleteQuarantined(number: number): Promise<void> {
   await deleteQuarantinedStore(dataDir, number).catch((error: unknown) =>

@@ -66,10 +66,11 @@ export interface ReplicationLogStore {
    */
   read(partition: number, fromSeq: number, bytesMax: number, done: (entries: Entry[]) => void): void;
   /**
-   * A persistent counter of changes to the log file. If it decreases, the file was replaced by an older copy.
+   * A counter that is stored in the replication log file and only ever increases. A lower value than before
+   * reveals that the file was replaced by an older copy.
    *
-   * It increases with every durable transaction that adds entries, or that changes the replication epoch that
-   * a replica has promised to follow.
+   * It increases with each disk transaction that appends log entries or records a replica's promise to follow
+   * a new epoch.
    */
   readonly position: number;
 }
@@ -84,13 +85,13 @@ export interface AppliedPosition {
 /** The key-value table. It contains only committed entries, which are applied asynchronously. */
 export interface KeyValueTable {
   /**
-   * Reads a row synchronously on a dedicated connection. Returns null if there is none, or `corrupt` on a
-   * checksum mismatch.
+   * Reads the row of a key synchronously, on a database connection reserved for reads. Returns null if the
+   * key does not exist, or `'corrupt'` if the row fails its checksum.
    */
   get(partition: number, key: Uint8Array): Row | null | 'corrupt';
   /**
-   * Returns whether a row exists. It reads only the index, which costs half as much as `get` and verifies no
-   * checksum.
+   * Returns whether a key exists in the table. It takes about half as long as `get`, because it reads only
+   * the database index. The row's checksum is not verified.
    */
   has(partition: number, key: Uint8Array): boolean | 'corrupt';
   /** Returns the size of a value without reading it, or 0 if the row is missing or unreadable. */
@@ -98,16 +99,18 @@ export interface KeyValueTable {
   /** Reads a range in one read transaction. Returns `corrupt` if a row fails its checksum. */
   readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt';
   /**
-   * Looks up an idempotency record: the stored result of a write, which is used to recognize retries. Returns
-   * the latest record for the idempotency key and data key that `recordId` identifies, or null if there is
-   * none.
+   * Looks up the stored result of an earlier write, so that a retry of that write is not applied twice.
+   * `recordId` is derived from the write's idempotency key and the key that it wrote. Returns the latest
+   * matching record, or null if there is none.
    */
   getIdempotencyRecord(partition: number, recordId: string): IdempotencyRecord | null;
   /**
-   * Applies the next committed log entries to the table. `done` is called when reads see them, before they
-   * are synced to disk. The result `full` means that there was no disk space and nothing was applied.
+   * Applies committed log entries to the key-value table. `done` receives `'applied'` once the changes are
+   * visible to reads, which is before they are synced to disk. It receives `'full'` if nothing was applied
+   * for lack of disk space.
    *
-   * @param dataFormat - The highest data format version that the ring configuration allows in the file.
+   * @param dataFormat - The highest version of the file format that the cluster currently allows to be
+   *   written.
    */
   apply(
     batches: { partition: number; entries: readonly Entry[] }[],
@@ -134,8 +137,9 @@ export interface KeyValueTable {
   closeSnapshot(handle: number): void;
 
   /**
-   * Stores one chunk of a received snapshot in a staging area, without changing the partition's current rows.
-   * Chunk 0 discards any earlier staged rows. With `last`, the snapshot is durable before `done` is called.
+   * Stores one chunk of a partition snapshot received from another replica. Chunks go to a staging area, so
+   * the partition's current rows do not change. Chunk number 0 first clears the staging area. For the chunk
+   * marked `last`, the whole snapshot is synced to disk before `done` is called.
    */
   stage(
     partition: number,
@@ -143,8 +147,9 @@ export interface KeyValueTable {
     done: (outcome: 'staged' | 'full' | 'malformed') => void,
   ): void;
   /**
-   * Durably replaces the partition's rows with the snapshot that {@link stage} has stored. The replication
-   * log must already have been reset to the snapshot's position.
+   * Replaces a partition's rows with the snapshot that was received through {@link stage}, and syncs the
+   * change to disk. Before calling this, reset the partition's replication log so that it continues after the
+   * last entry that the snapshot includes.
    *
    * @param done - Receives the timestamp of the latest log entry that the snapshot includes.
    */
@@ -158,8 +163,8 @@ export interface PolicyStore {
   /** The policy found on disk at startup, or null if it is missing or unusable. */
   readonly stored: SerializedPolicy | null;
   /**
-   * Writes an access policy to disk; a disk failure is tolerated. If the policy does not match its hash,
-   * nothing is stored and `isValid` is false.
+   * Saves an access policy to disk. If the policy's content does not match the hash sent with it, nothing is
+   * saved and `done` receives false. Otherwise `done` receives true, even if the disk write failed.
    */
   save(copy: SerializedPolicy, done: (isValid: boolean) => void): void;
   adopt(copy: SerializedPolicy): void;
@@ -203,7 +208,10 @@ export interface LocalReplicas {
    * `done` is called exactly once, but possibly much later, so the caller must enforce the request deadline.
    */
   write(partition: number, epoch: number, operation: WriteOperation, done: WriteCallback): void;
-  /** Executes a read as primary, or as any replica if the operation allows it. */
+  /**
+   * Reads one key from this worker's replica of `partition`. The replica must be the primary, unless the
+   * read's consistency options allow any replica to serve it.
+   */
   read(partition: number, epoch: number, operation: ReadOperation, done: ReadCallback): void;
   /** Reads part of a range from one partition, as of a single point in time. */
   readRange(partition: number, epoch: number, read: PartitionRangeRead, done: RangeReadCallback): void;
@@ -238,14 +246,16 @@ export interface WatchRequest {
   /** The partitions that can contain the watched keys. */
   partitions: readonly number[];
   /**
-   * For each partition, the position of the last log entry that the client has already seen; the watch
-   * delivers the entries after it. Null delivers only future changes.
+   * Where the watch resumes: for each partition, the position of the last log entry that the client has
+   * already seen. If `since` is null, the watch delivers only changes made after it starts.
    */
   since: PartitionLogPositions | null;
   /**
-   * If true, the watch reports that it has caught up (`WatchSink.live`) without waiting for the primaries to
-   * confirm their leadership. This saves a round trip. The caller must then check {@link Watch.isConfirmed}
-   * before it reports to a client that nothing has changed.
+   * If true, the watch calls `WatchSink.live` (its "caught up" signal) one round trip sooner, without first
+   * verifying that the primaries are still the leaders.
+   *
+   * A replaced primary may lack recent writes. The caller must therefore check {@link Watch.isConfirmed}
+   * before telling a client that nothing has changed.
    */
   confirmsLazily?: boolean;
 }
@@ -257,9 +267,8 @@ export interface WatchSink {
    */
   changes(changes: readonly Change[]): boolean;
   /**
-   * Called when the watch has caught up, which means that it has delivered every write that was acknowledged
-   * before it started or resumed. Returning false pauses the watch. The log positions of a paused watch do
-   * not advance.
+   * Called when the watch has caught up: it has delivered every write that was acknowledged before the watch
+   * started or resumed. Return false to pause the watch until its `resume` method is called.
    */
   live(): boolean;
   /**
@@ -277,7 +286,11 @@ export interface Watch {
   resume(): void;
   /** Returns the position up to which changes have been delivered, for each partition. */
   positions(): PartitionLogPositions;
-  /** Returns true if all primaries have confirmed their leadership since the watch started. */
+  /**
+   * Returns true once the primary of every watched partition has confirmed, after this watch started, that it
+   * is still the leader. Until then, the watch may have been reading from a replaced primary that lacks
+   * recent writes.
+   */
   isConfirmed(): boolean;
   /** Stops the watch. The sink receives no further events. */
   stop(): void;
@@ -303,10 +316,11 @@ export interface KvBackend {
 /** Restores a backup into new database files, while the worker keeps using its current ones. */
 export interface BackupRestorer {
   /**
-   * Starts or continues restoring a backup, and returns the progress.
+   * Starts or continues restoring this worker's database files from a backup, and returns the progress.
    *
-   * @param wanted - The requested restore, as a `RestoreSpec` in JSON.
-   * @param order - The controller's command for this worker; null if it has sent none.
+   * @param wanted - Which backup to restore, as a JSON-encoded `RestoreSpec`.
+   * @param order - The controller's command that lists the partitions for this worker to load, or null if
+   *   none has arrived yet.
    */
   advance(wanted: string, order: RestoreCommand | null): RestoreState;
 }
@@ -368,12 +382,17 @@ export interface WorkerOptions {
   defer: (run: () => void) => void;
   /** Receives events for logs and metrics. */
   observe: (event: WorkerLogEvent) => void;
-  /** Deletes the files of the quarantined local store with this number. */
+  /**
+   * Deletes a set of database files that this worker took out of use (quarantined) earlier. `number`
+   * identifies the set.
+   */
   deleteQuarantined: (number: number) => void;
   /**
-   * Takes this worker's database files out of use (quarantine) and exits the process; the next start creates
-   * new ones. `isKept` means that the files may hold the only copy of some data, so they must never be
-   * deleted automatically.
+   * Exits the process after setting its database files aside (quarantine). The next start creates new, empty
+   * files.
+   *
+   * @param isKept - True if the old files may contain the only copy of some data. They are then never deleted
+   *   automatically.
    */
   stop: (reason: string, isKept: boolean) => void;
 }

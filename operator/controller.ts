@@ -1,6 +1,7 @@
 /**
- * I/O adapter around the controller state machine. Converts incoming calls into events for
- * `ControllerStateMachine`, and executes the resulting effects through the ports. It makes no decisions itself.
+ * Connects `ControllerStateMachine`, which makes the controller's decisions but does no I/O, to the outside
+ * world. Incoming calls become events for the state machine. The actions that the state machine returns, such
+ * as sending a message, are executed through the injected I/O interfaces.
  */
 import type { LogFields } from '../core/log-event.js';
 import { buildClusterStatus, type ClusterStatus } from '../core/control/status/cluster-status.js';
@@ -43,13 +44,14 @@ export interface ControllerOptions {
    */
   replicationFactor: number | null;
   /**
-   * The deployment ID, which distinguishes this installation from clones of its disks. See
+   * Identifies this installation of the cluster. The ID is not stored on the workers' disks, so a cluster
+   * that is started elsewhere from copies of those disks has a different one. See
    * `core/protocol/model/boot-id.ts`.
    */
   deploymentId: string;
   /**
-   * Returns the token with which an administrator has confirmed the data loss reported in the cluster status,
-   * or '' if there is none.
+   * Returns the token that an administrator has supplied to accept a data loss, or '' if there is none. The
+   * cluster status shows this token when recovery is impossible without losing data.
    */
   confirmedLossToken?: () => string;
   /** The backup from which to restore a new cluster, as a JSON-encoded `RestoreSpec`; '' to start empty. */
@@ -66,11 +68,14 @@ export interface ControllerOptions {
   stats?: OperatorStats;
   observe: (note: ControllerLogEvent) => void;
   /**
-   * Called once when the controller halts because of the problem described in `reason`. The controller stays
-   * halted, and reports that in its status, until the problem is fixed.
+   * Called once when the controller halts because of a problem that it cannot resolve. `reason` describes the
+   * problem. The controller's status reports the halt until the problem is fixed.
    */
   stop: (reason: string) => void;
-  /** Called when an event ends the idle state, so that the caller can schedule the next tick early. */
+  /**
+   * Called when an idle controller gets work to do. The caller ticks an idle controller less often, so it
+   * should now schedule the next `tick` sooner.
+   */
   wake?: () => void;
 }
 
@@ -118,8 +123,8 @@ export class Controller implements ControllerInbox {
   }
 
   /**
-   * Loads the ring configuration and starts the controller. The list of expected workers and the access
-   * policy may be set before this call.
+   * Starts the controller, which begins by loading the ring configuration. If the list of workers or the
+   * access policy was set before this call, it takes effect now.
    */
   start(): void {
     this.running = true;
@@ -141,8 +146,9 @@ export class Controller implements ControllerInbox {
   }
 
   /**
-   * Takes a consistent cut (one log position per partition) and passes it, or the reason for failure, to
-   * `done`. This is usually fast, but can take up to 30 seconds while partitions are moving.
+   * Determines one log position per partition such that together they form a consistent snapshot of the
+   * cluster, for a backup. Calls `done` with the positions or with the reason for failure. This can take up
+   * to 30 seconds while partitions are moving between workers.
    */
   takeCut(done: (outcome: ConsistentCut | { refused: string }) => void): void {
     if (this.running) this.step({ type: 'cutRequested', done });
@@ -150,8 +156,8 @@ export class Controller implements ControllerInbox {
   }
 
   /**
-   * Prepares for shutdown: the controller starts no more non-urgent work. Returns true once no partition
-   * reconfiguration is running or is recorded as pending in the ring configuration.
+   * Prepares for shutdown by making the controller start only urgent work from now on. Returns true if the
+   * controller can stop now, because no change of a partition's primary or replicas is unfinished.
    */
   finish(): boolean {
     this.machine.finish();

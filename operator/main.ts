@@ -216,7 +216,10 @@ function notReadyLocally(controller: Controller): string | null {
   return record === null ? waitingFor : null;
 }
 
-/** Runs `shutdown` when the process receives a termination signal. Its last step closes the HTTP server. */
+/**
+ * Starts the graceful `shutdown` when the process receives a termination signal. Also adds closing the HTTP
+ * server as the last shutdown step.
+ */
 function shutDownOnSignals(shutdown: Shutdown, server: Server): void {
   shutdown.addStep('close the HTTP server', stepTimeoutMs, () => {
     server.close();

@@ -54,13 +54,15 @@ export interface StatusServerOptions {
   /** The viewers of the status page. */
   viewers: SseClients;
   allowedOrigins?: AllowedOrigins;
-  /** Enables the backup endpoints. Omitted on Kubernetes. */
+  /**
+   * Dependencies of the HTTP backup endpoints. If omitted, as on Kubernetes, those endpoints are not served.
+   */
   backups?: BackupRoutesOptions;
 }
 
 /**
- * Error message for `/ui/` if there is no worker to redirect to. That is always the case on Kubernetes, where
- * browsers cannot reach pod addresses.
+ * Error message for a request to `/ui/` that cannot be redirected to the data browser, the web UI that the
+ * workers serve. On Kubernetes the redirect is never possible, because browsers cannot reach pod addresses.
  */
 const noDataBrowser =
   'The data browser is served by the workers, and none is reachable from this host. ' +

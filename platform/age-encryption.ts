@@ -8,7 +8,12 @@ import { Decrypter, Encrypter, generateX25519Identity, identityToRecipient } fro
 export class AgeError extends Error {
   override readonly name = 'AgeError';
 
-  /** @param kind - `locked` if none of the private keys matches the file; `invalid` for invalid input. */
+  /**
+   * Creates an age encryption error.
+   *
+   * @param kind - `locked` if none of the given private keys can decrypt the file; `invalid` if a key or the
+   *   file is malformed.
+   */
   constructor(
     readonly kind: 'invalid' | 'locked',
     message: string,

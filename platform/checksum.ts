@@ -6,8 +6,8 @@ export function checksum(bytes: Uint8Array): number {
 }
 
 /**
- * Extends the CRC-32 checksum `start` with `bytes`. Empty input is not passed to zlib, which can mistake an
- * empty buffer for a request to reset the checksum.
+ * Continues a running CRC-32 checksum, whose value so far is `start`, over `bytes`. Empty input returns
+ * `start` without calling zlib, because zlib can reset the checksum when given an empty buffer.
  */
 export function continueChecksum(bytes: Uint8Array, start: number): number {
   return bytes.length === 0 ? start : crc32(bytes, start);

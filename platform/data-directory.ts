@@ -15,10 +15,11 @@ const reasons: Record<string, string> = {
 const remedy = 'fix this, or choose another directory with --data-dir';
 
 /**
- * Creates the directory and checks that it and the process's existing files are writable.
+ * Creates a process's data directory if it is missing. Then checks that the process can write to the
+ * directory and to its own files in it.
  *
  * @param isOwn - Matches the names of the files that the process writes.
- * @throws StartupError if they are not.
+ * @throws StartupError if the directory or one of those files is not writable.
  */
 export function prepareDataDirectory(directory: string, isOwn: RegExp): void {
   try {
@@ -38,7 +39,10 @@ export function prepareDataDirectory(directory: string, isOwn: RegExp): void {
   }
 }
 
-/** Creates the directory one level at a time, so that an error refers to the level that failed. */
+/**
+ * Creates a directory and its missing parents, like `mkdir -p`. Each is created separately, so that an error
+ * names the exact directory that could not be created.
+ */
 function createDirectory(directory: string): void {
   if (existsSync(directory)) {
     readdirSync(directory);

@@ -1,4 +1,7 @@
-/** The JSON representation of a value, shared by API responses and restored keys. */
+/**
+ * Converts a stored value to its JSON representation in API responses, exports and CLI output: plain text if
+ * the value is valid UTF-8, and base64 otherwise.
+ */
 import { Buffer, isUtf8 } from 'node:buffer';
 
 export type JsonValueFields = { value: string } | { valueBase64: string };

@@ -9,8 +9,8 @@ const noIpv6Codes = new Set(['EAFNOSUPPORT', 'EADDRNOTAVAIL']);
 const foreignHostCodes = new Set([...noIpv6Codes, 'EAI_AGAIN', 'EINVAL', 'ENOTFOUND']);
 
 /**
- * The reason why binding an address failed. `host` means that the IP address does not belong to this machine,
- * so no other port would work either.
+ * Why a server could not listen on an address. `host`: the IP address does not belong to this machine.
+ * `taken`: the port is in use. `forbidden`: the process lacks permission. `other`: any other error.
  */
 type AddressFault = 'host' | 'taken' | 'forbidden' | 'other';
 

@@ -6,10 +6,11 @@ import path from 'node:path';
 const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
- * Creates a directory that only the current user can access, and removes it when the process exits.
+ * Creates a temporary directory that only the current user can access. The directory is removed when the
+ * process exits.
  *
- * @param signals - Signals that make the process exit, so that the directory is removed. Omit those that the
- *   caller handles.
+ * @param signals - The signals on which to exit the process and remove the directory. Leave out any signal
+ *   that the caller handles itself.
  */
 export function createPrivateDirectory(
   parent: string,

@@ -16,14 +16,16 @@ import type { Logger } from './logger.js';
 
 export const failureExitCode = 1;
 /**
- * Exit code that requests an immediate restart. A process uses it when it must switch to different data
+ * Exit code with which a worker asks to be restarted immediately, so that it can switch to restored database
  * files. It does not indicate an error.
  */
 export const restartExitCode = 3;
 
 export interface StartupSettings<S extends Settings> {
   values: SettingValues<S>;
-  /** The unparsed text of each explicitly given setting, by key. */
+  /**
+   * The raw string value of each setting that was set explicitly (not left at its default), by setting name.
+   */
   given: ReadonlyMap<string, string>;
   warnings: string[];
 }
@@ -63,10 +65,11 @@ export function exitWithConfigErrors(programName: string, problems: readonly str
 }
 
 /**
- * Logs why the process cannot start, reports it to the launcher if there is one, and exits with code 2.
+ * Logs why the process cannot start, and exits with code 2 (invalid configuration). If the process was
+ * started by the launcher, which supervises a local cluster, the reason is also sent to the launcher.
  *
- * @param isTransient - Whether the problem may be transient. Under a launcher, the exit code is then 1, which
- *   makes the launcher retry.
+ * @param isTransient - Whether a retry may succeed. If so, a process that has a launcher exits with code 1
+ *   instead, so that the launcher restarts it.
  */
 export async function exitWithStartupError(
   logger: Logger,
@@ -102,9 +105,9 @@ export function errorLogFields(error: unknown): Record<string, unknown> {
 }
 
 /**
- * Calls `stop` on SIGHUP, but only if the process is attached to a terminal. Under `nohup` or a service
- * manager the signal is ignored. That needs an explicit handler, because Node.js does not inherit the
- * parent's setting to ignore it.
+ * Installs a SIGHUP handler that calls `stop` if the process is attached to a terminal, and otherwise ignores
+ * the signal. The handler is needed even under `nohup`, because Node.js resets SIGHUP to its default action,
+ * which terminates the process.
  */
 export function stopOnSighup(stop: () => void): void {
   const isAtTerminal = process.stdin.isTTY || process.stdout.isTTY || process.stderr.isTTY;

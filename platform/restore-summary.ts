@@ -1,19 +1,27 @@
-/** Formats the result of a key restore as human-readable messages. */
+/**
+ * Formats a human-readable summary of restoring keys from a backup: how many keys were created, overwritten
+ * or skipped.
+ */
 
 /** The number of keys with each outcome. */
 export interface RestoredKeyCounts {
   created: number;
   replaced: number;
   equal: number;
-  /** Keys that were skipped because they exist with a different value. */
+  /**
+   * Number of keys that were not restored because they already exist in the cluster with a different value.
+   */
   kept: number;
   /** Keys that were skipped because they have expired. */
   ended: number;
-  /** Keys that were skipped because their owner key does not exist. */
+  /**
+   * Number of keys that were not restored because their owner does not exist. An owner is another key whose
+   * deletion also deletes the keys that depend on it.
+   */
   ownerless: number;
 }
 
-/** Sample key names to include in the messages. */
+/** Example key names to show in the summary of a restore from a backup. */
 export interface RestoreSampleKeys {
   /** Keys that were created or overwritten. */
   changed: readonly string[];

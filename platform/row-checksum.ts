@@ -1,7 +1,7 @@
 /**
- * Defines the stored form of rows and idempotency records, in both the database and backups, and computes
- * their checksums. Each checksum covers the partition number, so that a row in the wrong partition is
- * detected.
+ * Types and checksums of the two kinds of records in the database and in backups: key-value rows, and
+ * idempotency records (saved write results, used to recognize retries). The partition number is part of each
+ * checksum, so that a record stored in the wrong partition is detected.
  */
 import { crc32 } from 'node:zlib';
 import { continueChecksum } from './checksum.js';
@@ -23,7 +23,10 @@ export interface StoredIdempotencyRecord {
   created: boolean;
   digest: number;
   logTime: number;
-  /** The encoded result of a transaction, as a string with one character per byte. */
+  /**
+   * The binary-encoded result of the write, if the write was a transaction. Each character of the string
+   * represents one byte.
+   */
   result?: string;
   checksum: number;
 }

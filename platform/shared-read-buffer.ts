@@ -14,7 +14,10 @@ const isTested = testedReleases.has(process.versions.node.split('.')[0] ?? '');
 const bufferBytes = 64 * 1024;
 const shared = Buffer.alloc(bufferBytes);
 
-/** Number of reads on all sockets. `EndOfTickScheduler` uses it to batch input that arrives in quick succession. */
+/**
+ * Counts the socket reads of this process. `EndOfTickScheduler` checks whether the count is still rising, and
+ * if so delays its output briefly to send more in one batch.
+ */
 export const socketReadCounter = { count: 0 };
 
 interface ReadingHandle {
@@ -24,8 +27,8 @@ interface ReadingHandle {
 type Fields = Record<symbol, unknown>;
 
 /**
- * A subscription to a socket's data. After `release`, further data is read from the socket as a normal
- * stream.
+ * Handle returned by `subscribeToSocketData`. Calling `release` ends the subscription, after which the socket
+ * delivers its data as an ordinary Node.js stream again.
  */
 export interface SocketSubscription {
   release(): void;
@@ -69,8 +72,11 @@ export function subscribeToSocketData(socket: Socket, onBytes: (bytes: Buffer) =
 }
 
 /**
- * Makes the socket read into the shared buffer. Returns false if this Node version is not supported.
- * `onCount` receives the number of bytes read and returns whether to continue reading.
+ * Makes `socket` read into the process-wide shared buffer, by setting internal Node.js fields. Returns false
+ * if this Node.js version does not support that.
+ *
+ * @param onCount - Called after each read with the number of bytes received. It returns false to pause
+ *   reading.
  */
 function readIntoShared(socket: Socket, onCount: (count: number) => boolean): boolean {
   if (!isTested) return false;

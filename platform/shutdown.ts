@@ -34,7 +34,11 @@ export class Shutdown {
     this.steps.push({ name, timeoutMs, run });
   }
 
-  /** Runs the steps and exits with `code`. A second call exits immediately, unless it is within `duplicateSignalMs`. */
+  /**
+   * Runs the graceful shutdown steps and exits with `code`. A repeated call within 500 ms
+   * (`duplicateSignalMs`) is ignored as a duplicate signal. A later call exits immediately, without waiting
+   * for the remaining steps.
+   */
   async stop(reason: string, code: number): Promise<void> {
     if (this.stoppingSince !== null) {
       if (this.now() - this.stoppingSince < duplicateSignalMs) return;

@@ -25,7 +25,10 @@ type Columns = [
   valueBytes: number,
 ];
 
-/** Target size of one slice (a group of rows read together), in bytes. The last row may exceed this size. */
+/**
+ * Approximate number of bytes to read from a backup file in one query. Rows are never split, so a query may
+ * return more.
+ */
 export const rowReadBatchBytes = 512 * 1024;
 
 const sliceSql = 'FROM rows WHERE id > ? AND id <= ? ORDER BY id';
@@ -55,7 +58,7 @@ export class BulkRowReader {
       .raw();
   }
 
-  /** Yields the rows with IDs in (`afterId`, `throughId`]. */
+  /** Yields the rows of the backup file whose row IDs are greater than `afterId` and at most `throughId`. */
   *slice(afterId: number, throughId: number): Generator<BackupFileRow, void, undefined> {
     const bytes = this.contentStatement.get(afterId, throughId) ?? new Uint8Array(0);
     let offset = 0;

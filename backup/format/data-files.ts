@@ -1,6 +1,9 @@
 /**
- * Writes and reads backup data files, which are encrypted if the target has recipients. Metadata that must be
- * readable without a private key, such as manifests, bypasses this module.
+ * Writes and reads the data files of a backup. The files are encrypted if public keys are configured for the
+ * backup target.
+ *
+ * Metadata files, such as manifests, do not go through this module, because they must be readable without a
+ * private key.
  */
 import { Readable } from 'node:stream';
 import type { BackupFile } from '../../core/backup/manifest.js';

@@ -1,9 +1,9 @@
 /**
- * Writes and reads the small pointer files that name a cluster's latest backup and latest restore point.
+ * Writes and reads pointer files: small files that contain the name of a cluster's latest backup or latest
+ * restore point.
  *
- * A pointer is written after the file that it names, so a reader that finds only the pointer knows that the
- * file was deleted. Without pointers, a deleted manifest would look like an interrupted backup, and a deleted
- * restore point would go unnoticed if it was the latest.
+ * Pointer files make it possible to detect deletions. A pointer is written only after the file that it names.
+ * If the pointer exists and that file does not, the file must have been deleted.
  */
 import { InvalidMetadataError, encodeMetadata, parseMetadata } from '../../core/backup/metadata-encoding.js';
 import { isSafePath, joinTargetPath, latestPointerFileNames } from '../../core/backup/target-layout.js';
@@ -19,10 +19,12 @@ const schema = {
 };
 
 /**
- * Writes the pointer file that names the latest backup or restore point. A failed write is ignored, because
- * the pointer only serves to detect that the referenced file was deleted, and the next write updates it.
+ * Records the name of the latest backup or restore point in a small pointer file.
  *
- * @param timeline - The timeline directory within the backup target.
+ * A failed write is ignored. Restores do not need the pointer, which is only used to detect deleted backups
+ * and restore points.
+ *
+ * @param timeline - The directory in the backup target that contains the cluster's backups.
  * @param name - The ID of the backup, or the file name of the restore point.
  */
 export async function writeLatestPointer(

@@ -1,9 +1,9 @@
 /**
- * Catalog of the backups and restore points in a backup target. Verification, cluster restore, key restore
- * and the reading of archived key history all start here.
+ * Catalog of the contents of a backup target. All code that restores, verifies or reads backups starts here.
  *
- * The catalog selects a recovery point (a backup plus, optionally, the archived log after it) and checks its
- * files. If they are corrupt, it finds the latest recovery point that is intact.
+ * The catalog selects a recovery point, which is a full backup plus any archived log entries to replay on top
+ * of it. It then checks the files of that recovery point. If a file is corrupt, the catalog suggests the
+ * latest intact recovery point.
  */
 import * as choose from '../../core/backup/select-recovery-point.js';
 import type {
@@ -45,8 +45,8 @@ export class BackupSelectionError extends Error {
   constructor(
     message: string,
     /**
-     * True if the backup target contains no matching backup. That may change, for example once a volume is
-     * mounted.
+     * True if the selection failed because the backup target contains no matching backup. A retry may
+     * succeed, for example if the backup volume was not mounted yet.
      */
     readonly isEmpty: boolean,
   ) {
@@ -59,7 +59,10 @@ export type RecoveryPoint = Pick<RecoveryPointRef, 'backup' | 'restorePoint'>;
 /** Describes one data file of a backup or log archive. Its `name` is a path relative to the backup target. */
 export type DataFile = Pick<BackupFile, 'name' | 'bytes' | 'sha256' | 'partitions'>;
 
-/** A recovery point whose files are intact, paired with the selection criteria that identify it. */
+/**
+ * An uncorrupted state that can be restored from the backups (`point`), and the restore options that select
+ * this state (`request`).
+ */
 type IntactPoint = [request: RecoveryTarget, point: RecoveryPointRef];
 
 const hashConcurrency = 4;
@@ -85,9 +88,9 @@ export class BackupCatalog {
   ) {}
 
   /**
-   * Scans a backup target and returns its catalog.
+   * Scans a backup target and returns a catalog of the backups in it.
    *
-   * @throws TargetError if the backup target cannot be read. All asynchronous methods can throw it, too.
+   * @throws TargetError if the backup target cannot be read.
    */
   static async open(target: BackupTarget): Promise<BackupCatalog> {
     const scanned = await scanBackupTarget(target);
@@ -95,8 +98,8 @@ export class BackupCatalog {
   }
 
   /**
-   * Returns the timelines (separate histories of a cluster) in which to search for the requested recovery
-   * point.
+   * Returns the timelines that a restore request may restore from. A timeline is the set of backups and
+   * archived logs of one continuous history of a cluster.
    *
    * @throws {@link BackupSelectionError}
    */
@@ -172,8 +175,8 @@ export class BackupCatalog {
     cached(this.restorePointCache, restorePoint.name, () => requireRestorePoint(this.target, restorePoint));
 
   /**
-   * Returns the restore points whose log files are needed to roll the backup forward to the given recovery
-   * point, newest first.
+   * Loads the restore points needed for a point-in-time restore, newest first. Each restore point lists
+   * archived log files to replay on top of `backup`. Returns an empty array if `restorePoint` is null.
    *
    * @throws {@link CorruptBackupError}
    */
@@ -221,9 +224,10 @@ export class BackupCatalog {
   }
 
   /**
-   * Checks that this process has the private keys to decrypt a recovery point. It tries one file of the
-   * backup (the smallest) and one of the log archive (the newest), because the two may be encrypted to
-   * different keys.
+   * Checks that this process has the private keys needed to restore `point`.
+   *
+   * The full backup and the archived log may be encrypted with different keys. The check therefore starts to
+   * decrypt one file of each.
    *
    * @throws TargetError of kind `refused` if a key is missing; {@link CorruptBackupError}
    */
@@ -242,8 +246,9 @@ export class BackupCatalog {
   }
 
   /**
-   * Finds the latest intact recovery point at or before the requested one. Returns it together with a request
-   * that selects it, or null if there is none.
+   * Finds the latest uncorrupted state that can be restored from the backups and is not later than the
+   * requested state. Returns that state and the restore options that select it, or null if there is no such
+   * state.
    */
   private async findLatestIntact(requested: RecoveryTarget): Promise<IntactPoint | null> {
     const { timelines, named } = this.scope(requested);
@@ -291,11 +296,11 @@ export class BackupCatalog {
   }
 
   /**
-   * Appends advice to a {@link CorruptBackupError}: how to select the latest intact recovery point instead.
-   * Any other error is returned unchanged.
+   * Extends the message of a {@link CorruptBackupError} with the command-line options that restore the latest
+   * uncorrupted state instead. Any other error is returned unchanged.
    *
-   * @param failed - The recovery point that could not be read, as formatted by `formatRecoveryPoint`. The
-   *   advice never suggests it.
+   * @param failed - The recovery point that could not be read, as formatted by `formatRecoveryPoint`. It is
+   *   never suggested as the alternative.
    */
   async explainError(error: unknown, requested: RecoveryTarget, failed = ''): Promise<unknown> {
     if (!(error instanceof CorruptBackupError)) return error;

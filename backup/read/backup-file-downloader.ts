@@ -28,10 +28,11 @@ function hashMismatchError(name: string): CorruptBackupError {
 }
 
 /**
- * Compares a stored file with its hash, without decrypting it.
+ * Checks that a file in the backup target has the expected SHA-256 hash. The file is not decrypted.
  *
- * @param file - Its name is relative to the target.
- * @throws CorruptBackupError, TargetError
+ * @param file - The file's path within the backup target, and its expected hash.
+ * @throws CorruptBackupError if the file is missing or has a different hash.
+ * @throws TargetError if the backup target cannot be read.
  */
 export async function verifyStoredFileHash(target: BackupTarget, file: HashedFile): Promise<void> {
   const { name, sha256 } = file;

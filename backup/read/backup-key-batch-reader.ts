@@ -19,13 +19,15 @@ export interface BackupKeyReadRequest {
   /** ID of the source cluster; may be '' if the target has backups of only one cluster. */
   store: string;
   /**
-   * ID of the cluster whose backups are read if the task specifies no source cluster (`store` is ''). Ignored
-   * if the backup target has no backups of that cluster.
+   * ID of the cluster whose backups are read by default, when the request names no source cluster. This
+   * default is ignored if the backup target has no backups with this cluster ID.
    */
   defaultStore?: string;
   /**
-   * If true, the recovery point is selected as for restoring a whole cluster, so the archived log is replayed
-   * by default. Otherwise `RecoveryTarget.isPrefixRestore` applies.
+   * Whether to select the data as a restore of a whole cluster does. This sets the default when no backup ID
+   * or time is given:
+   * - true: the latest backup, plus the writes that were archived after it.
+   * - false: the latest backup only.
    */
   isFullRestore?: boolean;
   /**
@@ -175,8 +177,8 @@ function toRecoveryTarget(task: BackupKeyReadRequest): RecoveryTarget {
 }
 
 /**
- * Returns the partitions that can contain keys with a prefix. A prefix with a hash tag maps to a single
- * partition.
+ * Returns the partitions of a backup that can contain keys that start with `prefix`. If the prefix contains a
+ * hash tag, such as `{user-1}`, all such keys are in one partition. Otherwise they can be in any partition.
  */
 function partitionsForPrefix({ partitions, partitionCount }: Manifest, prefix: Uint8Array): number[] {
   const all = partitions.map(({ partition }) => partition);

@@ -1,6 +1,6 @@
 /**
- * Reads the partitions of a full backup, each as of the log position that the backup's manifest records for
- * it.
+ * Reads the data of a full backup, one partition at a time. The backup's manifest records a replication log
+ * position for each partition. The reader returns the partition's state at that position.
  */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
@@ -18,8 +18,9 @@ import { RestoredPartition } from './restored-partition.js';
 import { isMissingFileError, readEntireFile, type BackupTarget } from '../targets/target.js';
 
 /**
- * Archived log entries to replay on top of one partition of a backup. `tail` is the database that contains
- * the entries, and `position` is the partition's log position after the replay.
+ * The archived log entries that a point-in-time restore replays on top of one partition of a backup.
+ * - `tail`: the SQLite database that contains the entries.
+ * - `position`: the log position at which the replay ends.
  */
 export interface RollForwardLog {
   position: ConsistentCutPosition;
@@ -27,8 +28,8 @@ export interface RollForwardLog {
 }
 
 /**
- * Reads a backup's manifest file. Retention renames the manifest of an expired backup, so that name is tried
- * if the normal file is missing.
+ * Reads a backup's manifest file. When a backup expires, its manifest is renamed. If the file is missing
+ * under its normal name, this function therefore tries the name used for expired backups.
  */
 async function readManifestFile(target: BackupTarget, directory: string): Promise<Buffer> {
   try {

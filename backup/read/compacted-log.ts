@@ -1,6 +1,9 @@
 /**
- * Compacts the archived log between a backup and a restore point into one database that holds only the latest
- * change of each key. The result can be read like a backup's tail file, regardless of the log's length.
+ * Compacts archived log files for a point-in-time restore.
+ *
+ * The log entries between a full backup and the requested restore point are merged into one SQLite database,
+ * which keeps only the latest change of each key. The restore then applies that database on top of the
+ * backup.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
@@ -42,8 +45,11 @@ const requestedRangeSql = `CROSS JOIN wanted ON wanted.partition = found.partiti
   WHERE found.seq > wanted.after_seq AND found.seq <= wanted.through_seq`;
 
 /**
- * SQL that merges the changes of one attached log file into the compacted log. Files are merged newest first,
- * so that changes which were later overwritten rarely cause a write.
+ * SQL that copies the changes in one archived log file into the compacted log, which keeps only the latest
+ * change of each key.
+ *
+ * Files are merged newest first. Most outdated changes are then skipped, instead of being written and later
+ * overwritten.
  */
 const mergeChangesSql = `
 INSERT INTO ranges SELECT found.partition, found.after_seq, found.through_seq FROM part.ranges AS found

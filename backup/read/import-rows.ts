@@ -16,7 +16,9 @@ import { toJsonValueFields } from '../../platform/json-value-fields.js';
 
 export interface KeyRestoreFilter {
   prefix: Uint8Array;
-  /** Time since the backup's recovery point, in milliseconds. */
+  /**
+   * Age of the restored data, in milliseconds. It is subtracted from the remaining TTL of each restored key.
+   */
   elapsedMs: number;
   /** The current wall-clock time. */
   wallMs: number;
@@ -66,8 +68,10 @@ export function* toImportRows(
 }
 
 /**
- * Loads the expiry records of the keys with `prefix`, and returns a function that looks up the record of a
- * row. That function ignores records that were written for another version of the row.
+ * Loads the expiry metadata that a backup stores for the keys that start with `prefix`.
+ *
+ * Returns a function that looks up the metadata of a row. The lookup returns undefined if there is no
+ * metadata, or if the metadata belongs to a different version of the key.
  */
 function indexExpiryRecords(
   source: Source,

@@ -21,9 +21,7 @@ export interface ArchivedVersion {
   isDelete: boolean;
   contentType: string;
   value: Uint8Array;
-  /**
-   * Time of the change in milliseconds, according to the clock that the partition records in its log entries.
-   */
+  /** Timestamp of the replication log entry that made this change, in milliseconds. */
   logTimeMs: number;
   /** True if this version of the key had a TTL, or was set to be deleted together with an owner key. */
   isExpiring: boolean;
@@ -36,7 +34,8 @@ const changesSql = `SELECT epoch, seq, kind, content_type AS contentType, value,
   WHERE partition = ? AND key = ? ORDER BY seq DESC`;
 
 /**
- * Yields the archived versions of a key, newest first, from all timelines that a restore would consider.
+ * Yields the past versions of a key, newest first, by reading the replication logs archived in a backup
+ * target. `request` selects the cluster whose logs are read.
  *
  * @param workDirectory - A private directory for decrypted files.
  * @throws BackupSelectionError; CorruptBackupError on reaching a missing or corrupt file; TargetError

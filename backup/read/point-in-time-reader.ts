@@ -32,7 +32,11 @@ export class PointInTimeReader {
   ) {}
 
   /**
-   * Opens the recovery point `point`, as written by `formatRecoveryPoint`. @throws CorruptBackupError, TargetError
+   * Opens a reader for the data of a backup, with any archived log entries replayed on top.
+   *
+   * @param point - Identifies the backup and the end of the replay. It is a string returned by
+   *   `formatRecoveryPoint`.
+   * @throws CorruptBackupError, TargetError
    */
   static async open(
     target: BackupTarget,
@@ -60,7 +64,10 @@ export class PointInTimeReader {
     return this.restorePoint?.wallMs ?? mark?.wallMs ?? endedAtMs;
   }
 
-  /** Upper bound of all replication epochs that the source cluster had allocated by the recovery point. */
+  /**
+   * Upper bound on the replication epochs (leadership terms) that the backed-up cluster had used up to the
+   * time being restored.
+   */
   get highestEpoch(): number {
     return Math.max(this.manifest.highestEpoch, this.restorePoint?.highestEpoch ?? 0);
   }

@@ -80,10 +80,11 @@ export async function requireRestorePoint(target: BackupTarget, { name }: NamedF
 }
 
 /**
- * Groups restore points into ranges in which no log entries are missing, and returns the ranges newest first.
+ * Groups the restore points of a log archive into contiguous ranges, newest first. No log entries are missing
+ * within a range.
  *
- * Corrupt restore points at the end of a range are omitted silently. A caller that selects a recovery point
- * must therefore check for them itself, as `selectRecoveryPoint` does.
+ * If the newest restore points of a range are corrupt, they are left out without an error. A caller that
+ * needs to report this corruption must check for omitted restore points.
  *
  * @throws TargetError
  */
@@ -135,12 +136,12 @@ function missingPredecessorError({ name }: RestorePointFile): CorruptBackupError
 }
 
 /**
- * Returns the restore points whose log files must be replayed on top of `backup` to reach the restore point
- * `to`, newest first.
+ * Loads the chain of restore points from `backup` up to the restore point `to`, newest first. Each restore
+ * point lists archived log files that a point-in-time restore must replay.
  *
- * @param timelinePoints - All restore points in the backup's timeline directory, oldest first.
- * @throws CorruptBackupError if a required restore point is missing, corrupt or from another timeline;
- *   TargetError
+ * @param timelinePoints - All restore points in the log archive that belongs to the backup, oldest first.
+ * @throws CorruptBackupError if a required restore point is missing, corrupt or from another cluster history.
+ * @throws TargetError if the backup target cannot be read.
  */
 export async function restorePointsAfterBackup(
   backup: Manifest,

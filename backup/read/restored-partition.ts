@@ -1,7 +1,9 @@
 /**
- * Reconstructs one partition of a backup at an exact log position. A backup stores rows that were read at
- * earlier positions, plus "tail" files with the log entries committed since then. For each key, the row, put
- * or deletion with the highest log position wins.
+ * Reconstructs the state of one partition from a backup.
+ *
+ * A backup copies rows while writes continue, so a copied row may be outdated. The backup therefore also
+ * stores the log entries that were committed during the copy. This module merges the rows with those entries,
+ * and keeps the latest state of each key.
  */
 import Database from 'better-sqlite3';
 import type { ConsistentCutPosition } from '../../core/backup/consistent-cut.js';
@@ -44,7 +46,10 @@ export class RestoredPartition {
   readonly seq: number;
   /** Timestamp of the partition's latest log entry, in milliseconds. */
   readonly logTime: number;
-  /** The latest change of each key that was written after `baseSeq`. */
+  /**
+   * Temporary SQLite database with the changes to apply on top of the backup's rows. For each key that
+   * changed after the backup started to copy the partition, it stores the latest put or deletion.
+   */
   private readonly latestChanges: Database.Database;
   /**
    * Log position at which the backup started to read the partition's rows. All later changes are replayed
@@ -53,10 +58,11 @@ export class RestoredPartition {
   private readonly baseSeq: number;
 
   /**
-   * Combines a partition's row files with the log entries that were committed after the rows were read.
+   * Reconstructs a partition from the rows in a backup and the log entries that were committed after those
+   * rows were copied.
    *
-   * @param rowFiles - The partition's row files, in order.
-   * @param tails - The tail files of all workers that archived the partition.
+   * @param rowFiles - The backup files that contain the partition's rows, in order.
+   * @param tails - The backup files that contain the later log entries. They may come from several workers.
    * @param onClose - Called by `close` to release the row files.
    * @throws CorruptBackupError if log entries up to the requested position are missing.
    */
@@ -173,7 +179,10 @@ export class RestoredPartition {
     }
   }
 
-  /** Yields the idempotency records, including expired ones, which the table evicts later. */
+  /**
+   * Yields the partition's idempotency records: the stored results of recent writes, which are used to
+   * deduplicate retries. Expired records are included, because the restored worker evicts them later.
+   */
   *idempotencyRecords(): Iterable<StoredIdempotencyRecord> {
     const [first] = this.rowFiles;
     const before = first

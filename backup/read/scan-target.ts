@@ -63,9 +63,11 @@ function addFile(listing: Listing, name: string): void {
 }
 
 /**
- * Adds each timeline's latest backup and latest restore point to `listing`, as named by its pointer files.
- * They are added even if they no longer exist, so that their deletion is detected. Returns the directories
- * that contain them.
+ * Reads the pointer files of a backup target, which name each cluster's latest backup and latest restore
+ * point. Adds the named files to `listing`, and returns their directories.
+ *
+ * A named file is added even if it no longer exists. Reading it then fails, which reveals that it was
+ * deleted.
  */
 async function followPointers(
   target: BackupTarget,

@@ -45,8 +45,9 @@ interface PruneCommand extends Omit<BackupCommandOf<'survey'>, 'type' | 'target'
 const maxReportedBackups = 10_000;
 
 /**
- * Deletes the backups and archived log files that the command's retention settings no longer retain, and
- * returns a report of the remaining backups. A failure is described in the report's `reason`.
+ * Applies the retention policy in `command` by deleting old backups and archived log files. Returns a report
+ * that lists the remaining backups. If pruning fails, the error message is returned in the report's `reason`
+ * field.
  */
 export async function pruneBackups(
   target: BackupTarget,
@@ -142,8 +143,8 @@ async function readManifest(target: BackupTarget, name: string): Promise<Manifes
  * Marks a backup as expired by renaming its manifest. A restore that is already running can still read the
  * manifest under the new name.
  *
- * The rename is a copy followed by a delete. A crash between the two leaves the backup valid, and the next
- * retention run expires it.
+ * The manifest is first copied and then deleted. If the process crashes between these steps, the backup stays
+ * valid until the next retention run expires it again.
  */
 async function expireBackup(target: BackupTarget, directory: string): Promise<void> {
   const manifest = `${directory}/${manifestFileName}`;
@@ -151,7 +152,11 @@ async function expireBackup(target: BackupTarget, directory: string): Promise<vo
   await target.delete(manifest);
 }
 
-/** Deletes the files that no manifest references, once their grace period has passed. */
+/**
+ * Deletes the unneeded files in one backup's directory: all files of an expired or unfinished backup, or
+ * otherwise the files that its manifest does not list. Files are deleted only after `deletionGracePeriodMs`
+ * has passed.
+ */
 async function deleteUnreferencedFiles(
   target: BackupTarget,
   directory: string,

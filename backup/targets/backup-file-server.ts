@@ -15,7 +15,10 @@ import type { DirectoryTarget } from './directory-target.js';
 import { TargetError, type TargetErrorKind, type StoredFile } from './target.js';
 
 const handshakeTimeoutMs = 10_000;
-/** Maximum upload size. A backup file has at most 64 MiB, plus encryption overhead. */
+/**
+ * Maximum size of one uploaded backup file, in bytes. It is well above the largest expected file, which is 64
+ * MiB plus encryption overhead.
+ */
 const maxUploadBytes = 128 * 1024 * 1024;
 /** Request timeout. A slow disk can delay uploads beyond the Node.js default of five minutes. */
 const requestTimeoutMs = 3_600_000;
@@ -70,8 +73,8 @@ async function handleRequest(
 }
 
 /**
- * Yields the request body, and throws if it is truncated or too large. Stopping early leaves the connection
- * open.
+ * Yields the body of an upload request, and throws if the body is truncated or too large. The connection
+ * stays open if the caller stops iterating before the end of the body.
  */
 async function* readBody(request: IncomingMessage): AsyncGenerator<Buffer> {
   let length = 0;

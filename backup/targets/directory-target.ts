@@ -62,7 +62,11 @@ export class DirectoryTarget implements BackupTarget {
   }
 
   /**
-   * Syncs the file's directory and the parent of every newly created one, so the path survives a power loss.
+   * Calls fsync on the directories that lead to a new file, so that the file's path survives a power loss.
+   *
+   * @param directory - The directory that contains the file.
+   * @param firstCreated - The topmost directory that was created for the file, if any. All directories from
+   *   `directory` up to the parent of this one are synced.
    */
   private async syncDirectories(directory: string, firstCreated: string | undefined): Promise<void> {
     const last = firstCreated === undefined ? directory : path.dirname(firstCreated);

@@ -1,4 +1,7 @@
-/** Wraps a target with the keys that `data-files.ts` uses to encrypt and decrypt its files. */
+/**
+ * Attaches encryption keys to a backup target. The encryption and decryption of backup files happens in
+ * `data-files.ts`, which uses these keys.
+ */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { parseAgeIdentities, isAgePublicKey } from '../../platform/age-encryption.js';

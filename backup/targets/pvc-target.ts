@@ -1,6 +1,9 @@
 /**
- * Backup target on a Kubernetes volume that a single pod serves (see `backup-file-server.ts`). This works with any
- * volume access mode and needs no worker restart. Both sides authenticate with the cluster key.
+ * Backup target that stores files on a Kubernetes persistent volume.
+ *
+ * One pod mounts the volume and serves it over HTTP (see `backup-file-server.ts`), and this module is the
+ * client. Workers do not mount the volume, so any access mode works and they need no restart. Client and
+ * server authenticate each other with the cluster's shared secret key.
  */
 import { json, text } from 'node:stream/consumers';
 import { once } from 'node:events';

@@ -125,8 +125,11 @@ function toTargetError(error: unknown, action: string): TargetError {
 }
 
 /**
- * Copies the `AWS_*` files of the credentials directory, such as a mounted Secret, into the environment. Each
- * process that opens the target reads them, so rotating them needs no worker restart.
+ * Loads S3 credentials from a directory, such as a mounted Secret. Each file named `AWS_*` sets the
+ * environment variable of the same name.
+ *
+ * The files are read whenever a process opens the backup target, so credentials can be rotated without
+ * restarting workers.
  */
 function loadCredentials(): void {
   const directory = process.env[backupCredentialsVariable] ?? '';

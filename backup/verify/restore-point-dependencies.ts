@@ -1,4 +1,7 @@
-/** Checks that the files on which a new restore point depends still exist in the target. */
+/**
+ * Checks that the backup target still contains the files that a new restore point builds on: the full backup
+ * and the previous restore point.
+ */
 import type { LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
 import { parseManifest } from '../../core/backup/manifest.js';
 import { InvalidMetadataError } from '../../core/backup/metadata-encoding.js';
@@ -31,8 +34,10 @@ export async function hasRestorePoint(
 }
 
 /**
- * Checks that a full backup can be the starting point for replaying newly archived logs. Returns null if it
- * can, `missing` if its manifest is gone or invalid, and `recipients` if it is encrypted to different keys.
+ * Checks that newly archived logs can be replayed on top of the full backup `id`. Returns null if so, and
+ * otherwise the problem:
+ * - `missing`: the backup's manifest is missing or invalid.
+ * - `recipients`: the backup was encrypted with public keys other than the currently configured ones.
  *
  * @throws TargetError
  */

@@ -1,11 +1,12 @@
-/** Checks a backup before a local restore creates its data directory. */
+/** Checks that a backup is readable and intact before the CLI restores it into a new local cluster. */
 import { missingPartitionsWarning } from '../../core/backup/manifest.js';
 import { parseRestoreSpec } from '../../core/backup/restore-spec.js';
 import { BackupCatalog, formatTimestamp } from '../read/backup-catalog.js';
 import { openTarget } from '../targets/open-target.js';
 
 /**
- * Selects the recovery point of a restore, checks its keys and files, and returns its description.
+ * Checks that a restore can succeed before it starts: a matching backup exists, its files are intact, and the
+ * decryption keys are available. Returns a one-line description of the data that would be restored.
  *
  * @param request - A `RestoreSpec` as JSON.
  * @param warn - Receives findings that do not prevent the restore.

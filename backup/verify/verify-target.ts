@@ -67,9 +67,11 @@ export interface VerifyReport {
 const maxAttempts = 3;
 
 /**
- * Verifies the recovery point that a restore with the same options would select, or all points if
- * `options.all` is set. In the latter case, a failed verification is repeated if retention deleted log files
- * while it ran.
+ * Verifies that the data in a backup target can be restored. By default, it checks only the data that a
+ * restore with the same options would read.
+ *
+ * With `options.all`, it checks all backups and archived logs. The retention policy may delete old log files
+ * during that check, which causes false failures. The check is then repeated.
  *
  * @throws TargetError
  */
@@ -82,7 +84,10 @@ export async function verifyTarget(target: BackupTarget, options: VerifyOptions)
   }
 }
 
-/** Returns whether the oldest restore point of a timeline has been deleted since the target was listed. */
+/**
+ * Returns whether old parts of a log archive have been deleted since the catalog was loaded. It lists each
+ * archive again and checks whether the oldest restore point has changed.
+ */
 async function wasPruned({ target, timelines }: BackupCatalog): Promise<boolean> {
   for (const { directory, restorePoints } of timelines) {
     if (restorePoints.length === 0) continue;
@@ -151,8 +156,9 @@ class Verification {
   }
 
   /**
-   * Verifies all restore point files, and every backup together with the archived log up to the next backup.
-   * Returns the time ranges that can be restored from intact files.
+   * Verifies all backups and archived logs in `timelines`. Each backup is checked together with the log that
+   * was archived between it and the next backup. Returns the time ranges that can be restored from intact
+   * files.
    */
   private async verifyAll(timelines: readonly Timeline[]): Promise<RecoveryWindow[]> {
     const passed: RecoveryPointRef[] = [];
@@ -179,10 +185,11 @@ class Verification {
   }
 
   /**
-   * Verifies a recovery point and caches the result. Returns true if it is intact and its backup is not
-   * partial.
+   * Verifies the backup and archived log files needed to restore `point`, and caches the result. Returns true
+   * if the files are intact and the backup contains all partitions.
    *
-   * @throws CorruptBackupError on the first call for a corrupt recovery point. Later calls return false.
+   * @throws CorruptBackupError if a file is corrupt. Later calls for the same `point` return false instead of
+   *   throwing.
    */
   private async verify(point: RecoveryPointRef): Promise<boolean> {
     const key = formatRecoveryPoint(point);
@@ -239,7 +246,10 @@ async function verifyBackup(
   };
 }
 
-/** Reads every row and idempotency record as a restore does, and returns the number of keys. */
+/**
+ * Reads all the data that a restore of `point` would read, in order to detect corruption. Returns the number
+ * of user keys found.
+ */
 async function countKeys(
   target: BackupTarget,
   point: RecoveryPointRef,

@@ -44,8 +44,8 @@ const backupsPath = '/v1/backups';
 const pollMs = 500;
 const requestTimeoutMs = 5_000;
 /**
- * How long to keep polling for a backup's progress while the controller does not respond, in milliseconds.
- * The backup continues in the meantime, unless the controller has restarted.
+ * How long the CLI keeps polling an unresponsive controller for the progress of a backup before it gives up,
+ * in milliseconds.
  */
 const unreachableTimeoutMs = 30_000;
 const errorClasses = new Map([
@@ -95,7 +95,10 @@ export async function runningClusterId(options: ControllerLookupOptions): Promis
   return backups?.clusterId ?? '';
 }
 
-/** Starts a backup. `--to` must be a local directory that the cluster's processes see at the same path. */
+/**
+ * Asks the controller to start a backup, and returns its initial progress. If `--to` is given, it must be a
+ * directory that the CLI and the cluster's processes can all access under the same path.
+ */
 async function startBackup(controller: string, options: BackupCommandOptions): Promise<BackupProgress> {
   const { to } = options;
   const credentials = credentialsFor(controller, options);
@@ -191,7 +194,13 @@ export interface VerifyBackupOptions extends ConnectionOptions {
   backupIdentity?: string;
 }
 
-/** Makes the key file of `--backup-identity` available to the backup library. Rejects a key given inline. */
+/**
+ * Passes the backup decryption key file given with `--backup-identity` to the backup code, through an
+ * environment variable.
+ *
+ * @throws UsageError if the command line contains a private key instead of a file path, because other users
+ *   of the host could see the key.
+ */
 export function configureDecryptionKey(backupIdentity = ''): void {
   const problem = checkNoInlinePrivateKey();
   if (problem !== '') throw new UsageError(problem);

@@ -28,8 +28,8 @@ export const sharedHelpTexts = {
 };
 
 /**
- * Parses a duration into milliseconds. A unit is required, because bare numbers mean seconds for API TTLs but
- * milliseconds for settings.
+ * Parses a duration argument, such as `15s`, into milliseconds. A number without a unit is rejected as
+ * ambiguous: the HTTP API uses seconds, whereas the server's settings use milliseconds.
  */
 export function parseDuration(text: string): number {
   if (/^\d+$/.test(text)) throw new InvalidArgumentError(`Add a time unit: ${text}s or ${text}ms.`);

@@ -12,7 +12,10 @@ export const completionCommandName = '__complete';
 interface Completions {
   /** For each command, its name and aliases and the words that can follow it. */
   commands: { names: string[]; words: string[] }[];
-  /** Completions before a command has been typed. */
+  /**
+   * The words that shell completion offers before a subcommand has been typed: the subcommand names and the
+   * global options.
+   */
   first: string[];
 }
 
@@ -60,7 +63,12 @@ function kubectlCompletion(program: Command, typed: readonly string[]): string {
   return [...matches, ':4', ''].join('\n');
 }
 
-/** Collects the completion words. `launcherOptions` holds the options of commands that run as separate programs. */
+/**
+ * Collects the subcommand names and options that shell completion offers.
+ *
+ * @param launcherOptions - Additional options by subcommand name. They belong to subcommands such as `start`,
+ *   whose options are parsed by a separate program and are therefore not defined in `program`.
+ */
 function collectCompletions(program: Command, launcherOptions: Record<string, string[]>): Completions {
   const shared = longOptions(program);
   const visible = program.commands.filter((command) => command.name() !== completionCommandName);

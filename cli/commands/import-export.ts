@@ -41,7 +41,10 @@ async function runExport(prefix: string, options: ExportCommandOptions): Promise
   return 'done';
 }
 
-/** Validates a file while copying it, and then imports the copy. Nothing of an invalid file is stored. */
+/**
+ * Runs the `import` command. It first validates the whole input while saving it to a temporary file, and then
+ * imports that file. If the input is invalid, no keys are stored.
+ */
 async function runImport(name: string, options: ImportCommandOptions): Promise<CommandOutcome> {
   const { partial } = options;
   const spool = await InputTempFile.create();

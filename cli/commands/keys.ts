@@ -97,8 +97,9 @@ export function entryToJson({ key, value, version }: Entry<Uint8Array>): object 
 }
 
 /**
- * Runs a write. On Ctrl-C, warns that the outcome is unknown and re-raises SIGINT, so that a calling script
- * stops too.
+ * Runs the write request of a CLI command. If the user presses Ctrl-C meanwhile, prints a warning that the
+ * write may still be applied. The process then terminates by SIGINT, so that a shell script that called it
+ * also stops.
  */
 export async function runInterruptibleWrite<Result>(write: () => Promise<Result>): Promise<Result> {
   const interrupted = () => {

@@ -1,6 +1,7 @@
 /**
- * The `restore PREFIX` command: restores keys from a backup into a running cluster through the client API.
- * Keys that are already restored are skipped, so rerunning the command resumes it.
+ * The `restore PREFIX` command, which restores keys from a backup into a running cluster through the client
+ * API. Keys that have already been restored are skipped, so an interrupted restore can be resumed by running
+ * the command again.
  */
 import { tmpdir } from 'node:os';
 import { Option, type Command } from 'commander';
@@ -77,8 +78,11 @@ async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptio
 }
 
 /**
- * Returns the controller's backup target. A directory target is usable only if the controller is on this
- * host.
+ * Returns the backup location that is configured in the cluster's controller, for use when `--from` is not
+ * given.
+ *
+ * @throws UsageError if no location is found, or if it is a directory and the controller runs on another
+ *   host.
  */
 async function findBackupTarget(options: RestoreKeysOptions): Promise<string> {
   const controller = await findController(options);

@@ -1,4 +1,7 @@
-/** The `start` and `unquarantine` commands, which need the server. The npm package does not include it. */
+/**
+ * The CLI commands `start` and `unquarantine`. Both run the Kvorum server code, which is not included in the
+ * CLI's npm package.
+ */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { Command } from 'commander';

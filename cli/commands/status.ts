@@ -55,7 +55,9 @@ async function status(options: ControllerLookupOptions): Promise<CommandOutcome>
 interface StatusReport {
   view: StatusResponse;
   findings: Diagnostic[];
-  /** Restart safety report, or null if the controller did not provide one. */
+  /**
+   * The controller's report on which workers are safe to restart, or null if the report could not be fetched.
+   */
   restarts: RestartSafetyResponse | null;
 }
 
@@ -87,7 +89,10 @@ async function readStatus(options: ControllerLookupOptions): Promise<StatusRepor
   return { view, findings, restarts: restarts ?? null };
 }
 
-/** Reads the restart safety report, trying each controller because only the active one serves it. */
+/**
+ * Fetches the report on which workers are safe to restart. Only the active controller serves the report, so
+ * each controller address is tried in turn. Returns null if the report cannot be fetched.
+ */
 async function readRestarts(
   controllers: () => Promise<string[]>,
   timeout: number,
@@ -131,7 +136,9 @@ function fetchWorkerStatus<View>(options: ConnectionOptions, path: string, timeo
 }
 
 /**
- * Adds the options that select the current Kubernetes cluster to the command that each diagnostic suggests.
+ * Adds Kubernetes connection flags to the commands that the diagnostics suggest as next steps. The suggested
+ * commands then target the cluster that was just checked. Does nothing if the CLI is not connected through
+ * Kubernetes.
  */
 function withClusterFlags(findings: Diagnostic[], { kubeCluster }: ConnectionOptions): Diagnostic[] {
   if (kubeCluster === undefined) return findings;

@@ -21,8 +21,9 @@ const localEndpoints = 'localhost:7401,localhost:7402,localhost:7403,localhost:7
 type EndpointOptions = Pick<ConnectionOptions, 'endpoint' | 'kubeCluster'>;
 
 /**
- * Returns the worker URLs from the first available source: `--kube`, `--endpoint`, `KVORUM_URL`, or the local
- * default. An unreachable source never falls back to the next.
+ * Returns the URLs of the workers to connect to. They come from the first of these that is set: `--kube`,
+ * `--endpoint`, `KVORUM_URL`, or the default local addresses. The remaining settings are ignored, even if the
+ * chosen workers are unreachable.
  */
 export function resolveEndpoints({ endpoint, kubeCluster }: EndpointOptions): string[] {
   if (kubeCluster !== undefined) return kubeCluster.endpoints;
@@ -52,7 +53,10 @@ export function readToken(): string | undefined {
   throw new UsageError('KVORUM_TOKEN must contain only printable ASCII characters');
 }
 
-/** Returns a custom `fetch` for Kubernetes or a private CA, or undefined to use the built-in one. */
+/**
+ * Returns the `fetch` function that the CLI needs to reach a cluster in Kubernetes, or a cluster with a
+ * private CA. Returns undefined if the built-in `fetch` is sufficient.
+ */
 export function createFetch(options: ConnectionOptions): AgentFetch | undefined {
   const { kubeCluster, ca = readEnvironment('KVORUM_CA') } = options;
   if (kubeCluster !== undefined) return kubeCluster.fetch;
@@ -78,8 +82,10 @@ function readEnvironment(name: string): string | undefined {
 const minBulkTimeoutMs = 50_000;
 
 /**
- * Checks connectivity and returns the per-request timeout in milliseconds. Throws `KvorumError` if the check
- * fails.
+ * Returns the per-request timeout for long-running commands such as `import`, in milliseconds. It first sends
+ * one request with the normal timeout, so that an unreachable cluster is detected quickly.
+ *
+ * @throws KvorumError if that request fails.
  */
 export async function bulkRequestTimeoutMs(options: ConnectionOptions): Promise<number> {
   await whoami(createClient(options));

@@ -39,7 +39,8 @@ export async function findController(options: ControllerLookupOptions): Promise<
 }
 
 /**
- * Returns the controller URL that a worker reports, replacing a loopback address with the worker's host name.
+ * Queries a worker for the controller's URL. If the URL has a loopback address, the address is replaced with
+ * the worker's host name. Returns null if the worker reports no URL.
  */
 async function fetchReportedController(worker: string, fetch: AgentFetch): Promise<string | null> {
   const signal = AbortSignal.timeout(requestTimeoutMs);

@@ -6,7 +6,9 @@ import type { Fetch } from '../../client/src/index.js';
 /** A `fetch` function that resolves to a standard `Response`. */
 export type AgentFetch = (...call: Parameters<Fetch>) => Promise<Response>;
 
-/** The options of an uncached GET request without headers. Add a `signal` to pass them to an `AgentFetch`. */
+/**
+ * `fetch` options for a GET request that has no headers and bypasses caches. The caller must add a `signal`.
+ */
 export const uncachedGetInit = { method: 'GET', headers: {}, redirect: 'manual', cache: 'no-store' } as const;
 
 const bodilessStatuses = new Set([204, 205, 304]);

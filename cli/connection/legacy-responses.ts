@@ -3,7 +3,7 @@
  * release during an upgrade or after a rollback.
  */
 
-/** Current field names by their former name. */
+/** Maps the response field names of release 0.2.0 to their current names. */
 const fieldNames = new Map([
   ['seenBy', 'reportedBy'],
   ['awaited', 'waitingFor'],
@@ -15,7 +15,8 @@ const fieldNames = new Map([
 ]);
 
 /**
- * The values that were renamed after release 0.2.0. Maps `currentFieldName=oldValue` to the current value.
+ * Maps the response field values of release 0.2.0 to their current values. Each key has the form
+ * `field=oldValue`, where `field` is the field's current name.
  */
 const values = new Map<string, string | null>([
   ['waitingFor=nothing', null],

@@ -1,7 +1,8 @@
 /**
- * Defines the cluster metadata that is stored in a data directory, and combines it with the command-line
- * options at each start. If the user has not set a replication factor, it can increase when the cluster is
- * started with more workers.
+ * Defines the metadata that a local cluster stores in its data directory, such as the partition count and the
+ * replication factor. At each start, the stored values are combined with the command-line options.
+ *
+ * Unless the user has set the replication factor, it follows the number of workers, up to three.
  */
 import { desiredReplicationFactor } from '../../core/ring/replication-factor.js';
 
@@ -73,7 +74,10 @@ export function resolveTopology(state: DataDirectoryState, requested: RequestedT
   return { type: 'agreed', metadata };
 }
 
-/** Returns the replication factor that the user set, or null if it follows the number of workers. */
+/**
+ * Returns the replication factor that the user set, either now or at an earlier start. Returns null if the
+ * default applies, which depends on the number of workers.
+ */
 function explicitFactor(requested: number | null, found: ClusterMetadata | null): number | null {
   if (requested !== null) return requested === 0 ? null : requested;
   return found?.replicationFactorChosen === true ? found.replicationFactor : null;

@@ -106,7 +106,10 @@ Examples:
   npm start -- --no-restart --replacement-delay 10s`,
 };
 
-/** Returns the base of the peer ports. Worker N listens on this port plus N. */
+/**
+ * Returns the base port for connections between the processes of a local cluster. Worker N accepts these
+ * connections on the base port plus N.
+ */
 export function peerPortBase(values: Pick<LauncherSettingValues, 'port' | 'peerPort'>): number {
   return values.peerPort === 0 ? values.port + peerPortOffset : values.peerPort;
 }

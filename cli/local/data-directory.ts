@@ -94,7 +94,10 @@ export class DataDirectory {
     return path.join(this.directory, 'logs', `${name}.log`);
   }
 
-  /** Removes the restore source once the restore has completed. */
+  /**
+   * Marks the restore from a backup as complete, by deleting the file that records which backup is being
+   * restored.
+   */
   markRestored(): void {
     rmSync(restoreFile(this.directory), { force: true });
   }
@@ -105,8 +108,8 @@ export class DataDirectory {
 }
 
 /**
- * Returns the source of the directory's unfinished restore, as a JSON-encoded `RestoreSpec`, or '' if there
- * is no such restore. The controller ignores the source once the cluster has been created.
+ * Returns the backup that is being restored into the data directory, as a JSON-encoded `RestoreSpec`. Returns
+ * '' if no restore is in progress.
  */
 function readRestoreSource(directory: string): string {
   const file = restoreFile(directory);

@@ -1,7 +1,9 @@
 /**
- * The deployment ID of a local cluster, which identifies one particular data directory. It is stored in a
- * file together with that file's path, inode and creation time. A directory that was copied, restored or
- * moved therefore gets a new ID at its next start, and its processes cannot join the original cluster.
+ * Manages the deployment ID of a local cluster. The ID distinguishes a data directory from its copies, so
+ * that processes started from a copy cannot join the original cluster.
+ *
+ * The file that stores the ID also records its own path, inode and creation time. If these no longer match at
+ * startup, the directory was copied, restored or moved, and gets a new ID.
  */
 import { closeSync, fstatSync, fsyncSync, openSync, readFileSync, writeSync, statSync } from 'node:fs';
 import path from 'node:path';
@@ -28,7 +30,10 @@ export function ensureDeploymentId(directory: string): string {
   return found !== null && isOriginal(file, found) ? found.home : createDeploymentId(file);
 }
 
-/** Returns null if the file is missing or invalid. Generating a new deployment ID is harmless. */
+/**
+ * Reads the file that stores the deployment ID. Returns null if the file is missing or invalid, in which case
+ * the caller generates a new ID.
+ */
 function readRecord(file: string): DeploymentRecord | null {
   try {
     const record = JSON.parse(readFileSync(file, 'utf8')) as Partial<DeploymentRecord> | null;

@@ -10,7 +10,10 @@ import type { PlannedProcess } from './process-plan.js';
 
 const startingPollMs = 250;
 const steadyPollMs = 2_000;
-/** Maximum wait for replicas to get in sync, so that the welcome message can report full replication. */
+/**
+ * Maximum time by which the startup message is delayed while replicas catch up, in milliseconds. The delay
+ * lets the message report that the cluster is fully replicated.
+ */
 const syncWaitMs = 3_000;
 const stopTimeoutMs = 30_000;
 const closeApiTimeoutMs = 5_000;

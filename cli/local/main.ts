@@ -19,7 +19,10 @@ import { stopOnSighup } from '../../platform/process-lifecycle.js';
 import type { CertificateFiles } from '../../platform/tls/server-certificate.js';
 import { StartupError } from '../../platform/startup-error.js';
 
-/** A second signal within this time is ignored, because the terminal and npm both deliver the same one. */
+/**
+ * Time after a shutdown signal during which further signals are ignored, in milliseconds. One Ctrl-C arrives
+ * twice: from the terminal and from npm.
+ */
 const duplicateSignalMs = 500;
 
 const { values: configured, given, warnings } = readLauncherConfiguration();
@@ -38,8 +41,8 @@ if (portProblem !== null) exitWithProblems([portProblem]);
 
 const { restart, restartDelayMs } = values;
 /**
- * Name of the container in which this process runs, or '' outside a container. PID 1 is taken to indicate a
- * container, and the host name is used as its name.
+ * Name of the container in which this process runs, or '' outside a container. The process is assumed to run
+ * in a container if its PID is 1. The host name then serves as the container name.
  */
 const container = process.pid === 1 ? hostname() : '';
 const requirements = { requiresToken: values.accessPolicyFile !== '', ca: certificate?.ca, container };

@@ -135,7 +135,10 @@ export class ManagedProcess {
   }
 }
 
-/** Returns the reason in a child's `refused` IPC message, or '' for any other message. */
+/**
+ * Extracts the error text from the IPC message that a child process sends when it fails to start. Returns ''
+ * for any other message.
+ */
 export function parseStartupError(message: unknown): string {
   if (typeof message !== 'object' || message === null || !('type' in message)) return '';
   const { type, reason } = message as { type: unknown; reason?: unknown };

@@ -55,7 +55,7 @@ async function tryPort(host: string, port: number): Promise<ListenAddressError |
   }
 }
 
-/** Lowest base port that `findFreeBasePort` tries. The candidates end below Linux's ephemeral port range. */
+/** Lowest port that `findFreeBasePort` tries. */
 const firstPort = 17_400;
 const lastPort = 32_000;
 const maxAttempts = 20;

@@ -33,8 +33,10 @@ export interface PlannedProcess {
 }
 
 /**
- * Returns the plan of each process: the controller's first, then the workers'. `given` contains the settings
- * that the user set explicitly.
+ * Returns the command line and ports of each process in a local cluster: first the controller, then the
+ * workers.
+ *
+ * @param given - The settings that the user set explicitly.
  */
 export function planProcesses(
   values: LauncherSettingValues,

@@ -95,7 +95,8 @@ function formatSuccess(): string {
 }
 
 /**
- * Returns a display that prints each new state, and stops the cluster when the restore completes or fails.
+ * Creates the progress display of `kvorum restore`, which prints what the restore is waiting for. The display
+ * also stops the cluster when the restore completes or fails.
  */
 function createProgressDisplay(): StatusDisplay {
   const printedStates = new Set<string>();
@@ -125,7 +126,10 @@ function createProgressDisplay(): StatusDisplay {
   };
 }
 
-/** Sends the reason for a failure to `test-restore.ts`, if that started this process. */
+/**
+ * Sends the reason for a failed restore to the parent process over IPC. Does nothing if there is no IPC
+ * channel. `test-restore.ts` uses the reason in its report.
+ */
 function notifyParent(reason: string): void {
   process.send?.({ type: 'refused', reason }, () => undefined);
 }

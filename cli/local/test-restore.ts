@@ -124,8 +124,8 @@ function isBackupAtFault(error: unknown): boolean {
 }
 
 /**
- * Copies the selected backup data from a Kubernetes volume to a local directory, and returns that directory.
- * A restore cannot read from such a volume directly.
+ * Copies the backup to be tested from a Kubernetes volume to a temporary directory, and returns that
+ * directory's path. The copy is needed because the restore cannot read the volume directly.
  */
 async function copyToScratch(
   point: Pick<BackupKeyReadRequest, 'store' | 'backup' | 'atMs'>,
@@ -139,8 +139,11 @@ async function copyToScratch(
 }
 
 /**
- * Restores the backup that `source` has opened into a temporary cluster, and compares the cluster's keys with
- * it. Returns the number of keys that were compared.
+ * Restores a backup into a temporary cluster, and checks that the cluster's keys match the backup. Returns
+ * the number of keys checked.
+ *
+ * @param from - The location that contains the backup.
+ * @param source - Reader for the backup's keys.
  */
 async function tryRestore(from: string, source: BackupKeyBatchReader): Promise<number> {
   const { directory: backup, hasLog, instantMs } = source.found;
@@ -168,8 +171,9 @@ async function tryRestore(from: string, source: BackupKeyBatchReader): Promise<n
 }
 
 /**
- * Compares rows with the restored cluster and returns the number compared. Skips keys with a TTL or an owner,
- * which may have expired.
+ * Checks that a batch of keys from the backup has the same values in the restored cluster, and returns the
+ * number of keys checked. Keys that may have expired are skipped: those with a TTL, and those that are
+ * deleted together with another key (their `owner`).
  */
 async function compare(url: string, { rows }: RestoredRowBatch): Promise<number> {
   const permanent = rows.filter((row) => row.ttl === undefined && row.owner === undefined);

@@ -65,7 +65,10 @@ function formatReplicationWarning(
   return `Some keys have fewer than three replicas: ${message}.${remedy}`;
 }
 
-/** Returns the message printed when the cluster reaches three replicas after the welcome message. */
+/**
+ * Returns the message that announces that all keys now have at least three replicas. It is printed only if
+ * the cluster was not yet fully replicated when the startup message appeared.
+ */
 export function formatFullyReplicatedNotice(
   processes: readonly WelcomeMessageInput[],
   container = '',

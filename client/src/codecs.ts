@@ -32,8 +32,8 @@ export interface Codec<Value> {
 }
 
 /**
- * The default codec: UTF-8 strings. Rejects invalid UTF-8, and unpaired surrogates, which would not
- * round-trip.
+ * The default codec, which stores strings as UTF-8. Decoding fails if the bytes are not valid UTF-8. Encoding
+ * fails if the string contains an unpaired UTF-16 surrogate, which UTF-8 cannot represent.
  */
 export const text: Codec<string> = {
   contentType: 'text/plain; charset=utf-8',

@@ -32,7 +32,10 @@ export interface GetOptions extends CallOptions {
   consistency?: 'linearizable' | 'eventual' | undefined;
   /** Lets any replica serve the read, provided that the replica has reached at least this version. */
   minVersion?: string | undefined;
-  /** Reads this earlier version. Throws an error with the code `history-compacted` if it has been compacted. */
+  /**
+   * An earlier version of the key to read instead of the current one. If the cluster no longer retains that
+   * version, the read throws an error with the code `history-compacted`.
+   */
   version?: string | undefined;
 }
 
@@ -43,8 +46,12 @@ export interface WriteOptions {
   /** Writes only if the key has this version. */
   ifMatch?: string;
   /**
-   * The TTL in seconds; fractions are allowed. `keep` preserves the current expiry time or owner, and fails
-   * with a `ConflictError` if the key does not exist. Without `ttl` and `owner`, the key becomes permanent.
+   * The key's TTL in seconds; fractions are allowed.
+   *
+   * Pass `keep` to leave the key's current expiry time or `owner` setting unchanged. With `keep`, the write
+   * throws a `ConflictError` if the key does not exist.
+   *
+   * If neither `ttl` nor `owner` is set, the key never expires.
    */
   ttl?: number | 'keep' | undefined;
   /**
@@ -57,7 +64,10 @@ export interface WriteOptions {
 /** Options for {@link Collection.put}. */
 export interface PutOptions extends CallOptions, WriteOptions {}
 
-/** Options that give a key a new TTL or owner, for operations that preserve both by default. */
+/**
+ * Options that change when a key expires. They are accepted by operations such as `update`, which otherwise
+ * leave the key's expiry unchanged.
+ */
 export interface ExpiryOptions {
   /** A new TTL in seconds. */
   ttl?: number | undefined;

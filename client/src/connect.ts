@@ -22,8 +22,8 @@ export interface ConnectOptions {
 }
 
 /**
- * Default timeout per call, in milliseconds. A worker can take five seconds to respond with 503, and this
- * timeout leaves time to retry after that.
+ * Default timeout per client call, in milliseconds. A worker may take five seconds to respond with 503, so
+ * the timeout is long enough for a retry after such a response.
  */
 const defaultTimeoutMs = 15_000;
 

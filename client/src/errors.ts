@@ -1,6 +1,6 @@
 /**
- * Error classes of the client. Each class calls for a different reaction, and `applied` states whether a
- * failed write may have taken effect.
+ * Error classes of the client library. Errors are grouped into classes by how the caller should handle them.
+ * The `applied` property of each error states whether the failed write may have taken effect.
  */
 
 /** The effect of a failed call: `nothing` was applied, or it is `unknown` whether a write took effect. */

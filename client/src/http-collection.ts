@@ -99,8 +99,11 @@ export class HttpCollection<Value> implements Collection<Value> {
   }
 
   /**
-   * Sends a single-key request and records its version in the session. After a failed write, the session
-   * reads the key from the primary, because the write may have been applied.
+   * Sends a request for a single key.
+   *
+   * If this collection is a read-your-writes session, the key's version in the response is recorded for later
+   * reads. A failed write may still have been applied with an unknown version, so the next read of that key
+   * is sent to the primary.
    */
   async send(call: TransportCall): Promise<ParsedResponse> {
     // Strip the query parameters that follow the key.
@@ -144,8 +147,8 @@ export class HttpCollection<Value> implements Collection<Value> {
   }
 
   /**
-   * Returns the request target of a key. Uses the query form, because a path such as `a/../b` would be
-   * normalized.
+   * Returns the URL path and query for requests about `key`. The key is passed as a query parameter, because
+   * URL normalization would alter a key such as `a/../b` in the path.
    */
   keyTarget(key: string): string {
     // JavaScript callers can pass other types, which would be coerced to keys such as `undefined`.
@@ -159,7 +162,11 @@ export class HttpCollection<Value> implements Collection<Value> {
     throw invalidRequestError('A key must be a well-formed string', 'malformed-key');
   }
 
-  /** @throws {@link InvalidValueError} that names `key` if the codec rejects the bytes. */
+  /**
+   * Decodes stored bytes with the collection's codec.
+   *
+   * @throws {@link InvalidValueError} if decoding fails. The error message includes `key`.
+   */
   async decodeValue(stored: Uint8Array, key?: string): Promise<Value> {
     try {
       return await this.codec.decode(stored);
@@ -170,7 +177,11 @@ export class HttpCollection<Value> implements Collection<Value> {
     }
   }
 
-  /** @throws {@link InvalidValueError} if the codec rejects the value. */
+  /**
+   * Encodes a value with the collection's codec.
+   *
+   * @throws {@link InvalidValueError} if encoding fails.
+   */
   async encodeValue(value: Value): Promise<string | Uint8Array> {
     try {
       const encoded = await this.codec.encode(value);
@@ -183,7 +194,12 @@ export class HttpCollection<Value> implements Collection<Value> {
   }
 }
 
-/** @throws {@link InvalidRequestError} for options that would silently change the meaning of a write. */
+/**
+ * Rejects write options that would otherwise be ignored silently: options with outdated names, and an
+ * `ifMatch` that is present but not a string.
+ *
+ * @throws {@link InvalidRequestError}
+ */
 export function validateWriteOptions(options: WriteOptions): void {
   rejectLegacyOptions(options);
   // `ifMatch: found?.version` for an absent key must not become an unconditional write.

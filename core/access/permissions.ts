@@ -1,6 +1,8 @@
 /**
- * Permission checks. Access rules only allow, and they are additive. For each verb, they are merged into a
- * sorted list of disjoint, non-adjacent key ranges, so a range is allowed exactly if one of them contains it.
+ * Checks the permissions of a request against access rules. Rules can only grant access, never deny it.
+ *
+ * For each verb, such as `read`, the key ranges of all rules are sorted, and ranges that overlap or touch are
+ * merged. A request is allowed if one merged range contains all of the keys that it requests.
  */
 import { rangeBoundAfterKey, type KeyRange } from '../protocol/model/key-range.js';
 

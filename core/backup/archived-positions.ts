@@ -23,20 +23,22 @@ export interface RestorePointDraft {
   partitions: ArchivedPosition[];
   files: ArchivedLogFile[];
   /**
-   * True if the restore point is the first of a gap-free range, so that it does not depend on earlier ones.
+   * True if this restore point is the first in the log archive, or the first after a gap. It then does not
+   * depend on earlier restore points.
    */
   isFirst: boolean;
   gaps: number;
   /**
-   * The last archived log position of each partition. It may be later than the position to which the restore
-   * point restores.
+   * Sequence number of the last archived log entry, indexed by partition. Archiving continues while a restore
+   * point is prepared, so this entry may be newer than the restore point.
    */
   throughSeqs: number[];
 }
 
 /**
- * Maximum number of archived log files that one restore point may list. It is exceeded only after days
- * without a restore point. The files are then abandoned, which leaves a gap in the log archive.
+ * Maximum number of archived log files that may accumulate for the next restore point. The limit is reached
+ * only if no restore point is written for days. The accumulated files are then never used, which leaves a gap
+ * in the log archive.
  */
 const filesMax = 20_000;
 
@@ -45,12 +47,20 @@ export class ArchivedPositionTracker {
   private files: ArchivedLogFile[] = [];
   /** Number of times that a partition's log was compacted before its entries were archived. */
   lossCount = 0;
-  /** Number of gaps so far, counted across all partitions. Each gap starts a new contiguous log range. */
+  /**
+   * Number of gaps (missing log entries) in the log archive so far, across all partitions. The start of a new
+   * archive also counts as a gap.
+   */
   private gaps = 0;
   /** Value of the `gaps` counter when the latest restore point was written, used to detect new gaps. */
   private recordedGaps = 0;
 
-  /** @param latest - Positions of the latest restore point, or null to start a new archive. */
+  /**
+   * Creates a tracker of how far each partition's log has been archived.
+   *
+   * @param latest - The log positions in the latest restore point, from which archiving resumes. Null starts
+   *   a new archive.
+   */
   constructor(partitionCount: number, latest: LatestRestorePoint['partitions'] | null) {
     this.partitionStates = Array.from({ length: partitionCount }, (_, partition) => {
       // -1 means that the position is not known yet.
@@ -70,8 +80,8 @@ export class ArchivedPositionTracker {
   }
 
   /**
-   * Records that a worker archives the partition's log entries after `afterSeq`. If earlier entries have not
-   * been archived, the archive has a gap, which is counted.
+   * Records that a worker has started to archive a partition's log after sequence number `afterSeq`. If the
+   * archive ends before `afterSeq`, the entries in between are missing, and a gap is recorded.
    */
   recordStart(partition: number, afterSeq: number): void {
     const state = this.partitionStates[partition];
@@ -98,8 +108,8 @@ export class ArchivedPositionTracker {
   }
 
   /**
-   * Starts a new gap-free range of the log archive at the positions archived so far. Later restore points do
-   * not depend on any file that has already been written.
+   * Restarts the log archive at each partition's current archived position, as if there were a gap. Future
+   * restore points then do not depend on any file written so far.
    */
   restart(): void {
     this.files = [];
@@ -108,10 +118,12 @@ export class ArchivedPositionTracker {
   }
 
   /**
-   * Returns whether every partition's log has been archived up to its position in the given consistent cut.
-   * - `reached`: all partitions are archived that far.
+   * Checks whether the log archive contains all entries up to a consistent cut (one log position per
+   * partition).
+   *
+   * - `reached`: every partition is archived up to the cut.
    * - `waiting`: some partitions are not archived that far yet.
-   * - `passed`: the cut precedes a gap in the archive, and can never be used.
+   * - `passed`: the archive has a gap after the cut, so the cut can never become a restore point.
    */
   checkCut({ positions }: Pick<ConsistentCut, 'positions'>): 'waiting' | 'reached' | 'passed' {
     if (positions.some(({ partition, seq }) => (this.partitionStates[partition]?.sinceSeq ?? 0) > seq))
@@ -126,8 +138,8 @@ export class ArchivedPositionTracker {
   }
 
   /**
-   * Builds the content of the restore point for a consistent cut. Every partition must already be archived up
-   * to its position in the cut (see `checkCut`).
+   * Builds the content of the next restore point from the given log positions, one per partition. Call it
+   * only after `checkCut` has returned `reached` for these positions.
    */
   draft({ positions }: Pick<ConsistentCut, 'positions'>): RestorePointDraft {
     const isFirst = this.gaps > this.recordedGaps;

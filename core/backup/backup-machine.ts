@@ -97,8 +97,9 @@ interface PartitionState {
   files: BackupFile[];
   position: ConsistentCutPosition | null;
   /**
-   * True if the worker finished backing up the partition and then stopped following its log. If the backup's
-   * end position (the consistent cut) moves later, the partition must be read again.
+   * True if the worker disconnected or failed after it had finished backing up this partition. Its files
+   * remain valid, but it cannot add newer log entries. If the backup later needs such entries, the partition
+   * is backed up again from scratch.
    */
   isDropped: boolean;
 }
@@ -109,8 +110,9 @@ interface PartitionState {
  */
 const primaryWaitMs = 60_000;
 /**
- * Number of failures after which a partition may be omitted from the backup. The failures must also span at
- * least `failingMs`, because the backup target may be only temporarily unreachable or slow.
+ * Number of failed attempts to back up a partition that are tolerated before the partition is omitted from
+ * the backup. Attempts still continue until `failingMs` has passed since the first failure, because the
+ * backup storage may be only temporarily unavailable.
  */
 const failuresMax = 8;
 const failingMs = 1_800_000;
@@ -133,8 +135,8 @@ export class BackupStateMachine {
   private isTakingCut = false;
   private cut: ConsistentCut | null = null;
   /**
-   * Why the partitions cannot be backed up as of a single moment, which makes the backup partial. '' if there
-   * is no such problem.
+   * The reason why the backup is partial, or '' if it is not. A backup is partial if it lacks partitions, or
+   * if its partitions do not all reflect the same moment.
    */
   private noCutReason = '';
   /**
@@ -143,7 +145,10 @@ export class BackupStateMachine {
    */
   private finishing = false;
   private finishingSince = 0;
-  /** Number of the current round of `finish` commands. Responses to earlier rounds are ignored. */
+  /**
+   * Counter that is incremented each time the workers are told to finish the backup. Workers echo the value,
+   * so that responses to earlier `finish` commands can be ignored.
+   */
   private round = 0;
   private publisher: WorkerId | null = null;
   private manifest: Manifest | null = null;
@@ -315,8 +320,10 @@ export class BackupStateMachine {
   }
 
   /**
-   * Returns the data files to list in the backup's manifest. Each file of log entries is listed only for the
-   * partitions that the worker that wrote it has finished.
+   * Returns the data files to list in the backup's manifest.
+   *
+   * A file of log entries can cover several partitions. Its manifest entry includes a partition only if the
+   * worker that wrote the file also completed that partition's backup.
    */
   private files(): BackupFile[] {
     const finished = new Map<WorkerId, Set<number>>();
@@ -374,7 +381,10 @@ export class BackupStateMachine {
     else this.end('Partial', this.manifest.reason, wallMs);
   }
 
-  /** Handles a closed connection. The worker has discarded its session state. */
+  /**
+   * Handles a worker's disconnection during a backup. The worker discards its backup state when it
+   * disconnects, so its unfinished partitions must be backed up again.
+   */
   disconnected(worker: WorkerId, now: number): void {
     if (this.isFinished) return;
     // The manifest may or may not have been written. Another worker writes it again, which is safe.
@@ -408,8 +418,8 @@ export class BackupStateMachine {
   }
 
   /**
-   * Discards the consistent cut (the log positions at which the backup ends). Call it when a partition must
-   * be read again, because the new rows may be newer than the cut.
+   * Discards the log positions at which the backup was going to end, so that new ones are chosen. Call it
+   * when a partition must be read again, because the rows read then may be newer than the old positions.
    */
   private discardCut(now: number): void {
     this.isTakingCut = false;

@@ -51,8 +51,9 @@ const files = list(file, filesMax);
 /** Command to back up the listed partitions: their current rows, and every log entry committed afterwards. */
 const archive = struct({ ...targetLocationFields, id, partitions });
 /**
- * Command to complete the backup of each listed partition by storing its committed log entries up to position
- * `seq`. The worker's replica may not have reached `seq` yet. 0 means the replica's current position.
+ * Command that makes a worker finish its part of a backup. For each partition in `items`, the worker stores
+ * the committed log entries up to sequence number `seq`, which its replica may not have reached yet. A `seq`
+ * of 0 means the replica's current position.
  */
 const finish = struct({ run: identifierCodec, round: u32, items: positions });
 /** Command to check that the files listed in the manifest exist in the target, then write the manifest. */
@@ -61,8 +62,8 @@ const publish = struct({ ...targetLocationFields, id, manifest: bytes(messageByt
 const end = struct({ run: identifierCodec });
 const counts = { last: u32, hourly: u32, daily: u32, weekly: u32, monthly: u32, yearly: u32 };
 /**
- * Command to list the cluster's backups. Controllers of older releases, which lack the `prune` command, also
- * send retention counts in `keep`.
+ * Command that makes a worker list the cluster's backups. Controllers of older releases also use it to delete
+ * old backups, by setting `keep`. Current controllers use the `prune` command for that.
  */
 const survey = struct({
   ...targetLocationFields,
@@ -74,8 +75,8 @@ const survey = struct({
   logMs: optional(timeCodec),
 });
 /**
- * Command to apply the retention policy in `keep`: delete the backups that it no longer retains, and list the
- * rest. Only workers that advertise the `rpo` capability understand this command.
+ * Command that makes a worker delete the backups that the retention policy `keep` no longer retains, and list
+ * the remaining backups. Workers of older releases (without the `rpo` capability flag) do not support it.
  */
 const prune = struct({
   ...targetLocationFields,
@@ -119,7 +120,10 @@ const surveyed = struct({
   run: identifierCodec,
   reason: ascii(512),
   backups: list(summary, 10_000),
-  /** IDs of the backups that this command has expired, by removing their manifests. */
+  /**
+   * IDs of the backups that this command removed under the retention policy. Only their manifests are removed
+   * now. Their data files are deleted later.
+   */
   expired: list(id, 10_000),
 });
 

@@ -28,7 +28,10 @@ import type { ConsistentCutReport } from './consistent-cut-message.js';
 export interface ConsistentCutDependencies {
   /** Returns the ring, or null if the controller has no usable one. */
   record: () => RingRecord | null;
-  /** Returns the ID of the worker's current boot, or '' if no heartbeat has been received. */
+  /**
+   * Returns the ID of the worker's current process, which changes at every restart. Returns '' if the worker
+   * has not sent a heartbeat yet.
+   */
   runIdOf: (worker: WorkerId) => string;
   send: (worker: WorkerId, request: ControlRequest) => void;
 }
@@ -43,10 +46,16 @@ interface Attempt {
   primaries: WorkerId[];
   /** Primaries that have not yet responded to the latest request. */
   pending: Set<WorkerId>;
-  /** Positions from each primary's first response. */
+  /**
+   * The log positions that each primary reported when it paused writes. If a primary responds more than once,
+   * its first response is kept.
+   */
   positions: Map<WorkerId, Positions>;
   partitionCount: number;
-  /** Monotonic and wall-clock time at which writes were resumed, or null if they are still paused. */
+  /**
+   * Time at which the controller told the primaries to resume writes, or null while writes are paused. `at`
+   * is monotonic time and `wallMs` is Unix time, both in milliseconds.
+   */
   resumed: { at: number; wallMs: number } | null;
 }
 

@@ -1,8 +1,9 @@
 /**
- * Messages between the controller and a worker for taking a consistent cut (see `consistent-cut.ts`).
+ * Messages with which the controller obtains a consistent cut for a backup: one log position per partition,
+ * all from the same moment.
  *
- * `hold` pauses the sequencing of new writes and requests the positions of all partitions that the worker
- * leads. `resume` resumes writes and requests confirmation of those positions.
+ * `hold` makes a worker pause new writes and report the log positions of the partitions for which it is the
+ * primary. `resume` makes the worker resume writes and confirm those positions.
  */
 import { partitionListCodec } from '../protocol/wire/message-fields.js';
 import { ascii, safeIntegerCodec, struct, u16, stringEnum, type CodecValue } from '../protocol/wire/wire.js';

@@ -1,9 +1,9 @@
 /**
- * Types and timeouts for a consistent cut (`ConsistentCut`): one log position per partition, all from the same moment.
+ * Types and timeouts for a consistent cut: one log position per partition, all taken at the same moment.
+ * Backups use a cut as their end point.
  *
- * A write at or below the cut cannot depend on a write above it, because every write that was acknowledged
- * before it started is also at or below the cut. Restoring up to a cut therefore yields a state that the
- * cluster really had.
+ * If a cut includes a write, it also includes every write that was acknowledged before that write started, in
+ * any partition. Restoring to a cut therefore yields a state that the cluster really had.
  */
 
 export interface ConsistentCutPosition {
@@ -33,8 +33,8 @@ export const writePauseMs = 50;
  */
 export const maxWritePauseMs = 2_000;
 /**
- * Error text that a worker returns if its write pause timed out before the controller asked it to resume.
- * Workers of other releases send this exact text, so it must not change.
+ * Error text that a worker returns if it paused writes for a backup, and the pause timed out before the
+ * controller ended it. Workers of other releases send this exact text, so it must not change.
  */
 export const writePauseExpiredReason = 'it had to let its writes go';
 /**

@@ -1,7 +1,9 @@
 /**
- * Wire format for key restores, in which a worker writes keys from a backup into its own running cluster as a
- * client would. The worker stops when the controller that sent the command disconnects. The next controller
- * resumes the restore, possibly on another worker.
+ * Wire format for key restores. A key restore copies keys from a backup into the running cluster: one worker
+ * reads the backup and writes the keys like an ordinary client.
+ *
+ * The worker stops if the controller disconnects. The next controller resumes the restore, possibly on
+ * another worker.
  */
 import { identifierCodec, keyCodec } from '../protocol/wire/message-fields.js';
 import {
@@ -34,7 +36,10 @@ const work = struct({
   /** Whether an existing key with a different value is kept or overwritten. */
   existing: stringEnum(['keep', 'replace']),
   isDryRun: boolean,
-  /** Number of partitions to skip, because their keys were restored before the restore was interrupted. */
+  /**
+   * Number of the backup's partitions that are already restored. A restore that resumes after an interruption
+   * skips them.
+   */
   from: u32,
 });
 

@@ -19,8 +19,9 @@ interface PartitionState {
 export interface AssignedPartition {
   partition: number;
   /**
-   * True if every candidate worker has already failed to archive the partition. The assigned worker must then
-   * proceed even if its log lacks some entries, which leaves a gap in the archive.
+   * True if every eligible worker has already failed to archive this partition's log. The assigned worker
+   * must then archive the entries that it has, even if older ones are missing and this leaves a gap in the
+   * archive.
    */
   isLastResort: boolean;
 }

@@ -33,14 +33,18 @@ export interface LogArchiveOptions {
   run: string;
   /** The backup target: a `TargetSpec` serialized as ASCII JSON. */
   target: string;
-  /** Directory of this cluster incarnation, relative to the target. */
+  /**
+   * Directory that contains this cluster's backups and log archive, relative to the root of the backup
+   * storage.
+   */
   directory: string;
   release: string;
-  /** Timeline number. See `RestorePoint.branch`. */
-  branch: number;
   /**
-   * The recovery point objective: each restore point should be written before the previous one is this old.
+   * Number that changes whenever an administrator confirms a data loss. It keeps log entries archived before
+   * and after the loss apart.
    */
+  branch: number;
+  /** Target interval between restore points, in milliseconds. This is the recovery point objective (RPO). */
   everyMs: number;
   cut: ConsistentCutProvider;
 }
@@ -62,7 +66,10 @@ interface Writing {
   resendAt: number;
 }
 
-/** Collects the files that workers archived for the previous controller. */
+/**
+ * State of log archiving after a controller change: the new controller waits for the workers to report the
+ * log files that they stored for the previous controller.
+ */
 interface Gathering {
   type: 'gathering';
   requested: Set<WorkerId>;
@@ -72,13 +79,13 @@ interface Gathering {
 }
 
 /**
- * The state in which the log positions of the next restore point (`cut`) are known, and the controller waits
- * for the workers to archive their logs up to them.
+ * State of log archiving in which the controller waits before writing a restore point. The workers must first
+ * archive each partition's log up to its position in `cut`.
  */
 interface Reaching {
   type: 'reaching';
   cut: ConsistentCut;
-  /** The workers that were asked to store their current file. */
+  /** The workers that were told to close and upload the log archive file that they are writing. */
   requested: Set<WorkerId>;
   since: number;
 }
@@ -86,7 +93,10 @@ interface Reaching {
 type Step = Gathering | { type: 'resting' } | { type: 'taking' } | Reaching | Writing;
 
 const retryMs = 5_000;
-/** Time after which a restore point stops waiting for a replica that is out of sync. */
+/**
+ * Time that a restore point waits for a partition's log to be archived, in milliseconds. After that, if the
+ * archiving worker's replica is lagging, the partition is reassigned to an in-sync replica.
+ */
 const laggingMs = 5_000;
 const responseTimeoutMs = 120_000;
 /**
@@ -100,7 +110,10 @@ export class LogArchiveCoordinator {
   private assignment = new LogArchiveAssignment(0);
   /** Archived positions, or null until the latest restore point has been looked up. */
   private positions: ArchivedPositionTracker | null = null;
-  /** Describes the gap-free part of the log archive that ends at the latest restore point. */
+  /**
+   * The number and time of the latest restore point, and the point since which the log archive has had no
+   * gaps.
+   */
   private range: RangeState = { number: 0, first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0 };
   private lookupWorker: WorkerId | null = null;
   private lookupAt = -Infinity;
@@ -111,8 +124,8 @@ export class LogArchiveCoordinator {
   /** Message that describes the latest problem, or '' if there is none. */
   reason = '';
   /**
-   * ID of the latest full backup that the archived log extends, or '' if none is known. Workers check that
-   * this backup is still usable whenever they write a restore point.
+   * ID of the latest full backup on top of which the archived log can be replayed, or '' if none is known. A
+   * worker checks that this backup is still usable whenever it writes a restore point.
    */
   baseId = '';
   /**
@@ -122,10 +135,11 @@ export class LogArchiveCoordinator {
   refusedSince: number | null = null;
   private startedAt = 0;
   /**
-   * Counters of the requests for an immediate restore point (see `requestRestorePoint`):
-   * - `made`: all requests.
-   * - `started`: the requests made before work on the current restore point began.
-   * - `served`: the requests that a written restore point has satisfied.
+   * Counters that track calls to `requestRestorePoint`:
+   *
+   * - `made`: total number of calls.
+   * - `started`: value of `made` when work on the current restore point began.
+   * - `served`: number of calls for which a restore point has been written.
    */
   private readonly requests = { made: 0, started: 0, served: 0 };
   private breakCount = 0;
@@ -138,8 +152,8 @@ export class LogArchiveCoordinator {
   }
 
   /**
-   * Start time of the current contiguous log range, or 0 if there is no restore point. Older backups cannot
-   * be rolled forward to the latest restore point.
+   * Time since which the log archive has had no gaps, in milliseconds since the Unix epoch, or 0 if there is
+   * no restore point. The archived log cannot bring a backup from before this time up to date.
    */
   get sinceMs(): number {
     return this.range.sinceMs;
@@ -385,9 +399,11 @@ export class LogArchiveCoordinator {
   }
 
   /**
-   * Returns whether a restore point is part of the cluster's current history, so that archiving can resume
-   * from it. It is not if a data loss was confirmed since. Nor is it if its position is beyond the end of a
-   * primary's log, which means that the cluster was rolled back.
+   * Returns whether log archiving can resume from an existing restore point. It cannot in these cases:
+   *
+   * - An administrator has confirmed a data loss since the restore point was written.
+   * - The restore point has a different number of partitions than the cluster.
+   * - A primary's log ends before the restore point, which means that the cluster was rolled back.
    */
   private isOnTimeline(
     { branch, partitions }: LatestRestorePoint,
@@ -420,8 +436,9 @@ export class LogArchiveCoordinator {
   }
 
   /**
-   * Handles a report that the previous restore point is missing from the backup target. Other files may be
-   * missing too, so the archive starts over after a gap.
+   * Handles a worker's report that the previous restore point has disappeared from the backup storage.
+   * Archived log files may have disappeared too, so the log archive is restarted and future restore points do
+   * not depend on older files.
    */
   private broken({ number }: LogArchiveReportOf<'broken'>, now: number): void {
     if (this.step.type !== 'writing' || this.step.restorePoint.number !== number) return;

@@ -1,8 +1,9 @@
 /**
- * Wire format of the controller's log archive commands and of the workers' reports.
+ * Wire format for log archiving, which continuously copies committed log entries to the backup storage.
+ * Defines the controller's commands and the workers' reports.
  *
- * When the controller's connection closes, a worker keeps archiving for a while, and the next controller
- * collects the results with `gather`.
+ * If the controller disconnects, a worker keeps archiving for a limited time. The next controller sends the
+ * `gather` command to learn which files were stored.
  */
 import { identifierCodec, messageBytesMax, partitionNumberCodec } from '../protocol/wire/message-fields.js';
 import {
@@ -35,20 +36,23 @@ const positions = list(struct({ partition: partitionNumberCodec, seq: safeIntege
 const startPosition = struct({ partition: partitionNumberCodec, seq: safeIntegerCodec, takesGap: boolean });
 
 /**
- * Command with which a new controller takes over log archiving. The worker stores the entries that it
- * buffered for the previous controller, reports all stored files, and stops archiving its partitions.
+ * Command that a newly started controller sends to take over log archiving from the previous controller. The
+ * worker uploads its buffered log entries, reports the files that it has stored, and stops archiving.
  */
 const gather = struct(location);
 /**
- * Command to start archiving the committed log entries of each listed partition after position `seq`.
+ * Command that makes a worker start archiving the committed log entries of each listed partition, beginning
+ * after sequence number `seq`.
  *
- * A worker that has already compacted those entries rejects the partition. If `takesGap` is set, no other
- * replica has them either, and the worker continues after the gap instead.
+ * If the worker has already compacted some of these entries, it rejects the partition. If the item's
+ * `takesGap` flag is set, it skips the missing entries instead. The controller sets the flag when no other
+ * replica can provide them.
  */
 const follow = struct({ ...location, items: list(startPosition, partitionsMax) });
 /**
- * Command to close and store the log file being written, as soon as it contains each listed partition up to
- * position `seq`. If `items` is empty, the file is stored immediately.
+ * Command that makes a worker close and upload the log archive file that it is writing. The worker first
+ * waits until the file contains each partition in `items` up to sequence number `seq`. If `items` is empty,
+ * it does not wait.
  */
 const seal = struct({ run: identifierCodec, items: positions });
 /** Fields of the commands that write a restore point. `content` is a `RestorePoint` as ASCII JSON. */
@@ -60,12 +64,16 @@ const markFields = {
 };
 const mark = struct(markFields);
 /**
- * Command to write a restore point after checking that the files on which it depends still exist. Workers
- * without the `rpo` capability are sent the `mark` command instead, which omits the check.
+ * Command that makes a worker write a restore point, after checking that the files needed to restore to it
+ * still exist. Workers of older releases (without the `rpo` capability flag) receive the `mark` command
+ * instead, which skips the check.
  */
 const checkedMark = struct({
   ...markFields,
-  /** Whether the restore point follows the previous one without a gap. If so, the previous one must exist. */
+  /**
+   * True if the log archive has no gap between the previous restore point and this one. The worker then
+   * checks that the previous restore point's file still exists.
+   */
   continues: boolean,
   /** ID of the latest base backup, or '' if none is known. */
   base: ascii(64),
@@ -91,8 +99,8 @@ export type LogArchiveCommandOf<T extends LogArchiveCommand['type']> = Extract<
 >;
 
 /**
- * Reports that the worker archives each listed partition after position `seq`. It is sent when archiving
- * starts, and again after a gap.
+ * A worker's report that it has started to archive the log of each partition in `items`, beginning after
+ * sequence number `seq`. The worker sends the report again whenever it has to skip missing entries.
  */
 const following = struct({ run: identifierCodec, items: positions });
 /**
@@ -109,7 +117,10 @@ const stored = struct({
   bytes: safeIntegerCodec,
   sha256: ascii(64),
   rows: safeIntegerCodec,
-  /** For each range, the file contains all committed entries in (`afterSeq`, `throughSeq`]. */
+  /**
+   * The log entries in the file. Each item covers one partition's committed entries with sequence numbers
+   * greater than `afterSeq`, up to and including `throughSeq`.
+   */
   ranges: list(
     struct({ partition: partitionNumberCodec, afterSeq: safeIntegerCodec, throughSeq: safeIntegerCodec }),
     rangesMax,
@@ -138,8 +149,8 @@ const latest = struct({
   ),
 });
 /**
- * Reports that the worker has listed all log files that it archived for the previous controller. It completes
- * the `gather` command.
+ * A worker's final response to the `gather` command. It signals that the worker has reported every log
+ * archive file that it stored for the previous controller.
  */
 const gathered = struct({ run: identifierCodec });
 /**

@@ -23,12 +23,15 @@ export interface BackupFile {
    * committed while the backup was running.
    */
   kind: 'partition' | 'tail';
-  /** The partitions to restore from this file. Any data of other partitions in the file is ignored. */
+  /**
+   * The partitions to restore from this file. The file may also contain data of other partitions, which a
+   * restore ignores.
+   */
   partitions: number[];
   bytes: number;
   /** SHA-256 of the file as stored, in hexadecimal. */
   sha256: string;
-  /** Number of rows, or of changes in a tail file. */
+  /** Number of records in the file: rows for a `partition` file, or logged changes for a `tail` file. */
   rows: number;
   /**
    * For a file of rows, the partition's commit position when the rows were read. 0 for a file of log entries.
@@ -43,7 +46,10 @@ export interface Manifest {
   clusterId: string;
   life: string;
   id: string;
-  /** A `partial` backup lacks a consistent cut or some partitions, and is restored only if selected by ID. */
+  /**
+   * `good` if the backup contains all partitions as of a single moment, and `partial` otherwise. A partial
+   * backup is restored only if the user selects it by ID.
+   */
   outcome: 'good' | 'partial';
   /** Reason why the backup is partial, or '' if it is complete. */
   reason: string;
@@ -55,14 +61,20 @@ export interface Manifest {
    * Unix epoch. 0 if no such time was requested.
    */
   keepUntilMs: number;
-  /** The ring's data format version, which determines what the files may contain. */
+  /**
+   * The cluster's data format version at the time of the backup. It determines which kinds of data the files
+   * may contain.
+   */
   dataFormat: number;
   partitionCount: number;
-  /** Upper bound of all epochs allocated in the cluster so far. */
+  /**
+   * Upper bound of the replication epochs that the cluster had allocated at the time of the backup. A
+   * restored cluster starts above it, so that no epoch is reused.
+   */
   highestEpoch: number;
   /**
-   * The moment whose state all partitions of the backup reflect (the consistent cut), or null if the
-   * partitions do not reflect a single moment.
+   * The single moment at which the backup captured all partitions, in milliseconds since the Unix epoch. Null
+   * if the partitions were captured at different moments.
    */
   mark: { wallMs: number } | null;
   /** Final log position of each partition in the backup. */

@@ -1,12 +1,12 @@
 /**
- * Encoding of backup metadata: JSON objects with a checksum.
+ * Encodes backup metadata, such as manifests, as JSON objects with a checksum.
  *
- * The `checksum` member is the CRC-32 of all other members, serialized as compact ASCII JSON. It therefore
- * covers members that this release does not know, and readers that predate it ignore it. It detects
- * accidental corruption, not tampering.
+ * The `checksum` property is the CRC-32 of all other properties, serialized as compact ASCII JSON. Any
+ * release can therefore verify it, even if the object has properties that the release does not know. The
+ * checksum detects accidental corruption, not tampering.
  */
 
-/** A manifest, restore point or pointer is corrupt or has an unsupported format. */
+/** Thrown if a backup metadata file, such as a manifest, is corrupt or has an unsupported format. */
 export class InvalidMetadataError extends Error {
   override readonly name = 'InvalidMetadataError';
 }
@@ -21,9 +21,11 @@ export interface MetadataSchema {
   /** Validators by member name. */
   checks: Record<string, JsonValidator>;
   /**
-   * The JSON properties allowed in legacy documents, which have no checksum. Never extend this list. It
-   * ensures that a newer document whose `checksum` property name is corrupt is rejected, instead of being
-   * accepted as a legacy document.
+   * The only JSON properties that a document without a checksum may have. Older releases wrote such
+   * documents. Never extend this list.
+   *
+   * If corruption changes the name of the `checksum` property, a document appears to have no checksum. It is
+   * still rejected, because the changed name is not in this list.
    */
   uncheckedMembers: readonly string[];
 }

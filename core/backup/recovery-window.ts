@@ -1,6 +1,8 @@
 /**
- * Computes the points in time to which a cluster can be restored: the cut of each backup, and any time
- * between a backup and the latest restore point that the log archive reaches from it. Times that are
+ * Computes the points in time to which a cluster can be restored.
+ *
+ * Each full backup provides the moment that it captured. Replaying the archived log on top of a backup
+ * provides later times, up to the last restore point before a gap in the log archive. Times that are
  * ambiguous or fall into a gap are rejected.
  */
 import type { StoredBackup } from './select-recovery-point.js';
@@ -17,7 +19,10 @@ export interface RestorePointFile {
 
 /** A contiguous log range: restore points with no entries missing between them. */
 export interface ContiguousLogRange {
-  /** The timeline directory. */
+  /**
+   * The directory that contains this log archive and the cluster's backups, relative to the root of the
+   * backup storage.
+   */
   directory: string;
   /** Restore points, oldest first. */
   restorePoints: readonly RestorePointFile[];
@@ -46,7 +51,10 @@ export interface RecoveryPointRef {
 
 const restorePointSeparator = '@';
 
-/** Returns the timeline directory that contains the backup directory `directory`, relative to the target. */
+/**
+ * Returns the directory that contains all of a cluster's backups, given the directory of one backup. For
+ * example, returns `CLUSTER/TIMELINE` for `CLUSTER/TIMELINE/backups/ID`.
+ */
 export function parentTimelineDirectory(directory: string): string {
   return directory.split('/').slice(0, -2).join('/');
 }
@@ -54,8 +62,9 @@ export function parentTimelineDirectory(directory: string): string {
 const cutTimeOf = ({ manifest }: StoredBackup): number => manifest.mark?.wallMs ?? 0;
 
 /**
- * Returns the backups from which the archived log can be replayed to the end of the given gap-free log range,
- * newest first.
+ * Returns the full backups that can serve as the starting point for replaying the given range of the archived
+ * log, newest first. A backup qualifies if the archive contains every entry from the backup to the end of the
+ * range.
  */
 function listBaseBackups(
   { directory, restorePoints, last }: ContiguousLogRange,

@@ -26,8 +26,9 @@ export const restoreRequestCodec = struct({
   /** The restore source: a `RestoreSpec` serialized as ASCII JSON. */
   wanted: ascii(8_192),
   /**
-   * Specifies which partitions to load from which recovery point, and in which epoch. If null, the worker
-   * only locates the backup.
+   * Tells the worker to load data from a backup. `folder` identifies the backup, `partitions` lists the
+   * partitions to load, and `epoch` is the replication epoch to assign to the restored data. If null, the
+   * worker only locates the backup.
    */
   order: optional(struct({ folder, epoch: safeIntegerCodec, partitions })),
 });
@@ -45,12 +46,13 @@ export const restoreReportCodec = struct({
       folder,
       partitionCount: u32,
       /**
-       * Upper bound of all replication epochs that the original cluster had allocated by the recovery point.
+       * Upper bound of the replication epochs that the backed-up cluster had allocated at the time being
+       * restored. The restored cluster starts above it.
        */
       highestEpoch: safeIntegerCodec,
       /**
-       * Time as of which the data is restored (`instantMs`) and time at which the backup completed
-       * (`endedAtMs`), both on the original cluster's clocks.
+       * The point in time to which the data is restored, in milliseconds since the Unix epoch on the
+       * backed-up cluster's clock.
        */
       instantMs: timeCodec,
       endedAtMs: timeCodec,
@@ -63,7 +65,10 @@ export const restoreReportCodec = struct({
       partitions,
       /** Number of partitions loaded so far. */
       loaded: u32,
-      /** ID of the new local store, or '' until it is complete. */
+      /**
+       * ID of the database that the worker builds from the backup (its local store), or '' until the database
+       * is complete.
+       */
       storeId: identifierCodec,
     }),
   ),

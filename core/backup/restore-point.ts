@@ -45,8 +45,9 @@ export interface RestorePoint {
    */
   sinceMs: number;
   /**
-   * Minimum `highestEpoch` that a backup must have for this archived log to be replayed on top of it. It
-   * excludes backups that may predate a confirmed data loss.
+   * Determines on which full backups this archived log may be replayed: a backup's `highestEpoch` must be at
+   * least this value. Backups with a lower value may have been taken before a data loss, and may not match
+   * the log.
    */
   fromEpoch: number;
   /**
@@ -58,15 +59,24 @@ export interface RestorePoint {
    * Time that the restore point represents, in milliseconds since the Unix epoch on the controller's clock.
    */
   wallMs: number;
-  /** The ring's data format version, which determines what the entries may contain. */
+  /**
+   * The cluster's data format version when the restore point was written. It determines which kinds of data
+   * the archived log entries may contain.
+   */
   dataFormat: number;
-  /** Upper bound of all epochs allocated so far. */
+  /**
+   * Upper bound of the replication epochs that the cluster had allocated when the restore point was written.
+   */
   highestEpoch: number;
   /** Log position of each partition at this restore point, indexed by partition. */
   partitions: ArchivedPosition[];
   /** Files written since the previous restore point. */
   files: ArchivedLogFile[];
-  /** The timeline directory that the restore point was written to. Absent in files without a checksum. */
+  /**
+   * The cluster's directory in the backup storage (`CLUSTER/TIMELINE`) at the time of writing. It is used to
+   * detect a file that was copied from another cluster. Absent in files from older releases, which also have
+   * no checksum.
+   */
   timeline?: string;
 }
 
@@ -114,7 +124,11 @@ export function parseRestorePoint(text: string): RestorePoint {
   return parseMetadata(text, schema) as RestorePoint;
 }
 
-/** Returns false if the restore point was written by a different cluster or timeline than the backup. */
+/**
+ * Returns whether a restore point and a backup were written by the same incarnation of the same cluster. A
+ * cluster starts a new incarnation when it is restored, for example. Returns true for older restore points
+ * that do not record their origin.
+ */
 export function belongsToTimeline({ timeline }: RestorePoint, { clusterId, life }: Manifest): boolean {
   return timeline === undefined || `${timeline}-`.startsWith(`${timelineDirectory(clusterId, life, '')}-`);
 }

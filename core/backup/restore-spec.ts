@@ -8,8 +8,8 @@ export interface RestoreSpec {
   /** Backup ID, such as 2026-12-18T03-17-02Z, or '' for the latest complete backup. */
   backup: string;
   /**
-   * Point in time to restore, in milliseconds since the Unix epoch. Defaults to the latest recovery point, or
-   * to the cut of `backup` if that is set.
+   * Point in time to restore, in milliseconds since the Unix epoch. If omitted, the backup named in `backup`
+   * is restored as it was taken. If `backup` is '' too, the latest restorable time is used.
    */
   at?: number;
 }

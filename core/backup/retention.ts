@@ -1,13 +1,17 @@
 /**
- * Backup retention: decides which backups and which files of the log archive are deleted.
+ * Backup retention: decides which backups and which archived log files are deleted.
  *
- * A backup is retained if any of these needs it: the policy, the policy of the schedule that created it, its
- * `keepUntil` time, or the point-in-time recovery window. The latest successful backup is always retained.
- * Deletion has two steps: the manifest first, and the data files two days later, so that running restores can
+ * A backup is retained if any of these applies:
+ * - It is the latest successful backup.
+ * - The cluster's retention policy retains it, or the policy of the schedule that created it does.
+ * - Its `keepUntil` time has not passed.
+ * - Point-in-time recovery needs it.
+ *
+ * A backup's manifest is deleted first and its data files two days later, so that running restores can
  * finish.
  *
- * A backup dated in the future (created while a clock was ahead) is retained and not counted. Otherwise it
- * would remain the latest backup, and every new one would be deleted immediately.
+ * A backup dated in the future, because a clock was ahead, is retained but does not count toward the policy's
+ * limits. Otherwise it would always rank as the latest backup, and could cause each new backup to be deleted.
  */
 import { isRuleEnabled } from '../safety-rules.js';
 import type { Manifest } from './manifest.js';
@@ -62,8 +66,9 @@ export interface LogRange {
 
 export interface ArchivedLogRanges {
   /**
-   * End of the point-in-time recovery window, in milliseconds since the Unix epoch. It is the earlier of the
-   * current time and the last write to the archive, so a clock that jumps ahead cannot expire data.
+   * End of the point-in-time recovery window, in milliseconds since the Unix epoch. This is the time of the
+   * last write to the log archive, or the current time if that is earlier. Using only the current time would
+   * delete data too early if the clock jumped ahead.
    */
   endMs: number;
   ranges: readonly LogRange[];
@@ -75,7 +80,10 @@ export const disabledRecoveryWindowMs = 0;
 /** Grace period before the files of an expired backup or an obsolete log range are deleted. */
 export const deletionGracePeriodMs = 48 * 3_600_000;
 
-/** Returns the policy that retains exactly the backups that at least one of `policies` retains. */
+/**
+ * Merges backup retention policies by taking the maximum of each count. The result retains a backup if any of
+ * the policies does.
+ */
 export function mergeRetentionPolicies(policies: readonly RetentionCounts[]): RetentionCounts {
   const union = { ...emptyRetentionCounts };
   for (const policy of policies)
@@ -142,13 +150,15 @@ function selectedBy(keep: RetentionCounts, newestFirst: readonly RetentionCandid
 }
 
 /**
- * Returns the full backups to retain so that the whole point-in-time recovery window stays restorable.
+ * Returns the full backups that point-in-time recovery needs as starting points for replaying the archived
+ * log.
  *
- * For each gap-free range of the log archive, that is the latest backup taken before the window starts, or
- * else the oldest backup. One more is selected in the same way from all backups, in case some restore points
- * are unreadable.
+ * One backup is selected for each gap-free range of the log archive that overlaps the recovery window. It is
+ * the latest usable backup from before the window, or the oldest usable backup if there is none that old. The
+ * same rule is also applied once to all backups, in case unreadable files have hidden a range.
  *
  * @param successful - The successful backups, newest first.
+ * @param logMs - Length of the recovery window, in milliseconds.
  */
 function basesOfWindow(
   successful: readonly RetentionCandidate[],
@@ -164,10 +174,12 @@ function basesOfWindow(
 }
 
 /**
- * Returns the recent full backups to retain as future starting points for point-in-time recovery.
+ * Returns the recent full backups that point-in-time recovery will need as starting points once its window
+ * has moved forward. Without a newer starting point, the oldest backup and the log archived since then could
+ * never be deleted.
  *
- * Time is divided into periods as long as the recovery window, and the first backup of each is selected.
- * Without these backups, the oldest starting point and the log archived after it could never be deleted.
+ * Time is divided into periods of `logMs` milliseconds, the length of the recovery window. The first backup
+ * of each period is selected if it lies within the window.
  *
  * @param successful - The successful backups, newest first.
  */
@@ -181,7 +193,9 @@ function futureBases(
 }
 
 /**
- * Returns the time before which the log archive is not needed for any restore point in the recovery window.
+ * Returns the time before which archived log files are no longer needed for point-in-time recovery, in
+ * milliseconds since the Unix epoch. It is the start of the recovery window, or the start of the oldest full
+ * backup that the window depends on, whichever is earlier.
  *
  * @param backups - The backups that are retained.
  */
@@ -202,12 +216,15 @@ export interface StoredLogFile {
 }
 
 /**
- * Returns the names of the log archive files to delete, in a safe order: restore points (oldest first), then
- * log files. Files are kept two days longer than needed, so that running restores can finish.
+ * Returns the names of the log archive files that are no longer needed. Restore points come first, oldest
+ * first, so that an interrupted deletion never leaves a restore point without its log files.
  *
- * A log file can be much older than the restore point that lists it, for example after an outage. However, a
- * file listed by restore point N is always newer than restore point N - 2. The cutoff for log files is
- * therefore the time of restore point N - 2, where N is the oldest one retained.
+ * Files are kept for two days longer than `neededFromMs` requires, so that running restores can finish.
+ *
+ * A log file's age alone does not show that it is unused, because after an outage a recent restore point can
+ * list an old file. However, every file that restore point N lists is newer than restore point N - 2. If N is
+ * the oldest restore point to keep, log files are therefore deleted only if they are older than restore point
+ * N - 2.
  */
 export function planLogDeletion(files: readonly StoredLogFile[], neededFromMs: number): string[] {
   const restorePoints = files.flatMap((file) => {

@@ -1,9 +1,10 @@
 /**
- * Rewrites the versions that are embedded in restored data.
+ * Updates the key versions that are stored inside values, such as TTL records, during a restore from a
+ * backup.
  *
- * A restored version keeps its `seq` and gets a new epoch, higher than any that the original cluster
- * allocated. Clients therefore never see a version decrease or be reused for a different value. Some values
- * refer to the version of another key, and must be updated to match.
+ * A key's version is a pair of epoch and sequence number. A restore gives every key a new, higher epoch, so
+ * that clients never see a version decrease or be reused. Values that refer to a key's version must get the
+ * same new epoch, or they would no longer match the key.
  */
 import { expiryRecordKey, formatExpiryRecord, parseExpiryRecord } from '../protocol/model/expiry.js';
 import { decodeTransactionResult, encodeTransactionResult } from '../protocol/model/transaction.js';
@@ -11,7 +12,11 @@ import { WireError } from '../protocol/wire/wire.js';
 
 const expiryPrefix = expiryRecordKey(new Uint8Array(0));
 
-/** Returns the value to restore for `key`. Only expiry records change: their version gets the new epoch. */
+/**
+ * Returns the value to write for `key` during a restore from a backup. An expiry record (the internal entry
+ * that holds a key's TTL) contains a key version, whose epoch is replaced with `epoch`. All other values are
+ * returned unchanged.
+ */
 export function rewriteExpiryRecordEpoch(key: Uint8Array, value: Uint8Array, epoch: number): Uint8Array {
   const isExpiryRecord = expiryPrefix.every((byte, at) => key[at] === byte);
   if (!isExpiryRecord) return value;
@@ -20,8 +25,9 @@ export function rewriteExpiryRecordEpoch(key: Uint8Array, value: Uint8Array, epo
 }
 
 /**
- * Moves the versions in a transaction result, which is stored for idempotent retries, to the new epoch. A
- * result that cannot be decoded is returned unchanged.
+ * Replaces the epoch of every key version in an encoded transaction result, during a restore from a backup.
+ * Such results are stored so that a retried transaction gets the same response. A result that cannot be
+ * decoded is returned unchanged.
  */
 export function rewriteTransactionResultEpoch(result: Uint8Array, epoch: number): Uint8Array {
   if (result.length === 0) return result;

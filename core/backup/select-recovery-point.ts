@@ -1,8 +1,10 @@
 /**
- * Selection of the recovery point for verify, restore and archived history.
+ * Selects the backup, and the point in the archived log, from which to restore, verify or read old versions
+ * of a key.
  *
- * Selection never guesses between clusters or forked timelines, and never settles for an older point if the
- * target shows that a newer one was written.
+ * Selection fails if the backup storage contains several matching clusters or clones, and the request does
+ * not choose one. It also fails if a better match is known to have been written but is missing or unreadable.
+ * It never silently falls back to older data.
  */
 import { checkBackupFormat } from '../ring/data-format.js';
 import type { Manifest } from './manifest.js';
@@ -31,20 +33,24 @@ export interface StoredBackup {
 /** The criteria by which a recovery point is selected. */
 export interface RecoveryTarget extends Pick<RestoreSpec, 'store' | 'backup' | 'at'> {
   /**
-   * ID of the cluster whose backups are used if the request specifies no source cluster (`store` is '').
-   * Ignored if the backup target has no backups of that cluster.
+   * ID of the cluster whose backups are preferred if the request does not name a source cluster. Ignored if
+   * that cluster has no backups.
    */
   defaultStore?: string;
   /**
-   * True when restoring a key prefix into a running cluster. This changes the selection in two ways:
-   * - Without a target time (`at`), the latest backup is used without replaying the archived log. The log
-   *   would repeat the change that the user wants to undo.
-   * - With a target time, that time may lie outside the recovery windows.
+   * True if only the keys under a prefix are restored, into a running cluster. This has two effects:
+   *
+   * - If `at` is not set, the latest backup is used without replaying the archived log. Replaying would
+   *   repeat the change that the user wants to undo.
+   * - If `at` is set but that exact time cannot be restored, an earlier point may be used.
    */
   isPrefixRestore?: boolean;
 }
 
-/** The timelines (incarnations of a cluster in the backup target) from which a restore request may select. */
+/**
+ * The timelines in which to search for the backup to restore. A timeline is a directory with the backups and
+ * archived log of one cluster. A cluster starts a new timeline when it is restored, moved or cloned.
+ */
 export interface CandidateTimelines {
   timelines: Timeline[];
   /** The backup that the request names, if any. */
@@ -67,8 +73,11 @@ export type TimeFormat = (wallMs: number) => string;
 const rangesShownMax = 10;
 
 /**
- * Selects the timelines (backup directories of one cluster incarnation each) in which to search for a
- * recovery point. Returns an error if no backup matches, or if the choice of cluster or history is ambiguous.
+ * Selects the timelines that match a restore request. A timeline is a directory with the backups and archived
+ * log of one cluster.
+ *
+ * Returns an error if no backup matches. Also returns an error if the request is ambiguous, because it
+ * matches several clusters, or several clones that ran at the same time.
  */
 export function selectCandidateTimelines(
   all: readonly Timeline[],
@@ -157,7 +166,9 @@ export function listReadableBackups(timelines: readonly Timeline[]): StoredBacku
     .sort((a, b) => b.manifest.begunAtMs - a.manifest.begunAtMs);
 }
 
-/** Returns the recovery point that a backup provides without the log. */
+/**
+ * Returns the recovery point that results from restoring a full backup without replaying any archived log.
+ */
 export function recoveryPointOfBackup(backup: StoredBackup): RecoveryPointRef {
   const { mark, endedAtMs } = backup.manifest;
   return { backup, restorePoint: null, wallMs: mark?.wallMs ?? endedAtMs };
@@ -219,8 +230,8 @@ function checkSupported(point: RecoveryPointRef): RecoveryPointRef | RecoverySel
 }
 
 /**
- * Returns the error message of an unreadable backup that may be a better match for `atMs` than the backup
- * that `point` starts from. Returns null if there is no such backup.
+ * Checks whether an unreadable backup may be closer to the requested restore time `atMs` than the backup
+ * selected in `point`. If so, returns the reason why that backup is unreadable. Otherwise returns null.
  */
 function findSkippedBackup(
   timelines: readonly Timeline[],
@@ -264,7 +275,10 @@ function findSkippedRestorePoint(
   return null;
 }
 
-/** Formats the newest recovery ranges for a message, with a final period. */
+/**
+ * Formats the most recent time ranges to which the cluster can be restored, for use in a message. The text
+ * ends with a full stop.
+ */
 export function formatRecoveryWindows(ranges: readonly RecoveryWindow[], time: TimeFormat): string {
   if (ranges.length === 0) return 'none.';
   const newest = ranges

@@ -21,10 +21,11 @@ export interface BackupSourceSelectionInput {
 type Candidates = readonly (readonly WorkerId[])[];
 
 /**
- * Returns the workers from which a partition can be backed up: first the in-sync followers, then the primary.
+ * Returns the workers from which a partition can be backed up, in two groups in order of preference: the
+ * in-sync followers, then the primary.
  *
- * @param isUrgent - Applies if the partition has no serving primary. If true, all intact replicas are
- *   returned. If false, none are.
+ * @param isUrgent - Used only if the partition has no serving primary. If true, the result is one group with
+ *   all usable replicas. If false, the result is empty.
  */
 export function listBackupSourceWorkers(
   cluster: BackupSourceSelectionInput,

@@ -13,7 +13,10 @@
 import { isRuleEnabled } from '../safety-rules.js';
 
 export const manifestFileName = 'manifest.json';
-/** Name that the manifest gets when its backup expires. This starts the grace period for the data files. */
+/**
+ * File name to which a backup's manifest is renamed when the retention policy expires the backup. The
+ * backup's data files are deleted after a grace period that starts with the rename.
+ */
 export const expiredManifestFileName = 'expired';
 
 /** Files in a timeline directory that point to its latest successful backup and its latest restore point. */
@@ -107,8 +110,8 @@ export function isSafePath(path: string): boolean {
 }
 
 /**
- * Returns whether a directory in a backup target is named like one that Kvorum creates for backups or the log
- * archive. A search for the latest recovery point must not skip such a directory.
+ * Returns whether a directory's name matches one of the patterns that Kvorum uses for backups and archived
+ * logs. A search for the latest backup must not skip such a directory, because it could miss newer data.
  */
 export function mayContainBackups(directory: string): boolean {
   const name = directory.split('/').at(-1) ?? '';

@@ -79,9 +79,9 @@ export function groupByTimeline({ backups, unreadable, restorePoints }: BackupTa
 }
 
 /**
- * Returns the ID of the timeline that a backup belongs to, which is the name of the timeline's directory. For
- * a backup that was copied elsewhere, returns the incarnation ID in its manifest, with which that name
- * starts.
+ * Returns the ID of a backup's timeline, which is the `TIMELINE` part of the path
+ * `CLUSTER/TIMELINE/backups/ID`. If the backup was copied to a path of another form, returns the incarnation
+ * ID from its manifest (`life`) instead. The original timeline ID starts with that value.
  */
 function timelineIdOf({ directory, manifest }: StoredBackup): string {
   const timeline = parentTimelineDirectory(directory);
@@ -114,8 +114,9 @@ export function timelineTimeRange(timeline: Timeline): { fromMs: number; toMs: n
 }
 
 /**
- * Returns the timelines whose overlap makes the cluster's state at `atMs` ambiguous, as happens when a clone
- * runs alongside the original. Returns an empty list if there is no ambiguity.
+ * Returns the timelines (backup histories of one cluster) that overlap in time, so that a restore to `atMs`
+ * would be ambiguous. This happens when a clone runs alongside the original cluster. Returns an empty list if
+ * there is no ambiguity.
  *
  * @param timelines - The timelines of one cluster.
  */

@@ -33,8 +33,11 @@ export class AccessPolicyPublisher {
   }
 
   /**
-   * Returns whether the access policy should be sent to a worker now. A worker receives it once after every
-   * start, even if it already has this version, so that it knows that its copy is current.
+   * Returns whether the access policy should be sent to a worker now.
+   *
+   * A worker that has just started always receives the policy, which confirms that its stored copy is
+   * current. After that, the policy is resent periodically for as long as the worker reports an older
+   * version.
    */
   private isDue(worker: WorkerRecord, { version }: SerializedPolicy, now: number): boolean {
     const { liveness, runId, access, accessSentAt } = worker;

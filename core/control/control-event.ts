@@ -24,8 +24,11 @@ export type RingUpdateOutcome =
   { status: 'swapped'; revision: string } | { status: 'conflict' } | { status: 'unknown'; reason: string };
 
 /**
- * Result of a liveness probe of a worker. `refused` means that the connection was refused. `silent` means
- * that the probe timed out, or that a different process responded.
+ * Result of a liveness probe that the controller sends to a worker.
+ *
+ * - `answered`: the worker responded.
+ * - `refused`: the connection was refused.
+ * - `silent`: the probe timed out, or a different process responded.
  */
 export type ProbeOutcome = 'answered' | 'refused' | 'silent';
 
@@ -42,7 +45,13 @@ export interface ExpectedWorker extends Omit<RingMember, 'state'> {
    * detector probes a worker that is not ready, but never declares it dead for that reason alone.
    */
   ready: boolean | null;
-  /** Desired state. `restart` moves the worker's primaries elsewhere, and `remove` moves all its replicas. */
+  /**
+   * What is about to happen to the worker.
+   *
+   * - `stay`: it keeps running.
+   * - `restart`: it will restart, so the controller moves its primary roles to other workers.
+   * - `remove`: it will leave the cluster, so the controller moves all its replicas to other workers.
+   */
   desiredState: 'stay' | 'restart' | 'remove';
 }
 

@@ -123,7 +123,10 @@ export class ControllerComponents {
     this.health.taskEnded(outcome);
   }
 
-  /** Removes finished reconfigurations, and triggers planning so that others can start. */
+  /**
+   * Removes the partition reconfigurations (such as failovers) that have finished. If there were any,
+   * triggers the planner so that it can start new ones.
+   */
   sweep(): void {
     if (this.reconfigurations.sweep()) this.schedule.planImmediately();
   }

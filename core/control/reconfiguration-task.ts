@@ -17,8 +17,8 @@ export interface ReconfigurationTask {
    */
   replacement: { leaving: ReplicaIdentity | null; joining: ReplicaIdentity | null } | null;
   /**
-   * The replica that must catch up before the reconfiguration proceeds. The primary pauses writes to let it
-   * do so. Null if writes are not paused.
+   * The replica that must catch up with the primary before the partition is reconfigured. The primary pauses
+   * writes until that replica has caught up. Null if no pause is needed.
    */
   pauseFor: ReplicaIdentity | null;
   excluded: ReadonlySet<WorkerId>;

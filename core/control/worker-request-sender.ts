@@ -17,8 +17,8 @@ const completeReportHeartbeats = 60;
 
 export class WorkerRequestSender {
   /**
-   * The latest ring version that every worker should have. Versions that only allocate an epoch are not
-   * published.
+   * Version of the latest ring configuration that the controller has broadcast to the workers. A worker that
+   * reports a lower version is sent the configuration again.
    */
   publishedVersion = 0;
   /**

@@ -132,7 +132,10 @@ export class Heartbeat {
     context.report(controller, report);
   }
 
-  /** Rechecks whether each follower is caught up. A follower can fall behind without causing any event. */
+  /**
+   * Recomputes the `caughtUp` flag of each follower, and includes the replica in the next heartbeat if a flag
+   * has changed. The flags must be polled, because no event occurs when a follower falls behind.
+   */
   private updateCaughtUp(replica: Replica): void {
     for (const progress of replica.leader?.peers.values() ?? []) {
       const found = isCaughtUp(replica, progress);

@@ -65,8 +65,9 @@ export class PeerConnections {
 }
 
 /**
- * Returns whether a boot count is implausibly high. Recording it would make every real boot of that local
- * store look like a stale disk.
+ * Returns whether the boot count (number of process starts) that a peer reports is implausibly high. Such a
+ * count must not be recorded: the peer's later, correct counts would be lower, and its disk would appear to
+ * have been rolled back.
  */
 function isBootCountOutOfRange({ bootCount }: PeerBootRecord, seen: PeerBootRecord | undefined): boolean {
   return bootCount > (seen?.bootCount ?? 0) + maxEpochJump && isRuleEnabled('epoch-in-range');

@@ -118,9 +118,9 @@ export class PeerMessageRouter {
   }
 
   /**
-   * Persists a peer's current boot (process start), so that a later rollback of its disk can be detected.
-   * This happens when the peer first takes part in replication, which implies that its disk has been
-   * verified.
+   * Persists the boot count and run ID of a peer's current process, so that a later rollback of the peer's
+   * disk can be detected. They are recorded only once the peer takes part in replication, because by then its
+   * disk has been verified.
    */
   private recordBoot(from: WorkerId): void {
     const peer = this.context.peers.get(from);

@@ -23,7 +23,7 @@ const resendMs = 1_000;
 export class PolicyReplicator {
   private isEnabled = false;
   private held: SerializedPolicy | null = null;
-  /** Latest policy version that is persisted or being persisted. */
+  /** Highest version of the access policy that this worker has written, or is writing, to disk. */
   private newest = 0;
   private isCompared = false;
   private readonly sent = new WeakMap<PeerState, { version: number; at: number }>();
@@ -69,8 +69,8 @@ export class PolicyReplicator {
   }
 
   /**
-   * Activates the access policy that was found on disk at startup. Call this once another process is known to
-   * have no newer version.
+   * Activates the access policy that was loaded from disk at startup. That policy may be outdated, so call
+   * this only after a controller or another worker has shown that it has no newer version.
    */
   private compared(): void {
     if (this.isCompared) return;
@@ -86,8 +86,8 @@ export class PolicyReplicator {
   }
 
   /**
-   * Sends the policy version to a peer. A worker without a policy sends nothing and waits for an
-   * announcement.
+   * Sends the version number of this worker's access policy to another worker. Does nothing if this worker
+   * has no policy yet.
    */
   announceToPeer({ run }: PeerState): void {
     if (this.held === null) return;

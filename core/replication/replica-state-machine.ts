@@ -57,12 +57,15 @@ export interface ReplicaMachineOptions {
   /** The stats to update. Defaults to a new instance. */
   stats?: ReplicaStats;
   /**
-   * The access policy found on disk, or null if there is none. If omitted, the machine ignores access
-   * policies.
+   * The access control policy that was loaded from disk at startup, or null if none was stored. If this
+   * option is omitted, the state machine does not handle access policies.
    */
   heldAccess?: SerializedPolicy | null;
   rejectedConfiguration?: ReplicaContext['rejectedConfiguration'];
-  /** Returns the write position of the local store, a durable counter that only increases. */
+  /**
+   * Returns a counter that grows with every durable change to this worker's log file. A lower value than was
+   * reported earlier reveals that the disk was rolled back.
+   */
   position?: () => number;
   /** Returns the size of a peer's send queue, in bytes. */
   queuedTo?: (peer: WorkerId) => number;
@@ -133,7 +136,10 @@ export class ReplicaStateMachine {
     });
   }
 
-  /** Runs the `done` callback of a completed effect. */
+  /**
+   * Continues after an I/O operation that the state machine requested has completed. Calls `run`, the
+   * completion callback, and returns the I/O operations to perform next.
+   */
   resume(at: ClockReading, run: () => void): ReplicaEffect[] {
     return this.step(at, run);
   }
@@ -164,7 +170,10 @@ export class ReplicaStateMachine {
     return this.end();
   }
 
-  /** Returns whether `replica` is the serving primary in `epoch`. If it is not, rejects the request. */
+  /**
+   * Returns whether `replica` is the active primary in `epoch` and may therefore handle a client request.
+   * Otherwise also passes a rejection to `done`.
+   */
   private admit(
     replica: Replica | undefined,
     epoch: number,
@@ -340,7 +349,10 @@ export class ReplicaStateMachine {
     });
   }
 
-  /** Writes and sends the batched entries. Called at the end of an event loop iteration. */
+  /**
+   * Writes the log entries that have accumulated during this event loop iteration to disk, and sends them to
+   * the followers. Call this at the end of the iteration.
+   */
   flush(at: ClockReading): ReplicaEffect[] {
     if (!this.begin(at)) return [];
     const { dirty } = this.context;
@@ -353,7 +365,7 @@ export class ReplicaStateMachine {
     return this.end();
   }
 
-  /** True if the next tick has no work in progress to advance. */
+  /** True if no event has occurred since the last timer tick and no work is waiting to be retried. */
   get isIdle(): boolean {
     return this.ticks.isIdle;
   }

@@ -1,7 +1,9 @@
 /**
- * Timer-driven work of the replica state machine: deadlines, lease renewals, retries and heartbeats. Most
- * ticks skip idle replicas, so that a worker does not scan hundreds of them each time. They are checked at
- * lease renewal times, which all partitions share, and reconciled with the ring every `reviewTicks` ticks.
+ * Periodic replication work: request deadlines, read lease renewals, retries and heartbeats.
+ *
+ * A worker may have hundreds of replicas, so most timer ticks skip the idle ones. Idle replicas are visited
+ * only when read leases are due for renewal, and every `reviewTicks` ticks to compare their roles with the
+ * ring configuration.
  */
 import type { ReplicaComponents } from './replica-components.js';
 import { isReplicaIdle, type Replica } from './state/replica.js';
@@ -11,7 +13,10 @@ const reviewTicks = 20;
 interface TickScope {
   /** True if this tick must reconcile every replica with the ring configuration, even the idle ones. */
   isReview: boolean;
-  /** True if idle leaders may have to send heartbeats. */
+  /**
+   * True if read leases are due for renewal in this timer tick. Even the leaders of idle partitions must then
+   * check whether to send a heartbeat to their followers.
+   */
   renewsLeases: boolean;
   /** True if this tick must iterate over the replicas. False if it can skip them all. */
   isDue: boolean;

@@ -1,9 +1,10 @@
 /**
- * Restricts messages from non-members. A worker follows only the workers that its own ring lists, because a
- * non-member may have the cluster key and still be misconfigured or malicious. A non-member's queries are
- * answered, since it may be about to join, but its messages cannot change a log, the ring or the access
- * policy, or make the worker distrust its local store. A worker without a ring has nothing to lose and
- * accepts a ring from any peer.
+ * Restricts messages from non-members: workers that are not listed in this worker's ring configuration. Such
+ * a worker may have valid cluster credentials and still be misconfigured or malicious.
+ *
+ * Queries from a non-member are answered, because it may be about to join. Its messages cannot change a log,
+ * the ring configuration or the access policy, or mark this worker's disk as outdated. A worker that has no
+ * ring configuration yet accepts one from any peer.
  */
 import type { PeerMessage } from '../protocol/messages/peer-message.js';
 import type { RingRecord, WorkerId } from '../ring/ring-record.js';

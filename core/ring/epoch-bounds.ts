@@ -1,10 +1,10 @@
 /**
- * The range of valid epochs.
+ * Plausibility checks for epoch numbers that are received from other processes.
  *
- * Epochs follow the wall clock at 16 per second, offset by a multiple of the epoch wrap size if a clock is
- * behind (see `core/control/ring/epoch-clock.ts`). An epoch far above both the known epochs and the clock
- * therefore cannot come from a correct process. It must be rejected, because a replica that promised it could
- * never promise a valid epoch again.
+ * Controllers derive epochs from the wall clock, at 16 per second (see `core/control/ring/epoch-clock.ts`).
+ * An epoch that is far above both the known epochs and the clock therefore cannot come from a correct
+ * process. A replica must reject such an epoch. If it accepted it, it would reject all valid epochs as too
+ * low from then on.
  */
 import type { RingRecord } from './ring-record.js';
 import { isRuleEnabled } from '../safety-rules.js';
@@ -13,8 +13,9 @@ export const epochsPerSecond = 16;
 /** The wall-clock time that corresponds to epoch 0: 1 January 2026, UTC. */
 const clockStartMs = 1_767_225_600_000;
 /**
- * Offset that a controller adds to clock-derived epoch numbers if its clock is far behind the stored epoch
- * counter. The offset is added as many times as needed to catch up.
+ * Step by which a controller shifts the epoch numbers that it derives from the wall clock. If the derived
+ * number is far below the epochs already used, for example because the clock is wrong, the controller adds
+ * multiples of this value until it has caught up.
  */
 export const epochWrapSize = 2 ** 32;
 /**

@@ -12,7 +12,10 @@ import type { WorkerId } from './ring-record.js';
  */
 const pointsPerWorker = 64;
 
-/** Initial length of a computed preference order. It is multiplied by `lengthGrowth` when more is needed. */
+/**
+ * Number of workers that are computed initially for a partition's ranking of preferred workers. If a search
+ * needs more, the number is multiplied by `lengthGrowth`.
+ */
 const firstLength = 16;
 const lengthGrowth = 4;
 
@@ -23,7 +26,9 @@ export class HashRing {
   readonly #positions: Float64Array;
   readonly #workers: Uint32Array;
   /**
-   * For each worker, the number of the last `#walk` call that listed it. It prevents duplicates in a result.
+   * Marks the workers that the current walk around the ring has already visited, so that none is listed
+   * twice. Indexed by worker. Each element is the sequence number of the last `#walk` call that visited the
+   * worker.
    */
   readonly #lastWalk: Uint32Array;
   #walks = 0;
@@ -81,8 +86,9 @@ export class HashRing {
 }
 
 /**
- * A lazily computed preference order of all workers. Most searches end within the first few, and with a
- * thousand workers, computing every complete order would dominate the planning time.
+ * A ranking of all workers by how strongly they are preferred as hosts of one partition. It is computed
+ * lazily, because most searches need only the first few workers. In a large cluster, computing the full
+ * ranking for every partition would take most of the planning time.
  */
 export class WorkerPreferenceOrder {
   #known: number[] = [];

@@ -1,17 +1,16 @@
 /**
- * Computes the replica placement: consistent hashing with bounded loads, with replicas in different zones,
- * evenly spread primaries, and as few moves as these constraints allow.
+ * Decides which workers host the replicas of each partition, using consistent hashing with bounded loads. It
+ * spreads primaries evenly and moves as few replicas as possible. The result is deterministic, and does not
+ * depend on the order of the members.
  *
- * Hard constraints: a worker has at most one replica of a partition, and no worker exceeds its load bound.
- * The bound is raised if zones of unequal size require it. For example, four workers on three nodes keep
- * every quorum after a node failure only if the two workers that have a node to themselves host more
- * replicas. Zone separation is a soft constraint, relaxed only if a zone's workers cannot host their share
- * even with the raised bound.
+ * - A worker never hosts two replicas of the same partition.
+ * - A worker never hosts more replicas than the load limit.
+ * - The replicas of a partition are in different zones where possible.
  *
- * The result is deterministic, and independent of the order of the members.
+ * If zones differ in size, the load limit is raised so that the workers in small zones can host more
+ * replicas. Replicas share a zone only if even the raised limit is not enough.
  *
- * See "Consistent Hashing with Bounded Loads" (Mirrokni, Thorup, Zadimoghaddam 2016). The chains of moves
- * that free up capacity are augmenting paths in a bipartite flow.
+ * See "Consistent Hashing with Bounded Loads" (Mirrokni, Thorup, Zadimoghaddam 2016).
  */
 import { assert } from '../assert.js';
 import { isPartitionCount } from './hash.js';
@@ -45,7 +44,10 @@ export interface PlacementRequest {
   readonly current?: readonly (readonly WorkerId[])[];
 }
 
-/** Maximum load of a worker, in tenths of the mean load. The result is rounded up. */
+/**
+ * Maximum number of replicas (or primaries) per worker, in tenths of the average: 11 means 110%. The
+ * resulting limit is rounded up.
+ */
 const loadBoundTenths = 11;
 /**
  * Higher limit on a worker's replica count, in tenths of the mean (20 is twice the mean). It applies only if
@@ -53,8 +55,8 @@ const loadBoundTenths = 11;
  */
 const zonesBoundTenths = 20;
 /**
- * Load below which a worker receives replicas from others, in tenths of the mean load. Smaller imbalances are
- * tolerated to avoid data transfers.
+ * Rebalancing threshold, in tenths of the average number of replicas per worker: 7 means 70%. A worker with
+ * fewer replicas takes some over from other workers. Smaller imbalances are tolerated to avoid copying data.
  */
 const loadFloorTenths = 7;
 const roundsMax = 5;
@@ -191,7 +193,10 @@ class PlacementPlan {
     });
   }
 
-  /** Runs one round of improvements on a complete placement, and returns whether anything changed. */
+  /**
+   * Runs one rebalancing pass after all replicas have been placed. It separates replicas that share a zone,
+   * and evens out the number of replicas per worker. Returns whether any replica was moved.
+   */
   improve(): boolean {
     const before = this.#assignment.changeCount;
     this.#repairZones();
@@ -226,7 +231,8 @@ class PlacementPlan {
   }
 
   /**
-   * Moves one replica to `taker` from the most loaded worker with a suitable one. Returns false if none has.
+   * Moves one replica to the worker `taker`. The replica comes from the most loaded worker that has a replica
+   * which `taker` may host. Returns false if no such move would improve the balance.
    */
   #takeOver(taker: number): boolean {
     for (const giver of this.#byLoad().reverse()) {
@@ -256,7 +262,9 @@ class PlacementPlan {
   }
 
   /**
-   * Returns a worker's partitions, those that it does not lead first, since moving them needs no handover.
+   * Returns the partitions that have a replica on the worker `giver`, in the order in which to move them
+   * away. Partitions for which it is the primary come last, because moving them also requires a change of
+   * primary.
    */
   #movablePartitions(giver: number): number[] {
     const held = this.#assignment.held(giver).sort((a, b) => a - b);

@@ -1,10 +1,11 @@
 /**
- * Selects which voter of each partition is its primary. Moving a primary copies no data but briefly pauses
- * writes, so a primary stays in place unless its worker has too many or another has far too few.
+ * Selects which replica of each partition is its primary, so that primaries are spread evenly over the
+ * workers. Changing a primary copies no data but briefly pauses writes. It is therefore done only if a worker
+ * has too many primaries or far too few.
  *
- * Loads are balanced along augmenting paths: a primary moves to another voter of its partition, which may in
- * turn pass on one of its own. Because no worker exceeds its replica bound, the primary bound can always be
- * met (Hall's theorem: if every voter gets an equal fraction of its partition, no worker exceeds its bound).
+ * Balancing may take a chain of changes (an augmenting path): worker A hands a primary role to worker B, and
+ * B hands a different one to C. By Hall's theorem, the limit on primaries per worker can always be met,
+ * because the number of replicas per worker is limited too.
  */
 import { assert } from '../assert.js';
 import { noWorkerIndex } from './replica-assignment.js';

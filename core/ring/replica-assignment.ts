@@ -1,14 +1,13 @@
 /**
- * Mutable assignment of replicas to workers while a placement is computed: the slots of each partition, the
- * load of each worker, and the search for a worker to host a replica.
+ * Tracks which worker hosts each replica while a placement is being computed, and finds workers for replicas
+ * that need one.
  *
  * The search tries three strategies in order:
  *
- * - A worker with spare capacity.
- * - A chain of moves, in which a full worker passes on a replica of another partition, possibly through
- *   several workers, to one with capacity. This is an augmenting path, so it finds a solution whenever one
- *   exists.
- * - Both of these without the zone limit.
+ * - Use a worker that has spare capacity.
+ * - Make room on a full worker by moving one of its other replicas elsewhere, which may displace further
+ *   replicas. This augmenting path search finds a solution whenever one exists.
+ * - Repeat both strategies, ignoring the limit on a partition's replicas per zone.
  */
 import { assert } from '../assert.js';
 import type { WorkerPreferenceOrder } from './hash-ring.js';
@@ -20,7 +19,10 @@ import type { WorkerPreferenceOrder } from './hash-ring.js';
 export const noWorkerIndex = -1;
 
 export interface ReplicasPerWorkerLimits {
-  /** Workers below this number of replicas are filled before any worker exceeds it. */
+  /**
+   * Preferred maximum number of replicas per worker. A replica goes to a worker that has reached this number
+   * only if no eligible worker has fewer.
+   */
   readonly loadTarget: number;
   /** Maximum number of replicas per worker. */
   readonly loadMax: number;
@@ -39,8 +41,8 @@ type ZoneRule = 'strict' | 'first-free' | 'free';
 
 interface Search {
   /**
-   * Breadth-first search state, indexed by worker. `from` is the worker that would pass a replica to the
-   * indexed one, or `notReached`. `partition` is the partition of that replica.
+   * Parent pointers of the breadth-first search for a chain of replica moves. `from[w]` is the worker that
+   * would give a replica to worker `w`, or `notReached` if the search has not visited `w`.
    */
   readonly from: Int32Array;
   readonly partition: Int32Array;
@@ -51,8 +53,8 @@ const notReached = -2;
 export class ReplicaAssignment {
   readonly #held: Set<number>[];
   /**
-   * Cache of failed searches, indexed by worker. 1 means that no replica can be moved off the worker within
-   * the zone limits, even by displacing others. It stays valid until any worker's load decreases.
+   * Marks the full workers on which an earlier search failed to make room, so that later searches skip them.
+   * Indexed by worker; 1 means marked. The marks must be cleared when any worker's replica count decreases.
    */
   readonly #exhausted: Uint8Array;
   /** Number of replica moves so far, counting every move of a chain. */
@@ -144,8 +146,9 @@ export class ReplicaAssignment {
   }
 
   /**
-   * Places a replica, exceeding the zone limit if necessary. This always succeeds if the load limits allow
-   * it.
+   * Assigns a replica of `partition` to a worker, moving it away from the worker `leaving` if it has one. If
+   * necessary, the limit on a partition's replicas per zone is exceeded. The limit on replicas per worker is
+   * never exceeded.
    */
   place(partition: number, leaving: number): void {
     if (this.placeStrictly(partition, leaving)) return;
@@ -156,7 +159,11 @@ export class ReplicaAssignment {
     assert(placed, 'the load limit must allow placing every replica', { partition });
   }
 
-  /** Returns the most preferred eligible worker below `loadTarget`, or failing that, below `loadMax`. */
+  /**
+   * Selects a worker to host a replica of `partition`, in hash ring order. Returns the first eligible worker
+   * with fewer than `loadTarget` replicas. If there is none, returns the first with fewer than `loadMax`, or
+   * undefined.
+   */
   #findWorker(partition: number, leaving: number): number | undefined {
     let fallback: number | undefined;
     const order = this.#preferenceOf(partition);

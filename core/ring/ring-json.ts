@@ -18,7 +18,10 @@ export class RingJsonError extends Error {
   override readonly name = 'RingJsonError';
 }
 
-/** The document predates the oldest supported data format. It is intact and must not be replaced. */
+/**
+ * Thrown if the stored ring configuration is in a format that is too old for this release. The document is
+ * not corrupt, so it must not be overwritten.
+ */
 export class ObsoleteRingError extends RingJsonError {}
 
 /**
@@ -30,7 +33,10 @@ const membersMax = 1_024;
 const partitionsMax = 65_536;
 const replicasMax = 15;
 
-/** Returns the record in its stored form. */
+/**
+ * Converts a ring configuration to the form in which it is stored as JSON. The only difference is that the
+ * stored `formatVersion` is higher by `documentFormatOffset`.
+ */
 export function toPersistedRing(record: RingRecord): RingRecord {
   return { ...record, formatVersion: record.formatVersion + documentFormatOffset };
 }

@@ -4,7 +4,10 @@
  */
 import type { LocalStoreId, WorkerId } from './ring-record.js';
 
-/** The latest boot of a local store, and the last durable log position reported for it. */
+/**
+ * The last known state of a worker's disk: the worker's latest process start, and the write counter
+ * (`position`) that it last reported. It is used to detect a disk that was rolled back.
+ */
 export interface WorkerDiskRecord {
   id: WorkerId;
   storeId: LocalStoreId;
@@ -20,8 +23,9 @@ export interface RingMetadata {
    */
   life: string;
   /**
-   * The highest epoch that predates this cluster. A replica that last synced in this epoch or earlier is left
-   * over from another cluster. 0 (unknown) if the ring configuration was recovered from the workers.
+   * All epochs of this cluster are greater than this number. A replica whose log was last synced in an epoch
+   * up to this number is therefore left over from an earlier cluster. It is 0 (unknown) if the ring
+   * configuration was recovered from the workers.
    */
   epochsAbove: number;
   /** IDs of the deployments (installations) in which this cluster has run, ending with the current one. */
@@ -37,7 +41,10 @@ export interface ConfirmedDataLoss {
   partition: number;
   /** The confirmation token with which an administrator accepted the data loss. */
   code: string;
-  /** Upper bound of the epochs in which any replica of the partition was synced before the data loss. */
+  /**
+   * Upper bound on the epochs of the partition's data from before the loss. A replica whose log was last
+   * synced in this epoch or earlier may still hold lost entries.
+   */
   epoch: number;
 }
 

@@ -2,11 +2,11 @@
  * The ring configuration: the cluster's workers, and the primary, voters and learners of each partition. A
  * change takes effect only through a compare-and-swap on this record.
  *
- * A reconfiguration in progress appears only as a reserved epoch, in `epochCounter` and in the partition's
- * `attempt`.
+ * While a partition is being reconfigured, the record shows only that a new epoch is reserved for it (see
+ * `PartitionRecord.attempt`).
  *
- * `members` holds only worker addresses. The disk identities on which safety depends (store ID and boot
- * count) are recorded per partition, as reported when that partition was synced.
+ * `members` holds only the workers' addresses. The disk IDs and start counts that reveal a replaced disk or a
+ * restarted worker are recorded separately for each partition.
  */
 import { minReleaseForFormat } from './data-format.js';
 
@@ -27,7 +27,10 @@ export interface PrimaryIdentity extends ReplicaIdentity {
 
 export interface PartitionRecord {
   epoch: number;
-  /** The latest epoch allocated for this partition. It equals `epoch` unless a reconfiguration is pending. */
+  /**
+   * The latest epoch that a controller has reserved for this partition. It is greater than `epoch` while a
+   * reconfiguration, such as a failover, is unfinished. Otherwise the two are equal.
+   */
   attempt: number;
   primary: PrimaryIdentity;
   voters: ReplicaIdentity[];

@@ -5,8 +5,11 @@
 import type { WorkerId } from '../ring/ring-record.js';
 
 /**
- * The overall health of the cluster. `lowReplicationFactor` means healthy, but with a replication factor below 3.
- * `standby` means that another operator is active and this one has no information about the workers.
+ * The overall health of the cluster, as shown on the status page. Two values need explanation:
+ *
+ * - `lowReplicationFactor`: the cluster is healthy, but keeps fewer than three replicas of each partition.
+ * - `standby`: the health is unknown, because the page is served by a standby operator instead of the active
+ *   one.
  */
 export type ClusterHealth =
   'starting' | 'healthy' | 'lowReplicationFactor' | 'repairing' | 'unavailable' | 'stopped' | 'standby';
@@ -51,7 +54,7 @@ export interface ClusterSummary {
   epochCounter: number;
   partitionCount: number;
   replicationFactor: number;
-  /** The controller's current activity. `waitingFor` is what it is waiting for, or null. */
+  /** Human-readable description of the controller's current activity. */
   message: string;
   waitingFor: string | null;
   counts: PartitionStateCounts;
@@ -59,7 +62,10 @@ export interface ClusterSummary {
   remainingMs: number | null;
   /** Time without heartbeats after which a worker is suspected, in milliseconds. */
   heartbeatTimeoutMs: number;
-  /** Absent in the snapshot of a standby operator. */
+  /**
+   * The backup status of the cluster. Absent if the snapshot comes from a standby operator instead of the
+   * active one.
+   */
   backup?: BackupSnapshot;
 }
 
@@ -89,7 +95,7 @@ export interface WorkerOverview {
 }
 
 export interface WorkerSnapshot extends WorkerOverview {
-  /** Number of the worker's replicas that lag behind their primaries. `lagEntries` is the largest lag. */
+  /** Number of replicas on this worker that lag behind their partition's primary. */
   behind: number;
   lagEntries: number;
   /** Size of the worker's data files (`used`) and free space on its disk, in bytes. Null if unknown. */
@@ -113,8 +119,8 @@ export interface PartitionSnapshot {
   moving: boolean;
   epoch: number;
   /**
-   * Index into the list of workers, or -1 for a worker that is not listed. The same applies to `voters` and
-   * `learners`.
+   * The partition's primary, as an index into the snapshot's list of workers, or -1 if it is not in that
+   * list. `voters` and `learners` use the same indexes.
    */
   primary: number;
   voters: number[];
@@ -124,8 +130,14 @@ export interface PartitionSnapshot {
 /** An operation in progress. */
 export interface ActiveOperationSnapshot {
   /**
-   * The kind of reconfiguration, or `copy` for a replica rebuild, or `absence` for a dead worker whose
-   * replicas are waiting to be rebuilt elsewhere.
+   * The kind of operation:
+   *
+   * - `first`: initializing a partition.
+   * - `failover`: replacing a failed primary.
+   * - `move`: a planned change of primary.
+   * - `replace`: replacing a voting replica.
+   * - `copy`: rebuilding a replica.
+   * - `absence`: waiting for a dead worker before its replicas are rebuilt elsewhere.
    */
   kind: 'first' | 'failover' | 'move' | 'replace' | 'copy' | 'absence';
   /**
@@ -164,7 +176,9 @@ export interface LatencySnapshot {
   slotMs: number;
   /** Number of time slots (intervals of `slotMs` milliseconds) that the latency history retains. */
   slotsMax: number;
-  /** In ascending order. Slots without writes may be omitted. */
+  /**
+   * The write latency statistics per time interval, oldest first. Intervals without writes may be omitted.
+   */
   slots: LatencyTimeSlot[];
 }
 
@@ -176,7 +190,7 @@ export interface EventSnapshot {
   /** Milliseconds since the Unix epoch, on the controller's clock. */
   at: number;
   severity: Severity;
-  /** A single word that identifies the type of event. */
+  /** The type of the event, as a single machine-readable word. */
   reason: string;
   text: string;
 }

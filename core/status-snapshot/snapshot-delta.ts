@@ -1,7 +1,9 @@
 /**
- * Computes and applies the difference between two cluster snapshots, such that `applySnapshotDelta(before,
- * diffSnapshots(before, after))` equals `after`. Latency samples and events may only be added at the end and
- * dropped from the front.
+ * Computes and applies incremental updates for the status page. `applySnapshotDelta(before,
+ * diffSnapshots(before, after))` equals `after`.
+ *
+ * This assumes that the lists of latency samples and events are sliding windows: items are added only at the
+ * end and removed only from the front.
  */
 import type {
   ClusterSummary,
@@ -18,13 +20,19 @@ export interface SnapshotDelta {
   workers?: WorkerSnapshot[];
   ages?: (number | null)[];
   works?: ActiveOperationSnapshot[];
-  /** The new partition count, and the changed partitions by number. */
+  /**
+   * Changes to the partitions. `count` is the total number of partitions. `changed` maps the number of each
+   * changed partition to its new encoded state.
+   */
   partitions?: { count: number; changed: Record<string, string> };
   /**
    * Changes to the latency history: the index of the oldest time slot to retain, and the changed time slots.
    */
   latency?: { slotMs: number; slotsMax: number; first: number; changed: LatencyTimeSlot[] };
-  /** The ID of the first retained event, and the new events. */
+  /**
+   * Changes to the event list. Events with an ID below `first` are removed, and the events in `added` are
+   * appended.
+   */
   events?: { first: number; added: EventSnapshot[] };
 }
 

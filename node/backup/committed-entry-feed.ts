@@ -1,7 +1,9 @@
 /**
- * Streams the committed log entries of selected partitions to a backup or log archiver child process. It
- * polls the logs and sends one message per poll, because reading after every commit would slow down writes.
- * Log compaction waits for this reader only up to a limit, so entries can be gone by the next poll.
+ * Streams the committed log entries of selected partitions to the child process that writes a backup or the
+ * log archive. The logs are polled, because reading after every commit would slow down writes.
+ *
+ * Unread entries are protected from log compaction only up to a size limit. A reader that falls too far
+ * behind therefore misses entries, which is reported through `onGap`.
  */
 import type { Entry } from '../../core/protocol/wire/log-entry.js';
 import type {
@@ -27,10 +29,10 @@ export interface CommittedEntryFeedOptions {
   replicas: CommittedEntrySource;
   send: (packed: Uint8Array) => void;
   /**
-   * Called when the next entry of a partition is no longer in the log.
+   * Called when log compaction has removed entries of a partition before they could be read for the backup.
    *
-   * @param firstSeq - The first entry that is available, or null if none was found.
-   * @returns Whether to continue from `firstSeq`.
+   * @param firstSeq - Position of the oldest entry that is still in the log, or null if none was found.
+   * @returns True to skip the missing entries and continue at `firstSeq`.
    */
   onGap: (partition: number, firstSeq: number | null) => boolean;
 }

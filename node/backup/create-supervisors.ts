@@ -56,8 +56,9 @@ export function createKeyRestoreSupervisor(
 }
 
 /**
- * Creates the component that rebuilds this worker's database files from a backup. To switch to the restored
- * files, the component stops the worker by calling `end`, and exits the process so that it is restarted.
+ * Creates the component that restores this worker's database files from a backup. The restored files take
+ * effect after a restart. To trigger the restart, the component calls `end` to stop the worker, and then
+ * exits the process.
  */
 export function createRestorer(
   { id: worker, clusterId, dataDir, limits }: WorkerConfiguration,

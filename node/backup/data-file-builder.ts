@@ -31,11 +31,11 @@ export class DataFileBuilder {
   private readonly schemaName: 'main' | 'temp';
 
   /**
-   * Creates an empty backup file in memory.
+   * Creates an empty backup file as an in-memory SQLite database.
    *
-   * @param reader - A connection to the source database, which may be read-only. If given, the file is built
-   *   in that connection's temporary tables so that SQLite can copy rows directly. The connection is closed
-   *   together with the file.
+   * @param reader - An optional connection to the database that is being backed up. It may be read-only. If
+   *   given, the backup file is built in temporary tables of this connection, so that SQLite can copy rows
+   *   directly. Closing the file also closes the connection.
    */
   constructor(
     private readonly kind: keyof typeof backupFileSchemas,

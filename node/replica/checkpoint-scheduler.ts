@@ -1,6 +1,7 @@
 /**
- * Schedules table checkpoints, which allow the log to be compacted. One runs every few seconds if entries
- * were applied since the last.
+ * Schedules checkpoints, which sync the key-value table to disk. Log entries can be removed from the
+ * replication log only after a checkpoint has made their changes durable in the table. A checkpoint runs
+ * every few seconds, provided that entries were applied since the previous one.
  */
 import type { AppliedPosition, Clock, KeyValueTable } from '../ports.js';
 
@@ -27,11 +28,11 @@ export class CheckpointScheduler {
   }
 
   /**
-   * Starts a table checkpoint if one is due. Called on every tick.
+   * Starts a checkpoint (a sync of the key-value table to disk) if one is due. Call it periodically.
    *
-   * @param isFinishing - True while the worker is still releasing applied log entries from memory. This
-   *   postpones the checkpoint. An earlier checkpoint would miss the remaining entries, and nothing would
-   *   trigger another one.
+   * @param isFinishing - True while the worker is still releasing applied log entries from memory. The
+   *   checkpoint is postponed until that is done, so that it covers those entries too. Otherwise they would
+   *   have to wait until a later write triggers another checkpoint.
    */
   tick(isFinishing: boolean, isDiskFull: boolean): void {
     // On a full disk, a checkpoint may only return the previous positions. Keep trying, because compacting

@@ -1,6 +1,7 @@
 /**
- * Relays messages for controllers that cannot reach a worker directly and go through another worker instead.
- * A relayed link is identified by the names of the intermediate worker and the controller.
+ * Relays messages between a controller and a worker that the controller cannot reach directly. The messages
+ * pass through a second worker that is connected to both. The receiving worker identifies such a controller
+ * by two names: that of the relaying worker and the controller's own.
  */
 import {
   controlRequestCodec,
@@ -37,8 +38,9 @@ export class ControllerRelay {
   }
 
   /**
-   * Handles a relayed message: a request for this worker, or a report for a controller that is connected to
-   * it.
+   * Handles a message between a controller and a worker that travels through an intermediate worker. If the
+   * message is a controller's request, this worker is the recipient and handles it. If it is a report from
+   * `peer`, this worker is the intermediary and passes it on to the controller.
    */
   relay(peer: WorkerId, message: PeerMessageOf<'relay'>): void {
     const { controller, payload } = message;

@@ -9,9 +9,16 @@ import type { ReplicaEffect } from '../../core/replication/state/replica-effect.
 import type { WorkerOptions } from '../ports.js';
 
 export interface EffectHandlers {
-  /** Runs the completion callback of an asynchronous effect as a step of the state machine. */
+  /**
+   * Passes the result of finished disk I/O back to the replication state machine. The state machine runs
+   * `continuation`, the callback that was waiting for the result, and any further I/O that it requests is
+   * then started.
+   */
   resume: (continuation: () => void) => void;
-  /** Runs at the end of the event loop iteration if the state machine requested a flush. */
+  /**
+   * Makes the replication state machine write and send the log entries that it has batched. Called at the end
+   * of an event loop iteration, if the state machine asked for it.
+   */
   flush: () => void;
   report: (controller: string, report: WorkerReport) => void;
   /** Called after a batch was applied to the table, so that a checkpoint can be scheduled. */
@@ -37,8 +44,10 @@ export class EffectRunner {
   ) {}
 
   /**
-   * Executes the state machine's side effects in order, and returns true. A call from within an effect only
-   * queues the new effects behind the remaining ones, and returns false.
+   * Performs the I/O actions (`effects`) that the replication state machine has requested, in order.
+   *
+   * @returns True if they were performed. False if this call is nested in another `run` call: the actions are
+   *   then only queued, and the outer call performs them.
    */
   run(effects: ReplicaEffect[]): boolean {
     if (this.running) {
@@ -98,8 +107,8 @@ export class EffectRunner {
   }
 
   /**
-   * Wraps `done`, the completion callback of an asynchronous side effect, so that it runs as a step of the
-   * replica state machine.
+   * Wraps the callback `done` of a disk operation so that it is called through the replication state machine
+   * rather than directly. Any further I/O that `done` requests is then performed too.
    */
   private resuming<T>(done: (result: T) => void): (result: T) => void {
     return (result) => this.handlers.resume(() => done(result));

@@ -29,8 +29,9 @@ export function idempotencyRecordIdOf(operation: WriteOperation): string {
 }
 
 /**
- * Looks up the stored result of an earlier attempt of a write. The result may be stored under a derived ID
- * (see {@link idempotencyRecordIdOf}) or under the idempotency key itself, so both are tried, in that order.
+ * Looks up the stored result of an earlier attempt of a write, in order to detect a retry. The lookup first
+ * uses the ID from {@link idempotencyRecordIdOf}. If that finds nothing, it uses the plain idempotency key as
+ * the ID.
  *
  * @returns Null if the write has no idempotency key.
  */

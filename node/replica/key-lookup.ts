@@ -1,6 +1,7 @@
 /**
- * Loads the stored state that an operation needs. The state machine's caches are checked first, because a
- * table lookup costs more than all other work that a primary does for an operation.
+ * Loads the stored rows that a read, write or transaction needs before the replication state machine can
+ * process it. In-memory caches are checked before the SQLite table, because a table lookup is the most
+ * expensive part of an operation on the primary.
  */
 import { valueBytesUpperBound } from '../../core/limits.js';
 import type { ReadOperation, Row, Version, WriteOperation } from '../../core/protocol/model/operation.js';
@@ -29,7 +30,10 @@ import { jobAttemptCountKey } from '../../core/protocol/model/job-records.js';
  */
 const loadedBytesMax = 128 * 1024 * 1024;
 const noValue = new Uint8Array(0);
-/** Placeholder version, used when only the existence of a row matters. */
+/**
+ * Dummy key version for a row that is known to exist but was not loaded. Used when the caller needs to know
+ * only whether the key exists.
+ */
 const placeholderVersion: Version = { epoch: 0, seq: 0 };
 /** Types of transaction operations that do not need to load the current value of their key. */
 const ignoresValue: ReadonlySet<string> = new Set(['put', 'expire', 'keep', 'tie']);
@@ -46,7 +50,11 @@ export class KeyLookup {
     this.queues = new QueueLookup(table, machine);
   }
 
-  /** Returns the stored row for a read. The state machine looks up newer, unapplied entries itself. */
+  /**
+   * Returns the stored row of the key that a read requests, from the cache or the table. Returns null if
+   * there is no row. The row may not reflect log entries that have yet to be applied to the table; the
+   * replication state machine checks those separately.
+   */
   row(partition: number, operation: ReadOperation): Row | null | 'corrupt' {
     const { consistency, minVersion } = operation;
     if (consistency === 'linearizable' && minVersion === null) {
@@ -57,8 +65,9 @@ export class KeyLookup {
   }
 
   /**
-   * Returns the current version of the key that a write targets, or null if the key does not exist. If the
-   * write has no precondition, only existence matters, so the version may be a placeholder.
+   * Returns the current version of the key that a write targets, or null if the key does not exist. For an
+   * unconditional write, the result may be a dummy version, because such a write needs to know only whether
+   * the key exists.
    */
   version(partition: number, operation: WriteOperation): Version | null | 'corrupt' {
     const known = this.machine.known(partition, operation, false);
@@ -107,10 +116,14 @@ export class KeyLookup {
   }
 
   /**
-   * Loads the table rows that a transaction needs, as a map from `toKeyString` of the key to the row.
+   * Loads the stored rows that a transaction needs.
    *
-   * @returns Null if the transaction is malformed or has keys of other partitions. `long` if the search for
-   *   an unclaimed job reached its limit, in which case a retry continues it.
+   * @returns One of:
+   * - A map from each key (converted by `toKeyString`) to its row.
+   * - Null if the transaction is malformed or has a key of another partition.
+   * - `'corrupt'` if the stored data is corrupt.
+   * - `'long'` if the transaction claims a job from a queue, and the search for an available job hit its read
+   *   limit. A retry continues the search.
    */
   transactionRows(partition: number, operation: WriteOperation): StoredRowsByKey | null | 'corrupt' | 'long' {
     const transaction = tryDecodeTransaction(operation);
@@ -148,11 +161,11 @@ export class KeyLookup {
   }
 
   /**
-   * Returns a row with the cached version of the operation's key and an empty value. This avoids a table read
-   * if the transaction needs only the version.
+   * Tries to get the row of a transaction's key from the cache instead of the table. This is possible only if
+   * the transaction needs the key's version but not its value.
    *
-   * @returns Null if the key is known not to exist. Undefined if the version is not cached or the value is
-   *   needed.
+   * @returns A row with the cached version and an empty value. Null if the cache shows that the key does not
+   *   exist. Undefined if the row must be read from the table.
    */
   private cachedHead(
     partition: number,
@@ -166,10 +179,10 @@ export class KeyLookup {
   }
 
   /**
-   * Loads the dependents marker of each of `keys`. The marker is an internal row that exists only if other
-   * keys must be deleted together with that key.
+   * Checks which of `keys` need a cascading delete, because other keys must be deleted together with them.
+   * Each such key has an internal marker row, which this method looks up.
    *
-   * @returns A map from each marker's key, as a string, to its row, or to null if the marker does not exist.
+   * @returns A map from the key of each marker to its row, or to null if the marker does not exist.
    */
   dependentsMarkers(partition: number, keys: readonly Uint8Array[]): Map<string, Row | null> | 'corrupt' {
     const markers = new Map<string, Row | null>();
@@ -207,15 +220,19 @@ function returnedKeys({ conditions, operations, reads }: Transaction): Uint8Arra
 }
 
 /**
- * Returns the keys that this transaction deletes because they or their owner keys have expired. Only their
- * versions need to be loaded, not their values.
+ * Returns the keys that a transaction removes through TTL expiry or a cascading delete. Only the versions of
+ * these keys need to be loaded, not their values.
  */
 function expiringKeys({ operations }: Transaction): Set<string> {
   const removals = operations.filter(({ type }) => type === 'end' || type === 'endTied' || type === 'close');
   return new Set(removals.map(({ key }) => toKeyString(key)));
 }
 
-/** Returns the keys for which a transaction needs the row itself, not only its existence. */
+/**
+ * Returns the keys whose rows must be loaded to execute a transaction. This includes internal keys, such as
+ * those that store TTLs. Keys that are only overwritten or deleted are left out, because it is enough to know
+ * whether they exist.
+ */
 function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly Uint8Array[]): Set<string> {
   const isRead = ({ type }: Transaction['operations'][number]) => type !== 'put' && type !== 'delete';
   const reading = operations.filter(isRead);
@@ -229,8 +246,9 @@ function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly
 
 const jobsPerRead = 256;
 /**
- * Number of keys to read from the end of a queue to find the sequence number of its last job. One is not
- * enough, because clients can store other keys under the queue's prefix.
+ * Number of keys to read backward from the end of a job queue's key range in order to find its last job.
+ * Reading one key is not enough, because the range can also contain ordinary keys that have the queue's
+ * prefix.
  */
 const tailKeys = 64;
 const claimsPerRead = 1_024;
@@ -251,8 +269,9 @@ class QueueLookup {
   ) {}
 
   /**
-   * Returns the keys of the jobs that a transaction will claim, and the internal keys that store their
-   * metadata. Returns `long` if the search for an unclaimed job is not finished; a retry continues it.
+   * Finds the job that each claim operation of a transaction will take from its queue. Returns the keys of
+   * those jobs, plus the internal keys that store their TTL, claim and delivery count. Returns `'long'` if
+   * the search hit its read limit before finding an available job. A retry continues the search.
    */
   claimedKeys(partition: number, { operations }: Transaction): Uint8Array[] | 'corrupt' | 'long' {
     if (!this.loadTails(partition, operations)) return 'corrupt';
@@ -267,7 +286,10 @@ class QueueLookup {
     return keys;
   }
 
-  /** Loads the last job numbers of the queues that a transaction appends to. Returns false on corruption. */
+  /**
+   * For each job queue to which a transaction adds a job, loads the sequence number of the queue's last job,
+   * so that the new job can be numbered. Returns false if the stored data is corrupt.
+   */
   private loadTails(partition: number, operations: Transaction['operations']): boolean {
     const queues = operations.filter(({ type }) => type === 'append').map(({ key }) => key);
     if (queues.length === 0) return true;

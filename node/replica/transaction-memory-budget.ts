@@ -1,8 +1,9 @@
 /**
- * Limits the stored values that the transactions in progress on a primary load and return.
+ * Limits the total memory that a primary uses for the values read by transactions in progress.
  *
- * A request of 100 bytes can read 8 MiB, and its result stays in memory until it is committed or confirmed.
- * Without a limit, a hundred such requests exhaust the worker's memory and stall its heartbeats.
+ * A 100-byte transaction request can read 8 MiB of values, which stay in memory until the transaction
+ * completes. Without a limit, a hundred such requests could exhaust the worker's memory and delay its
+ * heartbeats.
  */
 import { largeValueThresholdBytes } from '../../core/limits.js';
 import type { WriteCallback } from '../../core/replication/state/replica-effect.js';
@@ -15,8 +16,9 @@ import type { Clock } from '../ports.js';
  */
 const reservedBytesMax = 16 * 1024 * 1024;
 /**
- * If no transaction of a partition completes for this many milliseconds, its reservations stop counting
- * against other partitions. A partition without a quorum thus cannot block the others.
+ * Time without a completed transaction after which a partition is considered stalled, in milliseconds. All
+ * partitions share one memory budget for transactions. The memory reserved by a stalled partition is ignored
+ * when admitting transactions of other partitions, so that a partition without a quorum cannot block them.
  */
 const stalledMs = 2_000;
 

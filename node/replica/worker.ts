@@ -49,8 +49,9 @@ const tooLarge: WriteOutcome = {
   result: encodeTransactionResult({ outcome: 'tooLarge', numbers: [], rows: [] }),
 };
 /**
- * Rejection of a transaction when the memory budget for large values is exhausted. The coordinator retries it
- * until the request's deadline.
+ * The outcome returned for a transaction when other transactions have used up the memory budget for reading
+ * large values. The worker that received the client's request retries the transaction until the request's
+ * deadline.
  */
 const tooManyValues = notAppliedOutcome('unavailable', 'too many transactions are reading large values');
 const tooLargeToReplay: WriteOutcome = {
@@ -118,7 +119,10 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     this.checkpoints.tick(this.machine.isFinishing, this.isDiskFull());
   }
 
-  /** Starts a graceful shutdown by requesting a handover of this worker's primaries. */
+  /**
+   * Starts a graceful shutdown. Asks the controller to move the primary role to another worker for each
+   * partition that this worker leads.
+   */
   leave(): void {
     this.run(this.machine.leave(this.readClocks()));
   }
@@ -137,8 +141,8 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
   }
 
   /**
-   * Sets a listener that runs just before a backup briefly pauses writes to choose the log positions at which
-   * it ends. Writes that the listener submits are included in that backup.
+   * Sets a listener that runs just before a backup fixes its end point, which is the last log entry to
+   * include from each partition. Writes that the listener submits are still included in that backup.
    */
   onBeforeCut(listener: () => void): void {
     this.beforeCut = listener;
@@ -194,8 +198,11 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
   }
 
   /**
-   * Returns what this worker has recorded about the most recent process start of a peer, or null if there is
-   * no record. `storeId` selects one of the peer's local stores, and defaults to the one seen last.
+   * Returns this worker's record of the last time that `peer` started (its boot count and boot ID), or null
+   * if there is none.
+   *
+   * @param storeId - Records are kept separately for each set of database files that `peer` has used. This ID
+   *   selects the set, and defaults to the one seen most recently.
    */
   recordedBoot(peer: WorkerId, storeId = ''): PeerBootRecord | null {
     const { peerBoots } = this.machine.context;
@@ -285,8 +292,9 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
   }
 
   /**
-   * Handles corruption that a read or the scrub has found. A null `partition` means a structure shared by all
-   * partitions.
+   * Reports corrupt data on disk to the replication state machine. Called when a read or the background
+   * integrity check finds corruption. `partition` is null if the corruption is in a database structure that
+   * all partitions share.
    */
   foundCorruption(partition: number | null): void {
     this.run(this.machine.foundCorruption(this.readClocks(), partition));

@@ -16,8 +16,8 @@ import type { StoreFailure } from '../service/store-operations.js';
 type FailureReason = (typeof requestFailureReasons)[number];
 
 /**
- * The metric label for each reason for which the store does not apply a request. Null marks a client error,
- * which is not counted as a failure.
+ * Maps the reason why a request was rejected to the label under which the failure metric counts it. Null
+ * means that the client is at fault, so the request is not counted as a failure.
  */
 const failureLabels: Record<NotAppliedReason, FailureReason | null> = {
   noQuorum: 'no_quorum',

@@ -55,8 +55,8 @@ export interface Api {
   /** The server, which is not listening yet. */
   server: Server;
   /**
-   * Handles unexpected exceptions in request handlers. The other HTTP servers of the process share this
-   * instance.
+   * The handler for unexpected exceptions thrown while serving a request. It is exposed so that the other
+   * HTTP servers of this process can use the same handler.
    */
   faults: RequestErrorBoundary;
   /**
@@ -65,8 +65,9 @@ export interface Api {
    */
   leave(): void;
   /**
-   * Terminates long-running requests that are no longer permitted. Call it after the TLS mode or the loopback
-   * authentication bypass has changed.
+   * Checks open long-running requests, such as watches, against the current security settings, and terminates
+   * those that are no longer allowed. Call it after changing the TLS mode, or whether clients on localhost
+   * may skip authentication.
    */
   recheck(): void;
   /** Stops listening and drains the connections. Those still open after `timeoutMs` are aborted. */

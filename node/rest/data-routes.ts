@@ -66,7 +66,12 @@ export class BoundDataRoute {
     this.allow = this.methods.join(', ');
   }
 
-  /** Validates the method and declared body size, and parses the request. Throws `KvorumError`. */
+  /**
+   * Parses an HTTP request for this route from its request line and headers, before the body is read.
+   *
+   * @throws KvorumError if the method is not allowed, the request is malformed, or `Content-Length` is too
+   *   large.
+   */
   accept(head: RequestHead, target: PathAndQuery): ApiRequest {
     const { method } = head;
     if (!this.methods.includes(method))

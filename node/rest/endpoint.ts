@@ -11,7 +11,10 @@ import type { Command, CommandResultOf } from '../service/operation-registry.js'
 import type { KvService } from '../service/kv-service.js';
 import type { ApiMetrics } from './api-metrics.js';
 
-/** The dependencies of endpoints. They have no access to the store except through the service. */
+/**
+ * The dependencies that are passed to each REST endpoint. Endpoints can read and write keys only through
+ * `service`.
+ */
 export interface EndpointDependencies {
   service: KvService;
   limits: Limits;
@@ -24,8 +27,8 @@ export type RespondCallback = (response: HttpResponse) => void;
 /** Parses the requests of one route and formats their responses. */
 export interface Endpoint<Request extends ApiRequest = ApiRequest> {
   /**
-   * True if `perform` calls `KvService.execute`, which authorizes and audits the request. Otherwise the
-   * connection does both.
+   * True if this endpoint runs its requests through `KvService.execute`, which checks permissions and writes
+   * the audit log. Otherwise the HTTP connection handler must do both for this endpoint.
    */
   readonly executesCommands?: boolean;
   /**
@@ -39,11 +42,17 @@ export interface Endpoint<Request extends ApiRequest = ApiRequest> {
   /** Parses the request head. Throws `KvorumError` if the request can be rejected before its body is read. */
   accept(head: RequestHead, target: PathAndQuery): Request;
   /**
-   * Completes the parsed request from its body, for endpoints whose body contains the keys. The returned
-   * request is authorized again. Throws `KvorumError` if the body is invalid.
+   * Parses the request body and returns `request` with the body's contents filled in. Implemented by
+   * endpoints whose keys are in the body, such as batches. Permissions are checked again afterwards, because
+   * the keys are only now known.
+   *
+   * @throws KvorumError if the body is invalid.
    */
   complete?(request: Request, body: Uint8Array): Request;
-  /** Performs the request and calls `respond` exactly once. `body` must not change afterwards. */
+  /**
+   * Executes the request and calls `respond` exactly once. The caller must not modify or reuse the `body`
+   * buffer after this call.
+   */
   perform(request: Request, caller: Caller, respond: RespondCallback, body: Uint8Array): void;
 }
 

@@ -1,9 +1,9 @@
 /**
- * Wraps the key-value backend so that any exception in it terminates the process.
+ * Wraps the key-value backend so that any exception thrown by it terminates the process.
  *
- * Calls into the backend run the coordinator and the replication state machine on the caller's stack. An
- * exception there can leave replicated state half updated, so it must not be caught by the handlers that fail
- * only a single request.
+ * HTTP handlers call the backend's request routing and replication code synchronously. An exception in that
+ * code can leave replication state half updated. Without this wrapper, the HTTP error handler would catch the
+ * exception and fail only one request, and the worker would keep running with inconsistent state.
  */
 import type { KvBackend, Watch } from '../ports.js';
 

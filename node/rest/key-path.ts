@@ -62,8 +62,10 @@ function percentDecode(text: string): Buffer | null {
 }
 
 /**
- * Returns the key that a request addresses: the part of the path after `prefix`, or the `key` query parameter
- * if the path has no such part. Throws `malformed-key`.
+ * Returns the key that an HTTP request refers to. The key is either in the path after `prefix`, as in
+ * `/v1/kv/a`, or in the query, as in `/v1/kv?key=a`.
+ *
+ * @throws KvorumError `malformed-key` if the key is missing, invalid, or given in both places.
  */
 export function parseRequestKey(
   path: string,
@@ -107,7 +109,12 @@ function malformedKey(reason: string): KvorumError {
   return new KvorumError('malformed-key', `Invalid key: ${reason}.`);
 }
 
-/** Decodes query parameters. Throws if any is unknown (listing all of those), repeated or malformed. */
+/**
+ * Parses a query string into a map from parameter name to decoded value.
+ *
+ * @throws KvorumError if a parameter is repeated, malformed, or not in `known`. The error lists all unknown
+ *   parameters.
+ */
 export function parseQuery(query: string, known: readonly string[]): ReadonlyMap<string, string> {
   if (query === '') return noParameters;
   const parameters = new Map<string, string>();

@@ -7,8 +7,9 @@ import type { WatchCommand } from '../service/watch/watch-command.js';
 import type { ImportRowRequest } from '../service/import/file-importer.js';
 
 /**
- * A request to import a file, or to write one row of that file. The request for the file references no key,
- * so each row is authorized separately.
+ * An import request, as passed to the authorizer. `{ type: 'import' }` stands for the upload as a whole,
+ * whose keys are not known in advance. Each row of the uploaded file is then authorized separately as an
+ * `ImportRowRequest`.
  */
 export type ImportRequest = { type: 'import' } | ImportRowRequest;
 
@@ -16,8 +17,9 @@ export type StatusRequest =
   /** A request for cluster status, which involves no key. */
   | { type: 'view' }
   /**
-   * A request for the list of workers that store a key. Normally the key's primary is consulted. If `isOwn`
-   * is true, as in a request that another worker has forwarded, this worker responds from its own state.
+   * A request for the list of workers that store a key. Normally this worker asks the primary of the key's
+   * partition. If `isOwn` is true, it responds from its own state instead. Workers set `isOwn` when they
+   * forward the request.
    */
   | { type: 'explain'; key: Uint8Array; isOwn: boolean };
 

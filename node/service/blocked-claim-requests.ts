@@ -1,7 +1,9 @@
 /**
- * Manages the claim requests that are waiting on this worker for a job to become available. Each job queue
- * has one FIFO list of waiting requests and one watch. A new job wakes the first request, which wakes the
- * next one if it got a job. Waiting requests therefore cause no load on the primary.
+ * Manages job queue consumers whose claim requests are waiting on this worker for a job.
+ *
+ * For each queue, the worker keeps the waiting requests in arrival order and watches the queue for new jobs.
+ * When a job arrives, the first request tries to claim it. If it succeeds, the next request tries too.
+ * Waiting requests therefore do not poll the primary.
  */
 import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import { partitionOf } from '../../core/ring/hash.js';
@@ -16,7 +18,8 @@ export interface BlockedClaimRequest {
   /** Tries once to claim a job, and calls `done`. `isEmpty` means that no job was available. */
   attempt(done: (isEmpty: boolean) => void): void;
   /**
-   * Completes the claim request. Called once, with the milliseconds between its arrival and its last attempt.
+   * Ends the wait of a request to claim a queue job. Called once.
+   * @param waitedMs - The time from the request's arrival to its last claim attempt, in milliseconds.
    */
   finish(waitedMs: number): void;
 }
@@ -36,8 +39,8 @@ interface Waiter extends BlockedClaimRequest {
 type Dependencies = Pick<OperationContext, 'store' | 'clock' | 'timers'>;
 
 /**
- * Minimum length of a queue's list of waiting claim requests before the requests of disconnected clients are
- * removed from it. This cleanup is repeated whenever the length has doubled.
+ * Number of waiting claim requests at which a job queue first removes those whose client has disconnected.
+ * The next cleanup runs when the number of remaining requests has doubled, but never below this number.
  */
 const minSweepLength = 64;
 
@@ -62,8 +65,8 @@ class WaitList implements WatchSink {
   private readonly waiters: Waiter[] = [];
   private watch: Watch | null = null;
   /**
-   * True if a job arrived while every waiting request already had a claim attempt in progress. The next
-   * attempt to finish then triggers another one, so that the job is not missed.
+   * Whether a new job was reported while no waiting request was free to try to claim it. If so, another claim
+   * attempt is made when a running one finishes, so that the job is not missed.
    */
   private hasUnclaimedJobs = false;
   private sweepAt = minSweepLength;
@@ -122,8 +125,8 @@ class WaitList implements WatchSink {
   }
 
   /**
-   * Tries to claim a job for each of the first `count` waiting requests. Requests that are already trying are
-   * skipped.
+   * Starts an attempt to claim a job for up to `count` waiting requests, oldest first. Requests that already
+   * have an attempt in progress are skipped.
    */
   private wake(count: number): void {
     let left = count;

@@ -4,7 +4,11 @@ import type { Row, Version } from '../../core/protocol/model/operation.js';
 import { toJsonValueFields } from '../../platform/json-value-fields.js';
 import { formatVersion } from './key-versions.js';
 
-/** Returns the `expiresIn` field in seconds, or no field if the key has no TTL or it is unknown. */
+/**
+ * Converts a key's remaining TTL from milliseconds to the `expiresIn` response field, in seconds. Returns an
+ * empty object if `ms` is omitted or negative, which means that the key has no TTL or that the TTL is
+ * unknown.
+ */
 export function remainingTtlSeconds(ms = -1): { expiresIn?: number } {
   return ms < 0 ? {} : { expiresIn: ms / 1_000 };
 }

@@ -28,7 +28,7 @@ export interface WaitRequest<Result> {
 export class KeyChangeWaiter<Result extends object> implements WatchSink {
   private readonly startedAt: number;
   private attemptedAt = 0;
-  /** The result of the latest attempt; null while an attempt is in progress. */
+  /** The result of the most recent execution of the blocking request, or null while it is being executed. */
   private result: Result | null = null;
   private hasChanged = false;
   private isFinalAttempt = false;

@@ -1,4 +1,7 @@
-/** The text form of versions, and matching a version against a condition. */
+/**
+ * Formats and parses key versions (`epoch-seq`), and checks whether a key's version matches a condition such
+ * as `If-Match`.
+ */
 import type { Version } from '../../core/protocol/model/operation.js';
 
 /** Source of an unanchored regular expression that matches a key version in the form `epoch-seq`. */
@@ -17,7 +20,10 @@ export function parseVersion(text: string): Version | null {
   return Number.isSafeInteger(version.epoch) && Number.isSafeInteger(version.seq) ? version : null;
 }
 
-/** A list of versions. Null matches every version of an existing key. */
+/**
+ * The key versions in a condition such as `If-Match`. If `versions` is null, any version matches as long as
+ * the key exists, like `*` in HTTP.
+ */
 export interface VersionList {
   versions: Version[] | null;
 }

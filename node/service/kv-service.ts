@@ -23,11 +23,17 @@ export interface Authorizer {
   readonly isOpen: boolean;
   /** Authenticates the caller and checks its permissions. */
   check(caller: Caller, request: TypeTaggedValue): void;
-  /** Returns whether a caller that passed {@link check} also has `permission`. A denial is not audited. */
+  /**
+   * Returns whether the caller also has `permission`. Call it only after {@link check} has succeeded. Unlike
+   * `check`, it does not write a denial to the audit log.
+   */
   permits(caller: Caller, permission: RequiredPermission): boolean;
   /** Charges one request to the caller's rate limit. */
   admit(caller: Caller): void;
-  /** Counts the request body against the caller's rate limit, immediately before the request is executed. */
+  /**
+   * Counts the bytes of the request body against the caller's rate limit. Called immediately before the
+   * request is executed.
+   */
   start(caller: Caller, request: TypeTaggedValue, bodyBytes: number): void;
   /**
    * Writes the audit record of a completed request, and counts its response against the caller's rate limit.
@@ -40,11 +46,14 @@ export interface ServiceMetrics {
   observe(method: string, status: number, tookMs: number): void;
   /** Counts a request whose duration is not a latency, such as a long poll. */
   count(method: string, status: number): void;
-  /** Counts a read or write that the store could not complete. */
+  /** Increments the metric for failed reads or failed writes. */
   outcome(access: 'read' | 'write', failure: StoreFailure): void;
 }
 
-/** The parts of a formatted response that the audit log, the metrics and the rate limits record. */
+/**
+ * The parts of a response that are needed for auditing, metrics and rate limiting: its status and its body
+ * size.
+ */
 export interface FormattedResponse {
   /** The status code of the response, such as the HTTP status. */
   readonly status: number;
@@ -154,9 +163,11 @@ export class KvService {
   }
 
   /**
-   * Authorizes a request unless that was done already, and counts its body against the rate limit. {@link
-   * execute} calls this method and {@link record} itself. A protocol layer calls them directly only for
-   * requests that stream their response.
+   * Prepares a request for execution: authorizes it if necessary, and counts its body against the caller's
+   * rate limit.
+   *
+   * Call this method and {@link record} directly only for a request with a streamed response. For other
+   * requests, {@link execute} calls both.
    *
    * @throws KvorumError if the request is rejected.
    */
@@ -174,8 +185,9 @@ export class KvService {
   }
 
   /**
-   * Creates the importer for one uploaded file. The caller must already be authenticated, and the request
-   * charged to its rate limit. The importer authorizes, audits, traces and measures each row separately.
+   * Creates the importer for one uploaded file. The client must already have passed authentication and the
+   * rate limit check. Permission checks, auditing, tracing and metrics are then applied to each row
+   * separately.
    */
   createImport(caller: Caller, settings: ImportSettings): FileImporter {
     const { store, clock, limits } = this.options;

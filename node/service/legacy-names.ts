@@ -19,7 +19,10 @@ export const legacyParameters: ReadonlyMap<string, RenamedParameter> = new Map([
   ['existing', { name: 'onConflict', values: conflictModes }],
 ]);
 
-/** The former and current names of the fields of batch operations, transaction writes and import rows. */
+/**
+ * Pairs of `[old name, current name]` for renamed JSON fields. They apply to batch operations, transaction
+ * writes and import rows.
+ */
 const legacyFields = Object.entries({ with: 'owner', base64: 'valueBase64', type: 'contentType' });
 
 /**

@@ -50,7 +50,10 @@ export interface PageWithExpiry {
   after: Uint8Array | null;
 }
 
-/** The backend methods needed to list keys with their expiry. `write` only runs read-only transactions. */
+/**
+ * The backend methods needed to list keys together with their TTLs. `write` is included because transactions
+ * are submitted through it, although the transactions used here only read.
+ */
 export type PageReader = Pick<KvBackend, 'list' | 'write'>;
 
 /** A read that the store could not complete. */
@@ -78,7 +81,8 @@ export function nextPageAfterKey({ rows, next }: RangeChunk): Uint8Array | null 
 }
 
 /**
- * Lists one page. Each row has the value, version and expiry that its key had at one time during the call.
+ * Lists one page of keys together with their expiry. Each row is consistent in itself: its value, version and
+ * expiry are from the same moment. Different rows may be from different moments during the call.
  */
 export function listWithExpiry(
   store: PageReader,
@@ -87,7 +91,10 @@ export function listWithExpiry(
   return readPage(store, query).catch(unwrapReadFailure);
 }
 
-/** Returns the store's outcome if `error` is a {@link ReadFailure}, and rethrows any other error. */
+/**
+ * Converts a thrown {@link ReadFailure} back to the failed read result that it carries. Rethrows any other
+ * error.
+ */
 export function unwrapReadFailure(error: unknown): NotAppliedOutcome {
   if (error instanceof ReadFailure) return error.outcome;
   throw error;
@@ -135,7 +142,10 @@ function versionedName({ key, version }: { key: Uint8Array; version: Version | n
   return `${version?.epoch}-${version?.seq} ${toKeyString(key)}`;
 }
 
-/** Returns the smallest range that contains the rows of a page; null if there are none. */
+/**
+ * Returns the smallest key range that contains the keys of all `rows`, or null if `rows` is empty. The rows
+ * must be sorted by key, in either direction.
+ */
 function spanOf(rows: readonly RangeRow[]): { start: Uint8Array; end: Uint8Array } | null {
   const [one, other] = [rows[0]?.key, rows.at(-1)?.key];
   if (one === undefined || other === undefined) return null;

@@ -1,13 +1,13 @@
 /**
- * Makes it safe to retry a batch or an import in which a write changed nothing (a no-op write).
+ * Makes it safe to retry a batch or an import that contains a no-op write, such as a delete of an absent key.
  *
- * The primary stores an idempotency record, which lets it recognize a retry, only for a write that is
- * applied. Suppose that a batch deletes an absent key and then puts it. On a retry, the delete has no record
- * and is applied, while the put has one and is skipped, so the key is lost.
+ * The primary recognizes a retried write by its idempotency key, but records that key only if the write
+ * changed data. Suppose that a batch deletes an absent key and then puts it. On a retry, the put is
+ * recognized and skipped. The delete is not recognized and runs again, so the value is lost.
  *
- * To prevent this, a log entry that changes no data (a marker) is written under the idempotency key of the
- * no-op write. The primary then rejects a retry of that write as a reuse of the idempotency key, and the
- * original result is recovered from the marker.
+ * To prevent this, a placeholder log entry (a marker) is written with the no-op write's idempotency key. On a
+ * retry, the primary finds the idempotency key in use and rejects the write. The client then receives the
+ * original result, which the marker identifies.
  */
 import { defaultLimits } from '../../core/limits.js';
 import { clockTickPlaceholderKey } from '../../core/protocol/model/expiry.js';
@@ -67,9 +67,11 @@ export function recordNoOpWrite<Result extends ResultKind & { reason?: string }>
 }
 
 /**
- * Builds a transaction that stores the result of a no-op write under the write's idempotency key, without
- * changing any data. Its only operation expires an internal key that never exists. The `checkpointClock`
- * operation would be simpler, but a primary on release 0.2.0 does not support it.
+ * Builds a placeholder transaction for a write that changed nothing, such as a delete of an absent key. It
+ * makes the primary record the write's idempotency key, so that a retry is recognized.
+ *
+ * The transaction changes no data, because it only expires an internal key that never exists. The simpler
+ * `checkpointClock` operation is not used, because release 0.2.0 does not support it.
  */
 function markerOf({ key, idempotencyKey }: Identity, { type, cause }: ResultKind): WriteOperation {
   const contentType = cause === 'noOwner' ? cause : type;

@@ -17,7 +17,10 @@ export interface IdempotentCommand {
   idempotencyKey: string;
 }
 
-/** The client of one request, as described by the protocol layer. It is valid until the response is sent. */
+/**
+ * Information about the client that sent a request, such as its credentials and address. The protocol layer,
+ * such as the HTTP server, provides it. It must not be used after the response has been sent.
+ */
 export interface Caller {
   /** The client's credentials; null if it sent none. */
   readonly authorization: string | null;
@@ -33,8 +36,8 @@ export interface Caller {
   /** True once the client has disconnected. */
   readonly isGone: boolean;
   /**
-   * The parsed request that most recently passed authorization, so that it is not checked twice. Initially
-   * null; only `KvService` sets it.
+   * The last request for which this caller passed authorization, or null if there is none. `KvService` sets
+   * it, and uses it to avoid authorizing the same request twice.
    */
   authorized: TypeTaggedValue | null;
   /** Registers a callback that ends a waiting request if the client loses its permissions. */
@@ -57,8 +60,8 @@ export interface OperationContext {
   /** Submits a write to the store as part of the caller's trace. */
   write(caller: Caller, operation: WriteOperation, done: WriteCallback): void;
   /**
-   * Runs a sub-command, such as one item of a batch, and records its metrics. The enclosing command must
-   * already be validated and authorized.
+   * Runs a command that is part of a larger one, such as one item of a batch, and records its metrics. It is
+   * not validated or authorized here, so the enclosing command must have been.
    */
   run<Command, Result extends TypeTaggedValue>(
     operation: Operation<Command, Result>,
@@ -85,7 +88,10 @@ export interface Operation<Command, Result extends TypeTaggedValue> {
    * @param where - The position of the command in a request body; null if it is the whole request.
    */
   validate?(command: Command, where: string | null): void;
-  /** Returns the permissions for everything that the command changes and that any of its results reveals. */
+  /**
+   * Returns the permissions that the caller needs to run the command. They must cover both the data that the
+   * command can change and the data that its result can reveal.
+   */
   permissions(command: Command): readonly RequiredPermission[];
   /**
    * Executes the command and calls `done` once. It may throw `KvorumError` before it has submitted a write.

@@ -40,8 +40,9 @@ export type AppliedWrite = Extract<WriteOutcome, { type: 'applied' }> & {
 export interface PreconditionFailed {
   type: 'preconditionFailed';
   /**
-   * The key's current version, or null if the key is absent. It is also null if `cause` is `noOwner`, because
-   * the client may have no permission to read the key.
+   * The key's current version, or null if the key is absent. It is withheld (null) if the write failed
+   * because its owner key is missing (`cause` is `noOwner`), since the client may lack permission to read the
+   * key.
    */
   current: Version | null;
   /**
@@ -64,11 +65,12 @@ export type WriteResult = AppliedWrite | PreconditionFailed | { type: 'absent' }
 const noValue = new Uint8Array(0);
 
 /**
- * Returns the store operation for a validated write: a plain log entry, or a transaction if it has an expiry.
- *
+ * Converts a validated put or delete to the operation that is sent to the primary. A put with an expiry or a
+ * job delay becomes a transaction. Any other write becomes a plain put or delete.
  * @param idempotencyKey - Empty if the write has none.
- * @param wallMs - The current wall-clock time. Only an `at` expiry uses it. Callers should skip a key whose
- * expiry time has passed; otherwise it is written and expires immediately.
+ * @param wallMs - The current time in Unix milliseconds, from which absolute times are converted to
+ *   durations. A key whose expiry time has already passed is written and expires immediately, so callers
+ *   should skip it.
  */
 export function toStoreOperation(
   write: Write,
@@ -90,7 +92,10 @@ export function toStoreOperation(
   );
 }
 
-/** Returns a transaction on one key whose result contains the key's previous version, but not its value. */
+/**
+ * Builds a transaction that runs `operations` if `key` meets `condition`. Its result reports the key's
+ * previous version, without the value.
+ */
 export function buildSingleKeyTransaction(
   key: Uint8Array,
   condition: Condition,
@@ -135,7 +140,8 @@ export function toTransactionConditions(key: Uint8Array, condition: Condition): 
 }
 
 /**
- * Returns the store operation that executes a transaction. It is routed by the transaction's first key.
+ * Encodes a transaction as a write operation that can be sent to a primary. The transaction's first key
+ * determines the partition.
  *
  * @throws {@link KvorumError} `body-too-large` if the transaction does not fit into a log entry.
  */
@@ -180,7 +186,10 @@ export function decodeTransactionOutcome(outcome: WriteOutcome): TransactionResu
   return packed === undefined || packed.length === 0 ? null : decodeTransactionResult(packed);
 }
 
-/** Returns the result of the operation that {@link toStoreOperation} created for a write. */
+/**
+ * Converts the primary's response to a put or delete into the result for the client. For a put with a TTL,
+ * the result includes the remaining TTL.
+ */
 export function toWriteResult(write: Write, outcome: WriteOutcome): WriteResult {
   const expiry = write.type === 'put' ? write.expiry : null;
   if (outcome.type === 'unchanged') return failedPut(expiry, decodeTransactionOutcome(outcome));
@@ -208,8 +217,8 @@ export interface RejectedTransaction {
   type: 'rejected';
   cause: Exclude<TransactionResult['outcome'], 'done'> | 'observesDependent';
   /**
-   * The current rows of the keys that caused the rejection; null for kinds of rejection that must not
-   * disclose stored data.
+   * The current state of the keys that caused the transaction to be rejected. Null if the rejection is of a
+   * kind for which the client might lack permission to read them.
    */
   rows: TransactionResult['rows'] | null;
 }
@@ -222,8 +231,8 @@ export type CommittedTransaction = (AppliedWrite | { type: 'unchanged' }) &
 export type TransactionCommitOrFailure = CommittedTransaction | TransactionFailure;
 
 /**
- * The failure to report if the result of a transaction lacks data that the operation always produces, such as
- * the key of an enqueued job.
+ * The error result to use when the primary's response to a transaction lacks a required field, such as the
+ * key of an enqueued job. It tells the client that the outcome is unknown.
  */
 export const incompleteResultFailure: StoreFailure = {
   type: 'unknown',
@@ -237,10 +246,9 @@ export const idempotencyConflictResult = notAppliedOutcome(
 );
 
 /**
- * The kinds of transaction rejection whose response includes the current rows of the keys involved. They
- * arise only from conditions and increments, so the client is known to have read permission.
- *
- * A primary on release 0.2.0 attaches rows to other rejections too. Those rows must not reach the client.
+ * The reasons for rejecting a transaction for which the response may include the keys' current values. These
+ * reasons arise only from conditions and increments, both of which require read permission. For any other
+ * reason, the values are removed from the response, because a primary on release 0.2.0 includes them anyway.
  */
 const causesWithRows = new Set<RejectedTransaction['cause']>(['condition', 'notNumber', 'outOfBounds']);
 

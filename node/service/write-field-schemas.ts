@@ -1,7 +1,9 @@
 /**
- * The JSON form of writes, which batches, transactions and imports share. The schemas validate requests and
- * generate the OpenAPI specification. Limits in bytes depend on the configuration, so the conversions check
- * them.
+ * Schemas for the JSON form of puts and deletes in batches, transactions and imports. They are used to
+ * validate requests and to generate the OpenAPI specification.
+ *
+ * The schemas do not check the configurable size limits for keys and values. The functions that convert a row
+ * to a write, such as `rowToPut`, check those.
  */
 /// <reference lib="es2024.string" />
 import { Buffer } from 'node:buffer';
@@ -60,7 +62,10 @@ export const versionFieldSchema = z
   .meta({ pattern: `^${versionPattern}$` })
   .transform(toVersion);
 
-/** Schema of a condition's version field. Its parsed value is the `versions` field of a {@link Condition}. */
+/**
+ * Schema of the JSON fields `ifMatch` and `ifNoneMatch`. A version is parsed to an array that contains that
+ * version. `*` (any version) is parsed to null.
+ */
 const versionOrAny = z
   .string(`${versionMessage}, or *`)
   .meta({ pattern: `^([*]|${versionPattern})$` })
@@ -123,8 +128,8 @@ const putShape = {
 };
 
 /**
- * The validation rules of {@link checkPut} in JSON Schema, as far as it can express them. They only appear in
- * the OpenAPI specification.
+ * JSON Schema constraints that document the valid field combinations of a put in the OpenAPI specification.
+ * They are not used for validation: {@link checkPut} enforces the actual rules.
  */
 const putRules = [
   {

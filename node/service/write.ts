@@ -24,8 +24,8 @@ export type Expiry =
   /** The key expires at a wall-clock time, in Unix milliseconds. Used by imports and restores. */
   | { type: 'at'; wallMs: number }
   /**
-   * The write does not change when the key expires, whether by a TTL or with an owner key. It fails if the
-   * key is absent.
+   * Preserves the key's current expiry, which may be a TTL or a link to an owner key. The write fails if the
+   * key does not exist.
    */
   | { type: 'keep' }
   /**
@@ -43,7 +43,10 @@ export interface Put {
   condition: Condition;
   /** When the key expires; null if it never does. */
   expiry: Expiry | null;
-  /** The wall-clock time until which the key cannot be claimed as a job. Used by imports and restores. */
+  /**
+   * For a key that is a delayed queue job, the earliest time at which it can be claimed, in Unix
+   * milliseconds. Used by imports and restores.
+   */
   notBeforeMs?: number;
 }
 
@@ -59,10 +62,10 @@ export type Write = Put | Delete;
 export const ttlSecondsMax = 315_360_000;
 
 /**
- * Returns a validation error.
- *
- * @param code - The error code for a request that has a single operation.
- * @param where - The position of the operation in a request body, such as `operation 3`; null if there is none.
+ * Creates the error for an invalid write.
+ * @param code - The error code to use if `where` is null. Otherwise the code is `malformed-body`.
+ * @param where - The position of the write in a request that contains several, such as `operation 3`. Null if
+ *   the write is the whole request.
  */
 function validationError(code: ErrorCode, where: string | null, problem: string): KvorumError {
   return where === null ? notAppliedError(code, problem) : malformedBodyError(where, problem);

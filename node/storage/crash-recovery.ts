@@ -1,7 +1,12 @@
 /**
- * Crash recovery of a local store. It first syncs both files, then installs any snapshot that the log has
- * already switched to, replays the log into the table up to the commit position, and rejects inconsistent
- * state. It uses no threads, clocks or randomness, so the simulator runs it too.
+ * Recovers a worker's two database files, the replication log and the key-value table, after a crash.
+ * Recovery has four steps:
+ * - Sync both files to disk.
+ * - Finish installing any snapshot that the log records as installed.
+ * - Apply the committed log entries to the table.
+ * - Reject files that are inconsistent.
+ *
+ * It uses no threads, clocks or randomness, so the deterministic test simulator can run it too.
  */
 import { isRuleEnabled } from '../../core/safety-rules.js';
 import type {
@@ -23,8 +28,8 @@ const anonymousBoot: WorkerBootIdentity = { worker: '', runId: '' };
 const applyBytes = 4 * 1024 * 1024;
 
 /**
- * Recovers a worker's log and table files after a restart, records this process start in the log file, and
- * returns the recovered state.
+ * Recovers a worker's replication log and key-value table after a restart, and returns the recovered state.
+ * Also records in the log file that the worker process has started.
  *
  * @throws DataLossError if the files have lost data.
  * @throws StorageError if they cannot be read or synced.

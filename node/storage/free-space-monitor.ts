@@ -1,7 +1,9 @@
 /**
- * Polls the free space of the data directory's disk, several times per second while the worker is writing,
- * because another process may be filling it. It also lists quarantined stores, which could be deleted to free
- * space, and maintains the reserve file that allows a start on a full disk.
+ * Monitors the free space on the disk that holds the worker's data directory. While the worker is writing, it
+ * checks several times per second, because another process may be filling the disk.
+ *
+ * It also lists the quarantined database files, which could be deleted to free space. Finally, it maintains a
+ * reserve file, which a worker deletes if it has to start on a full disk.
  */
 import { statfs } from 'node:fs/promises';
 import { msUntilNextAlignedTick } from '../../platform/time/aligned-timer.js';

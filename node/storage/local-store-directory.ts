@@ -1,7 +1,9 @@
 /**
- * A worker's data directory: its lock, and the creation and quarantine of the log and table files. Both files
- * are renamed into place only when complete, the table first, so a log without a table always indicates data
- * loss and never an interrupted creation.
+ * Manages a worker's data directory: locks it, and creates or quarantines the two database files (the
+ * replication log and the key-value table).
+ *
+ * New files are created under temporary names and then renamed, the table before the log. An interrupted
+ * creation therefore never leaves a log without a table. If the table alone is missing, data has been lost.
  */
 import { existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
@@ -41,10 +43,11 @@ export class LocalStoreDirectory {
   private readonly lock: Database.Database;
 
   /**
-   * Locks the directory, and creates it if necessary. The lock is an exclusive SQLite transaction on an empty
-   * file, so the operating system releases it however the process exits.
-   *
-   * @throws DataDirectoryLockedError, or StoreIdentityMismatchError if the store predates the oldest supported data format.
+   * Creates the data directory if necessary, and locks it against other processes. The lock is an exclusive
+   * SQLite transaction on an empty file, so it is released even if the process crashes.
+   * @throws DataDirectoryLockedError if another process holds the lock.
+   * @throws StoreIdentityMismatchError if the database files are in a data format that is no longer
+   *   supported.
    */
   constructor(private readonly directory: string) {
     mkdirSync(directory, { recursive: true });
@@ -83,7 +86,10 @@ export class LocalStoreDirectory {
     this.create(identity);
   }
 
-  /** Returns whether the table has no partitions, as after a crash during the store's creation. */
+  /**
+   * Returns whether the table file contains no partitions. An empty table file without a log file is left by
+   * a crash while the files were being created, and does not indicate data loss.
+   */
   private isEmptyTable({ limits, newStoreId }: LocalStoreIdentity): boolean {
     const table = new TableFile(this.paths.table, { limits, newStoreId });
     const empty = table.partitions().length === 0;

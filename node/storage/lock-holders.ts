@@ -37,8 +37,9 @@ function readProcessName(pid: string): string {
 }
 
 /**
- * The kind of lock that another process holds on a database file. `written` blocks this worker's writes. With
- * `read`, writes still succeed, but SQLite's write-ahead log grows until the lock is released.
+ * The kind of lock that another process holds on a database file. `written` is a write lock, which blocks
+ * this worker's writes. `read` is a read lock: writes still succeed, but SQLite's WAL grows until the lock is
+ * released.
  */
 export type FileLockReason = 'written' | 'read';
 

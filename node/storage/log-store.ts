@@ -1,10 +1,11 @@
 /**
- * SQLite implementation of the `ReplicationLogStore` port, with group commit. It collects the commands submitted in one event
- * loop iteration, and commits one batch at a time, each in one transaction.
+ * Stores the replication log in SQLite, with group commit. The log commands submitted during one event loop
+ * iteration form a batch. Batches are committed one at a time, each in one transaction.
  *
- * A batch is evaluated in memory on the main thread. Its rows are also written there while the disk is fast,
- * and otherwise on the writer thread (see `commit-strategy.ts`) while the next batch accumulates. Only `note`
- * commands, which no caller waits for, are delayed by a timer.
+ * The main thread computes the rows that a batch changes. If the disk is fast, the main thread also writes
+ * them. Otherwise a writer thread does, while the next batch accumulates (see `commit-strategy.ts`).
+ *
+ * A timer delays only `note` commands, because no caller waits for their result.
  */
 import { performance } from 'node:perf_hooks';
 import { assert } from '../../core/assert.js';
@@ -46,11 +47,16 @@ export interface LogStoreOptions extends StoreFileOptions {
    * accepted.
    */
   boot?: WorkerBootIdentity;
-  /** Schedules `run` once, after the messages of this event loop iteration have been sent. */
+  /**
+   * Schedules `run` for the end of the current event loop iteration, after the worker has sent its outgoing
+   * network messages.
+   */
   afterTurn: (run: () => void) => void;
   /** Target size of the WAL, in bytes. */
   walBytes: number;
-  /** Decides on which thread batches are written. */
+  /**
+   * Decides whether a batch of log writes is committed on the main thread or on the background writer thread.
+   */
   commitStrategy?: Pick<CommitStrategy, 'shouldCommitInline' | 'recordCommit'>;
 }
 
@@ -218,8 +224,9 @@ export class LogStore implements ReplicationLogStore {
   }
 
   /**
-   * Writes a batch to the log file on the main thread. Returns null if another process has locked the file;
-   * the caller then passes the batch to the writer thread, which can wait.
+   * Writes a batch of log changes on the main thread, and returns the outcome and the duration. Returns null
+   * if another process has locked the log file. The caller then passes the batch to the writer thread, which
+   * can wait for the lock without blocking the event loop.
    */
   private writeInline(results: LogWriterResult[], rows: LogTransactionRows) {
     const startedAt = clock.now();
@@ -243,7 +250,9 @@ export class LogStore implements ReplicationLogStore {
   }
 
   /**
-   * Completes a batch and calls its callbacks. `ms` is the disk time, or null if nothing had to be written.
+   * Finishes a batch of log commands after its write has succeeded or failed: updates the metrics, passes the
+   * results to the callers, and runs the reads that were waiting for it.
+   * @param ms - The duration of the disk write in milliseconds, or null if nothing had to be written.
    */
   private settle(
     batch: LogBatch,

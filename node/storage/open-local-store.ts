@@ -23,8 +23,9 @@ export interface OpenLocalStoreOptions extends LocalStoreIdentity {
    */
   boot?: WorkerBootIdentity;
   /**
-   * Called at most once, when a file can no longer be read or written. No further callbacks follow. The
-   * process must exit, and its next start syncs the files before it responds to anything.
+   * Called at most once, when a database file can no longer be read or written. No other callback is called
+   * afterwards. The process must exit. On restart, the worker syncs the files to disk before it serves
+   * requests.
    */
   onFailure: (error: Error) => void;
   /**
@@ -33,18 +34,20 @@ export interface OpenLocalStoreOptions extends LocalStoreIdentity {
    */
   onLocked?: (locked: LockedFile) => void;
   /**
-   * Called when the scrub finds corrupt rows in a partition, or with null if the file's structure is corrupt.
+   * Called when the background integrity check (scrub) finds corruption in the table file. `partition` is the
+   * partition with corrupt rows, or null if the structure of the SQLite file itself is corrupt.
    */
   onCorruption: (partition: number | null) => void;
   /** Schedules `run` once, at the end of this event loop iteration. Defaults to `queueMicrotask`. */
   endOfTurn?: (run: () => void) => void;
   /**
-   * Schedules slow work to run once, after all other work of this event loop iteration. Defaults to
-   * `endOfTurn`.
+   * Schedules `run` after all other work of the current event loop iteration. Used for log commits, which can
+   * be slow. Defaults to `endOfTurn`.
    */
   afterTurn?: (run: () => void) => void;
   /**
-   * Rows per second that the background scrub verifies. 0 disables it. The default depends on the table size.
+   * Rate of the background integrity check (scrub) of the table file, in rows per second. 0 disables the
+   * check. The default depends on the size of the table.
    */
   scrubRowsPerSecond?: number;
   /** How long space in the table must be unused before it is returned to the disk. Defaults to one minute. */
@@ -76,8 +79,8 @@ export interface LocalStore {
 }
 
 /**
- * Size at which the log file's SQLite write-ahead log is checkpointed, as a fraction of its size limit. The
- * margin allows for checkpoints that lag behind.
+ * Fraction of its size limit at which the log file's SQLite WAL is checkpointed. It is well below 1 because
+ * the WAL keeps growing while a checkpoint runs.
  */
 const targetWalShare = 1 / 4;
 /** Delay between attempts to open files that another process has locked. */

@@ -33,9 +33,9 @@ export class PolicyFile implements PolicyStore {
   }
 
   /**
-   * Validates an access policy and writes it to disk. Concurrent calls are written in order. `done` reports
-   * only validity and ignores write errors, so that a faulty disk cannot prevent permissions from being
-   * revoked.
+   * Validates an access policy and, if it is valid, writes it to disk. Concurrent calls are written in order.
+   * @param done - Receives whether the policy is valid. A failed disk write is only logged, so that a faulty
+   *   disk cannot block a policy that revokes permissions.
    */
   save(policy: SerializedPolicy, done: (isValid: boolean) => void): void {
     const problem = validatePolicy(policy);

@@ -45,7 +45,10 @@ function parseNames(names: readonly string[]): QuarantinedFile[] {
   });
 }
 
-/** Lists the quarantined stores, oldest first. Concurrent changes are reflected by the next call. */
+/**
+ * Lists the sets of database files that have been quarantined in the data directory, oldest first. Files that
+ * are added or removed during the call may not be reflected until the next call.
+ */
 export async function listQuarantinedStores(directory: string): Promise<QuarantinedStore[]> {
   const found = new Map<number, QuarantinedStore>();
   for (const { name, kind, number } of parseNames(await readdir(directory))) {
@@ -64,7 +67,10 @@ export function nextQuarantineNumber(directory: string): number {
   return Math.max(0, ...parseNames(readdirSync(directory)).map(({ number }) => number)) + 1;
 }
 
-/** Returns the numbers of the stores that have both files and can be unquarantined, oldest first. */
+/**
+ * Returns the quarantine numbers of the sets of database files that can be restored from quarantine, oldest
+ * first. A set can be restored only if it still has both `log.db` and `table.db`.
+ */
 export function listRestorableQuarantineNumbers(directory: string): number[] {
   const found = parseNames(readdirSync(directory));
   const numbersOf = (file: string) =>
@@ -134,8 +140,8 @@ function deleteMarkers(directory: string, except?: string): void {
 }
 
 /**
- * Creates a marker file that records an operation in progress. The file is empty, so that this works on a
- * full disk.
+ * Durably creates an empty file whose name records a pending quarantine operation. It has no content, so that
+ * it can be created even on a full disk.
  */
 function createMarker(directory: string, name: string): void {
   closeSync(openSync(path.join(directory, name), 'w'));

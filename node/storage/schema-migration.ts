@@ -21,7 +21,10 @@ export interface Migration {
    * schema.
    */
   number: number;
-  /** If set, the migration runs only when data of this format is written. Such migrations must come last. */
+  /**
+   * The data format version that needs this schema migration. If set, the migration does not run at startup,
+   * but when data in that format is first written. Such migrations must come last in the list.
+   */
   dataFormat?: number;
   sql: string;
   /**
@@ -41,9 +44,10 @@ export interface SqlView {
 export const sqliteApplicationIds = { log: 0x4b566c67, table: 0x4b567462 } as const;
 
 /**
- * Runs the pending migrations that are not deferred to a data format.
- *
- * @throws StoreIdentityMismatchError if the file is of another kind, or its schema is too old or too new.
+ * Runs the pending schema migrations when a database file is opened. Migrations that have a `dataFormat` are
+ * skipped: they run when data in that format is first written.
+ * @throws StoreIdentityMismatchError if the file is not the expected type of Kvorum file, or its schema is
+ *   too old or too new.
  */
 export function migrateSchema(
   database: Database.Database,
@@ -72,8 +76,9 @@ export function migrateSchema(
 }
 
 /**
- * Runs the migration for a data format. Call it in the transaction that writes such data, before the write.
- * Releases that cannot read the format reject the file from then on.
+ * Migrates a database file's schema to the version that `dataFormat` needs. Call it before writing data in
+ * that format, in the same transaction. Afterwards, older releases that do not support the format refuse to
+ * open the file.
  */
 export function migrateForDataFormat(
   dataFormat: number,

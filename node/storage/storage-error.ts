@@ -92,7 +92,10 @@ export function withStorageError<T>(operation: string, run: () => T): T {
   }
 }
 
-/** Converts an error from opening a file to `DataLossError` or `StorageError`, if SQLite raised it. */
+/**
+ * Classifies an error from opening a database file. SQLite corruption becomes a `DataLossError`, and any
+ * other SQLite error becomes a `StorageError`. Errors that are not from SQLite are returned unchanged.
+ */
 export function toDatabaseOpenError(what: string, error: unknown): unknown {
   if (isCorruptionError(error))
     return new DataLossError(`${what} is corrupt: ${describeError(error)}`, { cause: error });

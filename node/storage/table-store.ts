@@ -39,7 +39,10 @@ export interface TableStoreOptions extends StoreFileOptions {
 /** Default delay before space freed by deletions is returned to the disk. */
 const defaultVacuumDelayMs = 60_000;
 
-/** The table thread's responses after which cached idempotency records may be outdated. */
+/**
+ * The types of response from the table's writer thread that indicate a write to the table file. After such a
+ * response, the cached idempotency records may be outdated.
+ */
 const writeReplyTypes = new Set<TableReply['type']>(['applied', 'installed', 'done']);
 
 export class TableStore implements KeyValueTable {

@@ -1,6 +1,7 @@
 /**
- * Unquarantines a local store, and quarantines the active one in its place. Nothing is deleted, so the
- * operation can be reversed. If a worker is using the directory, the operation is deferred to its next start.
+ * Puts a worker's quarantined database files (files that were taken out of use but kept on disk) back into
+ * use. The currently active files are quarantined in exchange. Nothing is deleted, so the swap can be
+ * reversed. If the worker is running, the swap is deferred to its next start.
  */
 import { existsSync } from 'node:fs';
 import Database from 'better-sqlite3';
@@ -66,8 +67,8 @@ export function requestUnquarantine(directory: string, requested: number | null)
 }
 
 /**
- * Carries out a pending request at worker startup, or returns null if there is none. A rejected request is
- * not retried.
+ * Puts quarantined database files back into use at worker startup, if an administrator has requested that.
+ * Returns null if there is no such request. A request that fails with `UnquarantineError` is discarded.
  *
  * @throws UnquarantineError, or DataDirectoryLockedError if another process has locked the directory.
  */
@@ -124,11 +125,11 @@ function wasInterrupted(directory: string, number: number): boolean {
 }
 
 /**
- * Verifies that the quarantined log and table files are readable, and checkpoints them so that each is
- * complete without its WAL.
+ * Checks that quarantined database files can be put back into use. They must be readable, and must belong to
+ * the same cluster and worker as the active files. If there are no active files to compare with, the worker
+ * checks the ownership at its next start.
  *
- * The files must belong to the same cluster and worker as the active ones. If there are no active files, the
- * worker checks this at its next start instead, and changes nothing on a mismatch.
+ * Also checkpoints each file's SQLite WAL, so that the main file contains all of its data.
  */
 function verifyQuarantinedStore(directory: string, number: number, activeLog: string): void {
   const log = quarantinedFilePath(directory, 'log.db', number);

@@ -9,8 +9,8 @@ import { FileLockedError, isDiskFullError, isLockError } from './storage-error.j
 const readerWaitMs = 200;
 const maxLimitBytes = 64 * 1024 * 1024;
 /**
- * Size limit of a SQLite write-ahead log, as a fraction of the disk. It is about a third of the disk space
- * that is kept in reserve.
+ * Maximum size of a SQLite write-ahead log (WAL), as a fraction of the total disk size. It is chosen to fit
+ * about three times into the disk space that a worker keeps free.
  */
 const diskShare = 1 / 64;
 
@@ -26,7 +26,10 @@ export function walSizeLimitForDisk(directory: string): number {
   return Math.floor(Math.min(maxLimitBytes, blocks * bsize * diskShare));
 }
 
-/** Sets the size to which SQLite truncates the WAL on a reset. By default, it would keep its largest size. */
+/**
+ * Sets SQLite's `journal_size_limit`, so that a large WAL file is truncated when SQLite starts to reuse it.
+ * Without a limit, the file would never shrink.
+ */
 export function setWalSizeLimit(database: Database.Database): void {
   const directory = path.dirname(database.name);
   const limit = database.memory || !existsSync(directory) ? maxLimitBytes : walSizeLimitForDisk(directory);
@@ -68,8 +71,9 @@ export function truncateWal(database: Database.Database): boolean {
 }
 
 /**
- * Makes all committed transactions durable by checkpointing the WAL. If a reader such as the `sqlite3` shell
- * or a full disk prevents that, it syncs the WAL instead.
+ * Makes all committed SQLite transactions durable. It first tries to checkpoint the WAL into the database
+ * file. The checkpoint can fail if the disk is full or another process is reading the file; the WAL file
+ * itself is then synced to disk.
  */
 export function makeCommitsDurable(database: Database.Database): void {
   if (!truncateWal(database)) syncWal(database);

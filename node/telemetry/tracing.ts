@@ -1,13 +1,16 @@
-/** Records the spans of writes, on the coordinating worker and on the primary. */
+/**
+ * Distributed tracing of writes. Spans are recorded on the worker that receives a write from the client, and
+ * on the primary that commits it.
+ */
 import type { WriteOperation, WriteOutcome } from '../../core/protocol/model/operation.js';
 import type { Attributes, Tracer } from '../../platform/traces/tracer.js';
 import type { Clock, KvBackend, LocalReplicas } from '../ports.js';
 import { interceptWrites } from '../cluster/intercept-writes.js';
 
 /**
- * Traces writes on the worker that received them from the client. The `write` span covers the whole request.
- * Its children are `route`, until the primary's response arrives, and `reply`, for passing the response to
- * the connection.
+ * Wraps `store` to trace writes on the worker that receives them from the client. Each write gets a `write`
+ * span with two child spans. The `route` span lasts until the primary has responded. The `reply` span covers
+ * sending the response to the client.
  */
 export function withBackendTracing(store: KvBackend, tracer: Tracer, clock: Clock): KvBackend {
   const write: KvBackend['write'] = (operation, done) => {
@@ -62,8 +65,9 @@ function spanError(outcome: WriteOutcome): string {
 }
 
 /**
- * Traces writes on the primary. The `commit` span lasts from arrival to outcome. Its children are `queue`,
- * until the entry is submitted to the replicas, and `replicate`, until it is durable on a quorum.
+ * Wraps `local` to trace writes on the primary. Each write gets a `commit` span, and a successful write also
+ * gets two child spans. The `queue` span is the wait until the log entry is sent to the replicas. The
+ * `replicate` span is the wait until a quorum has stored it.
  */
 export function withReplicaTracing(local: LocalReplicas, tracer: Tracer, clock: Clock): LocalReplicas {
   return interceptWrites(local, (partition, epoch, operation, done) => {

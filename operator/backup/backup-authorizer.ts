@@ -1,6 +1,7 @@
 /**
  * Authorizes requests to start a backup. A backup copies every key, so the caller needs permission to read
- * all of them. The controller has no access policy of its own, so it has a worker authenticate the caller.
+ * all keys. The controller cannot check credentials itself, so it forwards them to a worker, which returns
+ * the caller's identity and permissions.
  */
 import { Permissions } from '../../core/access/permissions.js';
 import { KvorumError } from '../../core/errors.js';
@@ -26,8 +27,8 @@ interface Caller {
 const timeoutMs = 2_000;
 const maxBytes = 1024 * 1024;
 /**
- * Headers that mark the request as forwarded, so that the worker authenticates it even on a loopback
- * connection.
+ * Headers for the request that asks a worker to check a caller's credentials. A worker may skip
+ * authentication for requests from localhost. The `Forwarded` header prevents that.
  */
 const headers = { Forwarded: 'for=unknown' };
 const requirement = 'Starting a backup requires a token with read permission for all keys.';

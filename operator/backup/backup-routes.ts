@@ -1,7 +1,8 @@
 /**
- * The controller's HTTP endpoints for starting and listing backups of a local cluster. The caller must be
- * authorized (`backup-authorizer.ts`). To specify a directory, it must also prove that it has write access to
- * that directory (`platform/access/write-access-challenge.ts`).
+ * The controller's HTTP endpoints for starting and listing backups when Kvorum runs without Kubernetes.
+ * Starting a backup requires authorization (see `backup-authorizer.ts`). A caller that chooses the
+ * destination directory must also prove that it can write there (see
+ * `platform/access/write-access-challenge.ts`).
  */
 import path from 'node:path';
 import express, { type Express } from 'express';
@@ -32,7 +33,10 @@ export interface BackupRoutesOptions {
   log: Pick<LogArchiveStats, 'restorable'>;
   /** Where backups are written if the request names no directory; null if no backup target is configured. */
   target: TargetSpec | null;
-  /** Public keys to encrypt to when a request specifies its own directory. */
+  /**
+   * Public keys for encrypting a backup that is written to a directory named in the request, instead of to
+   * the configured backup target.
+   */
   recipients: readonly string[];
 }
 

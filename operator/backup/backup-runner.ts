@@ -80,8 +80,8 @@ export class BackupRunner {
   /** Recently finished backups, latest first. */
   readonly recent: BackupProgress[] = [];
   /**
-   * The configured backup target and the length of its point-in-time recovery window; null if none is
-   * configured.
+   * The configured backup destination (`target`), and how far back point-in-time recovery must be possible
+   * (`keepMs`, in milliseconds). Null if no destination is configured.
    */
   private configured: { target: TargetSpec; keepMs: number } | null = null;
   /** The location of the backup in progress. */
@@ -153,10 +153,11 @@ export class BackupRunner {
   }
 
   /**
-   * Lists the backups made since this cluster was last created or restored, and calls `done` once with the
-   * result.
+   * Asks a worker to list this cluster's backups in `target`, and calls `done` once with the result. Backups
+   * from before the cluster was last created or restored are not listed.
    *
-   * @param keep - The retention policy to apply first; null deletes no backups.
+   * @param keep - The retention policy. Backups that have expired under it are deleted before the listing.
+   *   Null deletes no backups.
    */
   list(target: TargetSpec, keep: RetentionPolicy | null, done: (listing: BackupListing) => void): void {
     const { clock, view, send } = this.options;
@@ -261,7 +262,10 @@ function failedListing(run: string, reason: string): BackupListing {
   return { type: 'surveyed', run, reason, backups: [], expired: [] };
 }
 
-/** Adapts the controller's callback-based `takeCut` to the polling `ConsistentCutProvider` interface. */
+/**
+ * Obtains a consistent cut (one log position per partition) for a backup, through a polling interface.
+ * `begin` requests the cut from the controller, and `tick` returns `waiting` until the result has arrived.
+ */
 export class ConsistentCutAdapter implements ConsistentCutProvider {
   private generation = 0;
   private result: ReturnType<ConsistentCutProvider['tick']> = 'waiting';

@@ -1,7 +1,9 @@
 /**
- * Scheduled backups for a local cluster. Starts each backup when it is due, and applies the retention policy
- * after a successful one. The list of backups is read from the target and not persisted locally. As a result,
- * a backup missed while the host was off runs at startup, and the very first backup runs immediately.
+ * Runs scheduled backups when Kvorum runs without Kubernetes, and applies the retention policy after each
+ * successful one.
+ *
+ * The scheduler stores no state. It determines whether a backup is due from the backups that exist in the
+ * backup target. If there are none, or if one was missed while the host was off, a backup starts immediately.
  */
 import type { BackupProgress } from '../../core/backup/backup-machine.js';
 import type { RetentionCounts } from '../../core/backup/retention.js';

@@ -1,7 +1,7 @@
 /**
- * Ensures that a full backup exists as the base of the log archive, which cannot be restored without one, and
- * reports the resulting point-in-time recovery window. Also takes full backups while the log archive cannot
- * create restore points.
+ * Starts the full backups that point-in-time recovery needs. Recovery replays the archived replication log on
+ * top of a full backup, so a suitable one must always exist. This module also reports the time range that can
+ * be recovered. If log archiving keeps failing, it takes additional full backups to protect recent writes.
  */
 import type { BackupSummary } from '../../core/backup/backup-message.js';
 import type { LogArchiveCoordinator } from '../../core/backup/log-archive-coordinator.js';
@@ -18,9 +18,9 @@ export interface BaseBackupSchedulerOptions extends Pick<BackupRunnerOptions, 'c
 const listIntervalMs = 3_600_000;
 const listRetryMs = 30_000;
 /**
- * Minimum and maximum delay between base backups (the full backups on which the archived log is replayed).
- * Each gap in the log archive requires a new one, so without a delay, repeated gaps would cause continuous
- * backups.
+ * Minimum delay between automatic full backups for point-in-time recovery, in milliseconds. The archived log
+ * cannot be replayed across a gap, so each gap requires a new full backup. If gaps recur, the delay doubles
+ * up to `backoffMaxMs`, so that backups do not run continuously.
  */
 const backoffMinMs = 30_000;
 const backoffMaxMs = 1_800_000;
@@ -39,8 +39,9 @@ const outageBackupMaxMs = 86_400_000;
 export class BaseBackupScheduler {
   private nextListAt = -Infinity;
   /**
-   * Start time of the log archive's current gap-free range, recorded when the backups were last listed. A
-   * different start time triggers a new listing.
+   * The value that `archive.sinceMs` had when the backups were last listed. `sinceMs` is the time since which
+   * the archived log has no gaps. If it changes, the backups are listed again, because only a backup taken
+   * after that time is usable for point-in-time recovery.
    */
   private listedSinceMs = 0;
   private isListing = false;
@@ -82,8 +83,8 @@ export class BaseBackupScheduler {
   }
 
   /**
-   * Called when files have disappeared from the backup target. Resets the reported recovery window, and
-   * schedules a listing of the target to determine what can still be restored.
+   * Handles the discovery that files are missing from the backup target. Reports that no point-in-time
+   * recovery is possible for now, and schedules a new listing of the backups to find out which ones remain.
    */
   handleFileLoss(): void {
     const { stats } = this.options;
@@ -107,9 +108,9 @@ export class BaseBackupScheduler {
   }
 
   /**
-   * Takes full backups while the log archive cannot create restore points, typically because a partition has
-   * no primary. These backups are reported as partial, but preserve the recent writes of the other
-   * partitions. Returns whether a backup was started.
+   * Starts a fallback full backup if log archiving has been failing for long enough, and returns whether it
+   * started one. Archiving typically fails because one partition has no primary. The backup is then only
+   * partial, but it protects the recent writes of all other partitions.
    */
   private coverOutage(now: number): boolean {
     const { refusedSince } = this.archive;

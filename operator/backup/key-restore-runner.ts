@@ -46,7 +46,10 @@ export interface KeyRestoreProgress {
   counts: KeyRestoreCounts;
   /** Examples of keys that were created or overwritten. */
   changed: string[];
-  /** Examples of keys that were skipped because their current value differs from the backup. */
+  /**
+   * A sample of the keys that the restore did not overwrite, although their current value differs from the
+   * value in the backup.
+   */
   kept: string[];
 }
 
@@ -57,7 +60,10 @@ export interface KeyRestoreRunnerOptions extends Pick<BackupRunnerOptions, 'cloc
 interface ActiveRestore {
   request: KeyRestoreRequest;
   progress: KeyRestoreProgress;
-  /** The progress that earlier workers had made when the current worker took over. */
+  /**
+   * The progress of the restore at the time when it was assigned to the current worker. A restore moves to
+   * another worker after a failure, and that worker's reports are added to this value.
+   */
   before: KeyRestoreProgress;
   run: string;
   /** The assigned worker, or null if there is none. */
@@ -70,7 +76,10 @@ interface ActiveRestore {
 }
 
 const retryMs = 5_000;
-/** Timeout for a worker's progress reports, which it sends every second. */
+/**
+ * Time without a progress report, in milliseconds, after which the worker that runs a key restore is
+ * considered unresponsive. Workers report every second.
+ */
 const reportTimeoutMs = 15_000;
 /**
  * Time without progress after which a key restore fails, in milliseconds. It is long enough for an

@@ -1,8 +1,11 @@
 /**
- * Runs continuous archiving of the replication log in the controller, if it is configured. Archiving restarts
- * when the cluster is recreated, or starts a new timeline after confirmed data loss. The state machine in
- * `core/backup/log-archive-coordinator.ts` makes the decisions; this module passes it timer ticks, worker reports and
- * consistent cuts. `BaseBackupScheduler` starts a full backup when the archive has no base.
+ * Runs continuous archiving of the replication log, which point-in-time recovery needs. This module runs in
+ * the controller and drives the state machine in `core/backup/log-archive-coordinator.ts`, which makes the
+ * decisions. It passes that state machine timer ticks, worker reports and the log positions of the
+ * partitions.
+ *
+ * Archiving restarts when the cluster is recreated, or when an administrator has confirmed a data loss.
+ * `BaseBackupScheduler` starts the full backups on which the archived log is replayed.
  */
 import { LogArchiveCoordinator } from '../../core/backup/log-archive-coordinator.js';
 import type { LogArchiveCommand, LogArchiveReport } from '../../core/backup/log-archive-message.js';
@@ -136,8 +139,9 @@ export class LogArchiveRunner {
   }
 
   /**
-   * Requests a restore point each time a worker starts to shut down. While all connected workers are shutting
-   * down, requests restore points continuously, because their last writes cannot be archived after they exit.
+   * Archives the latest writes before workers exit. Requests a restore point (a point in time to which the
+   * cluster can be recovered) whenever another worker starts to shut down. If all connected workers are
+   * shutting down, requests one after another, because no worker will be left to archive the log later.
    */
   private requestShutdownRestorePoint(running: RunningArchive, { workers }: ControllerStatusInput): void {
     const connected = workers.all().filter((input) => input.connected);
@@ -149,8 +153,8 @@ export class LogArchiveRunner {
   }
 
   /**
-   * Requests a final restore point before the controller stops, and returns the state of that request. Call
-   * it repeatedly, and keep calling `tick`, until the result is no longer `pending`.
+   * Archives the latest writes before the controller stops, by requesting a final restore point. While the
+   * result is `pending`, keep calling both this method and `tick`.
    *
    * @returns `written` once a restore point includes all writes acknowledged before the first call;
    *   `impossible` if the log is not being archived or no worker is connected.

@@ -14,7 +14,10 @@ export interface ClusterEventInput {
    * configuration.
    */
   counts: () => PartitionCounts | null;
-  /** Returns whether to emit an event when this worker is down. False for a worker that has never been up. */
+  /**
+   * Returns whether to emit a cluster event when the given worker becomes unreachable. It should return false
+   * for a worker that has not started yet.
+   */
   shouldReportLoss: (worker: string) => boolean;
 }
 

@@ -59,8 +59,9 @@ export class ClusterKeySecret {
   }
 
   /**
-   * Creates the Secret. A deleted Secret is recreated with its previous keys, which running workers still
-   * use.
+   * Creates the Secret with the cluster key, which workers and operators use to authenticate each other. A
+   * new key is generated only if none is loaded. If the Secret was deleted, it is recreated with the loaded
+   * keys, because running workers still use them.
    */
   private create(cluster: KvorumCluster, name: string): Promise<ApiResponse> {
     if (this.text === '') this.text = generateClusterKey();

@@ -114,7 +114,10 @@ export class ClusterObjectWriter {
     return this.write(mergePatchRequest(path, { metadata: { labels: veleroExcludeLabels } }));
   }
 
-  /** Deletes the PVC and then the pod. This order ensures that the replacement pod gets a new PVC. */
+  /**
+   * Replaces a worker's volume that was lost together with its node. After confirming the loss with the API
+   * server, deletes the PVC and then the pod. This order ensures that the replacement pod gets a new PVC.
+   */
   async replaceVolume(lost: LostVolume, observation: ObservedState): Promise<ApiWriteOutcome> {
     const problem = (await this.recheckCluster(observation)) || (await this.recheckNodeDeleted(lost.node));
     if (problem !== '') return retry(problem);
@@ -126,9 +129,11 @@ export class ClusterObjectWriter {
   }
 
   /**
-   * Checks with the API server that a volume was really lost together with its node. Returns null if so, and
-   * otherwise the outcome to report instead of replacing the volume. A volume that other nodes can attach is
-   * not lost: its pod is only waiting for a node with free capacity.
+   * Confirms with the API server that a worker's volume is lost, before its PVC is deleted. A volume is lost
+   * if it no longer exists or is tied to the deleted `node`.
+   *
+   * @returns Null if the volume is lost, an `unneeded` outcome if other nodes can attach it, or a failure
+   *   outcome if a read fails.
    */
   private async recheckVolumeLost({ claim, node }: LostVolume): Promise<ApiWriteOutcome | null> {
     const found = await getObject(this.options, 'persistentvolumeclaims', claim);
@@ -184,8 +189,9 @@ export class ClusterObjectWriter {
   }
 
   /**
-   * Rereads the workers' StatefulSet, whose annotation names the next pod of a rolling restart. Returns '' if
-   * the annotation is unchanged, and otherwise the reason not to delete that pod.
+   * Confirms with the API server that the pod selected for a rolling restart is still the selected one. The
+   * selection is stored in an annotation on the workers' StatefulSet. Returns '' if it is unchanged, and
+   * otherwise the reason why the pod must not be deleted.
    */
   private async recheckRestartTarget({ statefulSet }: ObservedState): Promise<string> {
     const { name = '' } = statefulSet?.metadata ?? {};

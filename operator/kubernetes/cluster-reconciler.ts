@@ -49,7 +49,10 @@ const idleMs = 1_000;
 const debounceMs = 20;
 const backoffMinMs = 100;
 const backoffMaxMs = 5_000;
-/** Interval at which objects are reapplied, to revert manual changes that no watch reports. */
+/**
+ * Interval at which the cluster's Kubernetes objects are applied again even if their desired state is
+ * unchanged, in milliseconds. This reverts manual edits to objects that the operator does not watch.
+ */
 const reapplyMs = 300_000;
 const expansionRetryMs = 60_000;
 
@@ -298,7 +301,9 @@ export class ClusterReconciler {
   }
 
   /**
-   * Returns whether an action succeeded. A rejection is logged once and stays in the status until resolved.
+   * Returns whether a write to the API server succeeded or was unnecessary. If the API server rejected the
+   * write, also records the error for the KvorumCluster status, and logs it unless it is a repeat. `subject`
+   * names the object that was written.
    */
   private checkOutcome(outcome: ApiWriteOutcome, subject: string): boolean {
     if (outcome.type !== 'refused') {

@@ -1,10 +1,12 @@
 /**
- * Provides the KvorumCluster to the rest of the active operator, and writes its status. If an outdated CRD
- * makes the API server prune (remove) spec fields, they are filled in from a saved copy of the last complete
- * spec. See `objects/last-complete-spec.ts`.
+ * Reads the KvorumCluster object for the rest of the operator, and writes its status.
  *
- * The copy has its own ConfigMap. The ring configuration's ConfigMap is unsuitable: it does not exist before
- * the workers do, and a second writer would cause conflicts during failover.
+ * If an outdated CRD is installed, the API server omits the spec fields that this CRD does not define. This
+ * module fills them in from a saved copy of the spec (see `objects/last-complete-spec.ts`).
+ *
+ * The copy is stored in a dedicated ConfigMap. It cannot share the ConfigMap of the ring configuration, which
+ * is created only after the workers have started. Extra writes to that ConfigMap would also conflict with the
+ * ring updates of a failover.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isTerminating, uidOf, type ApiObject, type ConfigMap } from './api/api-objects.js';
@@ -45,13 +47,15 @@ export interface ClusterWithEffectiveSpec {
    */
   object: ApiObject;
   /**
-   * Whether the spec must not be reconciled and the status must not be written, because the CRD is outdated
-   * or the saved copy of the spec is unreadable.
+   * True if the operator must neither apply the spec nor write the status, because spec fields may be
+   * missing. This happens if the installed CRD is outdated, or if the operator cannot read the ConfigMap in
+   * which it saves a copy of the spec.
    */
   isSuspended: boolean;
   /**
-   * False if an outdated CRD may have removed spec fields and there is no saved copy of the spec to supply
-   * them.
+   * Whether the spec is known to contain all fields that the user has set. An outdated CRD makes the API
+   * server omit newer fields. This is false if that may have happened and the operator has no saved copy of
+   * the spec.
    */
   isComplete: boolean;
   /**
@@ -79,8 +83,8 @@ export class ClusterResourceProvider {
    */
   recordProblem = '';
   /**
-   * The error with which the API server rejected the schema marker (the status field that reveals whether an
-   * outdated CRD removed spec fields); '' if it accepted the marker.
+   * The API server's error from the last attempt to write `status.schema` of the KvorumCluster, or '' if
+   * there was none. The operator writes that field to detect an outdated CRD, which does not define it.
    */
   markerProblem = '';
   /** Why the saved copy of the spec cannot be read from its ConfigMap; '' if it can. */
@@ -145,12 +149,12 @@ export class ClusterResourceProvider {
   }
 
   /**
-   * Patches the status of the KvorumCluster. The patch is built so that the API server rejects it in two
-   * cases:
+   * Patches the status of the KvorumCluster. The API server rejects the patch in two cases, both by design:
    *
-   * - The installed CRD is outdated. A write would permanently remove the spec fields that this CRD lacks.
-   * - The object has changed since it was read. It may have lost spec fields in the meantime, and the patch
-   *   would mark its spec as complete.
+   * - The installed CRD is outdated. Any write would then permanently delete the spec fields that this CRD
+   *   does not define.
+   * - The object has changed since it was read. The patch sets `status.schema`, which declares that no spec
+   *   fields are missing, and that may no longer be true.
    */
   writeStatus({ metadata }: ApiObject, status: object): Promise<ApiResponse> {
     const { cluster, revision } = this.options;
@@ -163,9 +167,9 @@ export class ClusterResourceProvider {
   }
 
   /**
-   * Caches `object` as the current KvorumCluster when the saved copy of its spec cannot be read from the
-   * ConfigMap. This keeps failover working. The ConfigMap is not overwritten, because it may hold the only
-   * copy of spec fields that an outdated CRD removed.
+   * Fallback for when the ConfigMap with the saved copy of the spec is unreadable. Makes `object` the current
+   * KvorumCluster anyway, so that the controller can still run and perform failovers. The ConfigMap is left
+   * untouched, because it may hold the only copy of spec fields that an outdated CRD removed.
    */
   private useWithoutRecord(object: ApiObject, problem: string): void {
     const { revision } = this.options;
@@ -184,9 +188,9 @@ export class ClusterResourceProvider {
   }
 
   /**
-   * Saves a copy of the spec of `object`. Then writes the schema marker (the status field that reveals
-   * whether an outdated CRD removed spec fields) if it is missing. Returns the updated object, or null after
-   * a transient failure.
+   * Saves a copy of the KvorumCluster's spec, and then adds the marker field `status.schema.revisionN` if it
+   * is missing. An outdated CRD removes this marker along with newer spec fields, which lets the operator
+   * detect the loss. Returns the latest object, or null if saving the copy must be retried.
    */
   private async ensureMarker(object: ApiObject, stored: Stored): Promise<ApiObject | null> {
     // Pruned fields must be stored first: once the marker is back, their absence looks intentional.
@@ -205,8 +209,8 @@ export class ClusterResourceProvider {
   }
 
   /**
-   * Makes `object` the current KvorumCluster and updates the saved copy of its spec. Returns false after a
-   * transient failure.
+   * Caches `object` as the current KvorumCluster, and saves a copy of its spec to a ConfigMap if the spec has
+   * changed. Returns false, without caching the object, if the ConfigMap write conflicts or gets no response.
    */
   private async adopt(object: ApiObject, stored: Stored): Promise<boolean> {
     const previous = this.recordProblem === '' ? (stored.record ?? this.record) : this.record;

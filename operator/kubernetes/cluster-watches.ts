@@ -86,8 +86,8 @@ export class ClusterWatches {
   }
 
   /**
-   * Polls the nodes' metadata instead of watching them: nodes change rarely, and only their labels are
-   * needed.
+   * Reads the zone label of every Kubernetes node into `zones`, and schedules the next read. Nodes are polled
+   * instead of watched, because their labels rarely change.
    */
   private async readZones(): Promise<void> {
     const { transport, timers, changed, warn } = this.options;

@@ -75,7 +75,9 @@ export class ControllerHost {
   constructor(private readonly options: ControllerHostOptions) {}
 
   /**
-   * Starts or replaces the controller as needed, and updates its log archive settings and expected workers.
+   * Ensures that a controller is running with the current spec of `cluster`. A running controller is replaced
+   * if the cluster's UID, limits, replication factor or restore source has changed. `expected` lists the
+   * workers that the controller should connect to.
    */
   ensure(cluster: KvorumCluster, expected: ExpectedWorker[]): void {
     this.confirmedLossToken = cluster.spec.acceptDataLoss;

@@ -1,6 +1,7 @@
 /**
- * Watches one CRD and reapplies it if it is replaced by an older revision. Both active and standby operators
- * do this. The operator also works without the RBAC permission to write, watch or read the CRD.
+ * Protects one of Kvorum's CRDs against downgrades: watches the CRD, and applies this operator's revision
+ * again if an older one is installed. Every operator replica does this, not only the elected one. The
+ * protection is optional: the operator still runs if RBAC denies it access to the CRD.
  */
 import { isTerminating, nameOf, type ApiObject } from './api/api-objects.js';
 import {
@@ -63,11 +64,12 @@ export class CrdGuard {
   }
 
   /**
-   * Returns the `metadata.generation` of the installed CRD, for {@link ListWatch.isListedUnder}. Returns null
-   * if an outdated CRD may have removed spec fields from the objects that the caller has listed.
+   * Returns the `metadata.generation` of the installed CRD, or null if the objects that the caller has listed
+   * may be incomplete. They may be incomplete if the CRD is outdated, because the API server omits the fields
+   * that it does not define.
    *
-   * A CRD downgrade can affect a list response before the CRD's watch reports the downgrade. If the CRD has
-   * not been read since the listing, this method therefore starts a read and returns null.
+   * If the CRD was last read before `listedAt`, it could have been downgraded unnoticed. In that case, this
+   * method starts a new read of the CRD and returns null.
    *
    * @param listedAt - The monotonic time at which the caller listed its objects.
    */

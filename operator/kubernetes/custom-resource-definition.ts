@@ -26,8 +26,9 @@ export type CrdSet = Readonly<Record<CustomResource, ApiObject>>;
 export const revisionAnnotation = 'kvorum.dev/schema-revision';
 
 /**
- * The server-side apply field manager that the operator uses for CRDs. It uses Helm's name, because Helm 4
- * refuses to install a chart whose CRD conflicts with fields that another manager owns.
+ * The field manager name with which the operator applies CRDs (server-side apply). It is deliberately the
+ * same as Helm's. With a different name, the operator would own the CRD's fields, and Helm 4 would refuse to
+ * install the chart because of the conflict.
  */
 const definitionManager = 'helm';
 
@@ -54,11 +55,10 @@ export function readCrds(file = bundledFile): CrdSet {
 }
 
 /**
- * Returns the schema revision of a CRD, or 0 if it has none. The revision is recorded both in an annotation
- * and in the schema's title, and the lower value counts.
- *
- * The annotation alone is unreliable: server-side apply by another field manager can replace the schema and
- * leave the annotation in place.
+ * Returns the revision number of a Kvorum CRD's schema, or 0 if it has none. The number is stored twice, in
+ * an annotation and in the schema's `title`, and the lower one is returned. The annotation alone is
+ * unreliable, because a server-side apply can install an older schema and leave the newer annotation in
+ * place.
  */
 export function crdRevision(definition: ApiObject): number {
   const { title } = schemaOf(definition);

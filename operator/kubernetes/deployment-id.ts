@@ -1,7 +1,9 @@
 /**
- * Determines the deployment ID, which distinguishes a cluster from clones of its volumes. On Kubernetes it is
- * the UID of the namespace. It is read once, before any other reconciliation, because it is part of the
- * workers' pod template and a different value would restart all of them.
+ * Determines the deployment ID, which on Kubernetes is the UID of the namespace. The ID distinguishes this
+ * cluster from one that is started elsewhere from copies of its volumes.
+ *
+ * The ID is read once, before any objects are applied. It is part of the workers' pod template, so changing
+ * it later would restart all workers.
  */
 import { describeApiFailure, isNotFound, hasErrorStatus, type ClusterContext } from './api/api-transport.js';
 import { uidOf, type ApiObject } from './api/api-objects.js';

@@ -77,8 +77,8 @@ export interface KubernetesOperatorOptions extends ApiContext {
 }
 
 /**
- * Maximum time that a shutdown waits for partition reconfigurations to finish, in milliseconds. Most need a
- * fraction of it.
+ * Maximum time that the operator's shutdown waits for ongoing changes of partition primaries or replicas to
+ * finish, in milliseconds.
  */
 const finishMs = 3_000;
 
@@ -203,8 +203,9 @@ export class KubernetesOperator {
   }
 
   /**
-   * Returns whether to emit an event when a worker goes down. No event is emitted before the cluster has a
-   * ring configuration, or for a worker that was drained and stores no replicas.
+   * Returns whether to emit an event when `worker` becomes unreachable. Returns false where that is expected:
+   * while the cluster is still being created, and for a worker that is being removed and no longer stores any
+   * replicas.
    */
   private shouldReportLoss(worker: string): boolean {
     const ring = this.ring();

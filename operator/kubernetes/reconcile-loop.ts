@@ -1,7 +1,8 @@
 /**
- * A periodic reconciliation loop over custom resources that represent user requests, such as backups. It runs
- * while this operator is active. Each reconciliation starts `pauseMs` after the previous one finished, and
- * only once all watched kinds have been listed. It therefore never runs if a CRD or a permission is missing.
+ * A periodic reconciliation loop for custom resources such as KvorumBackup. It runs only in the elected
+ * operator replica, and pauses for `pauseMs` between reconciliations. The loop waits until every watched kind
+ * of resource has been listed. If a CRD or an RBAC permission is missing, that listing fails and nothing is
+ * reconciled.
  */
 import type { ApiObject } from './api/api-objects.js';
 import { ListWatch } from './api/list-watch.js';
@@ -10,8 +11,9 @@ import type { ClusterContext } from './api/api-transport.js';
 
 export interface ReconcileLoopOptions extends ClusterContext {
   /**
-   * Returns the `metadata.generation` of the resource's installed CRD. Returns null if an outdated CRD may
-   * have removed fields from objects that were listed at the time `listedAt`; reconciliation then pauses.
+   * Returns the `metadata.generation` of the CRD for `resource`, so that the loop can detect CRD changes.
+   * `listedAt` is the time at which the loop listed the objects. Returns null if an outdated CRD may have
+   * made the API server omit fields from that list. The loop does not reconcile while the result is null.
    */
   schemaVersion?: (resource: Resource, listedAt: number) => number | null;
 }

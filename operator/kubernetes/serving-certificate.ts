@@ -1,8 +1,9 @@
 /**
- * Manages the serving certificate of the client port on Kubernetes. If an issuer is configured, cert-manager
- * issues it. Otherwise a cluster-specific CA does, whose private key is never exposed to workers. The
- * certificate is stored in a Secret that the workers mount. The CA certificate that clients must trust is
- * published in a ConfigMap.
+ * Manages the TLS certificate that the workers present to clients on Kubernetes.
+ *
+ * If a cert-manager issuer is configured, cert-manager issues the certificate. Otherwise, the operator signs
+ * it with the cluster's own CA, whose private key the workers never receive. The workers mount the
+ * certificate from a Secret. Clients get the CA certificate from a ConfigMap.
  */
 import { X509Certificate } from 'node:crypto';
 import {
@@ -30,7 +31,10 @@ import { getObject, saveObject } from './object-requests.js';
 const recheckMs = 10_000;
 const fields = { cert: 'tls.crt', key: 'tls.key', ca: 'ca.crt' } as const;
 
-/** A transient failure. The message is empty for a timeout or conflict, and set for a server error. */
+/**
+ * A Kubernetes API request failed in a way that a retry may fix. The error has a message only if the API
+ * server responded with a 5xx status.
+ */
 class TransientError extends Error {}
 /** A permanent failure that an administrator must fix. The message describes the problem. */
 class PermanentError extends Error {}

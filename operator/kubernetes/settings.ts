@@ -107,8 +107,8 @@ export const kubernetesSettings = {
 };
 
 /**
- * Validates the Lease timing. If the Lease is too short to be renewed in time, its holder keeps stepping
- * down.
+ * Checks that the operator's leader election Lease lasts at least three retry periods, and returns the error
+ * messages. With a shorter Lease, the active operator could miss renewals and repeatedly lose leadership.
  */
 export function validateLeaseTiming(values: {
   leaderElectLeaseDurationMs: number;

@@ -9,7 +9,10 @@ import type { Controller } from '../controller.js';
 import type { OperatorStats } from '../metrics/operator-stats.js';
 import type { SystemTimers } from '../system-timers.js';
 
-/** Starts the configured backup schedule and log archive, and returns the options of the backup routes. */
+/**
+ * Starts scheduled backups and replication log archiving for a controller outside Kubernetes, if a backup
+ * target is configured. Returns the dependencies that the controller's HTTP backup endpoints need.
+ */
 export function startLocalBackups(
   controller: Controller,
   values: ControllerSettingValues,

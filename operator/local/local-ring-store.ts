@@ -27,7 +27,10 @@ export class LocalRingStore implements RingStore {
   private readonly lockFile: string;
   /** The last text read or written, with its parsed form. An unchanged file is not parsed again. */
   private parsed: { text: string; stored: Stored } | null = null;
-  /** Tail of the promise chain that serializes this process's operations on the file. */
+  /**
+   * Promise of the most recently queued operation on the ring file. Each new operation waits for this
+   * promise, so the operations run one at a time.
+   */
   private last: Promise<unknown> = Promise.resolve();
 
   constructor(

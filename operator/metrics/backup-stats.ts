@@ -2,7 +2,10 @@
 import type { BackupProgress } from '../../core/backup/backup-machine.js';
 import type { BackupSummary } from '../../core/backup/backup-message.js';
 
-/** A backup is overdue after this multiple of the schedule's interval, which allows time for it to run. */
+/**
+ * A backup is reported as overdue when the last successful one is older than the schedule's interval times
+ * this factor. The extra 10% gives the next backup time to finish.
+ */
 const overdueFactor = 1.1;
 const testGraceMs = 86_400_000;
 
@@ -15,7 +18,10 @@ export class BackupStats {
   listError = '';
   /** Number of finished backups since this process started, by result. */
   readonly ended = { success: 0, partial: 0, failed: 0 };
-  /** Why the last backup to the configured target failed or is partial; '' if it succeeded. */
+  /**
+   * Error message of the last backup to the configured backup target, if that backup failed or was
+   * incomplete. Empty if it succeeded.
+   */
   failure = '';
   /**
    * Whether backups have disappeared: the backup target used to contain a successful backup and now has none.
@@ -46,8 +52,9 @@ export class BackupStats {
   }
 
   /**
-   * Records the test restore schedule: its interval (`everyMs`), the time of the last successful test
-   * (`lastMs`), and the time from which the next interval counts (`sinceMs`).
+   * Records the schedule of test restores, which check periodically that a backup can be restored. `everyMs`
+   * is the interval between tests, `sinceMs` is the time at which the current interval started, and `lastMs`
+   * is the time of the last successful test.
    */
   setTestSchedule({ everyMs, sinceMs, lastMs }: { everyMs: number; sinceMs: number; lastMs: number }): void {
     this.testEveryMs = everyMs;

@@ -38,7 +38,10 @@ type Sampler = () => ClusterSample;
 
 /** How long a sample of the cluster state is cached, so that all series in one scrape are consistent. */
 const freshForMs = 1_000;
-/** Interval at which the repair rate is sampled, independently of scrapes. */
+/**
+ * Interval at which the number of missing and misplaced replicas is sampled, in milliseconds. The samples are
+ * used to estimate the remaining repair time, however rarely Prometheus scrapes.
+ */
 const estimateIntervalMs = 5_000;
 const noRepairs: RepairBacklog = { missing: 0, misplaced: 0, joining: 0, corrupt: 0 };
 

@@ -1,15 +1,17 @@
 /** The state of the log archive and the age of the latest restore point, for metrics and the status. */
 
 /**
- * Grace period added to the recovery point objective (RPO), in milliseconds. The status and the alert report
- * a lagging log archive only when the latest restore point is older than the sum of the two.
+ * Grace period before replication log archiving is reported as lagging, in milliseconds. Archiving counts as
+ * lagging when the latest restorable point in time is older than the recovery point objective (RPO) plus this
+ * period.
  */
 export const rpoGraceMs = 15_000;
 
 export class LogArchiveStats {
   /**
-   * Time of the latest restore point in the log archive; 0 if none is known. Restoring it also requires a
-   * base backup (a full backup on which the archived log is replayed).
+   * The latest point in time up to which the replication log has been archived, in Unix milliseconds; 0 if
+   * unknown. Restoring to this time also requires a full backup, on top of which the archived log is
+   * replayed.
    */
   latestCutMs = 0;
   /**
@@ -25,7 +27,10 @@ export class LogArchiveStats {
   problem = '';
   /** Bytes that the log archive has written to the backup target since this process started. */
   bytes = 0;
-  /** Number of gaps in the archive since this process started. */
+  /**
+   * Number of gaps (ranges of missing entries) that have occurred in the archived replication log since this
+   * process started.
+   */
   gaps = 0;
   private activeSinceMs = 0;
 
@@ -54,10 +59,11 @@ export class LogArchiveStats {
   }
 
   /**
-   * Returns the age of the latest restorable point in time, in milliseconds; 0 if log archiving is disabled.
+   * Returns how far the latest restorable point in time lags behind `wallMs`, in milliseconds. Returns 0 if
+   * replication log archiving is disabled.
    *
-   * If nothing is known to be restorable yet, returns the time since archiving started, or the age of the
-   * last archived restore point if that is greater.
+   * If no restorable point is known yet, the lag is measured from the start of archiving or from
+   * `latestCutMs` (if set), whichever is earlier.
    */
   lagMs(wallMs: number): number {
     if (this.activeSinceMs === 0) return 0;

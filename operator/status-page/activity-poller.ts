@@ -1,7 +1,7 @@
 /**
- * Collects the workers' recent write latencies and disk usage for the status page. Workers are polled
- * frequently while the page has viewers, and rarely otherwise. A worker's data is kept after it exits, until
- * it falls outside the displayed time range.
+ * Polls the workers for their recent write latencies and disk usage, for display on the status page. Polling
+ * is frequent while a browser shows the page, and infrequent otherwise. The statistics of a worker that has
+ * exited are kept until they are too old to be displayed.
  */
 import { z } from 'zod';
 import {
@@ -19,9 +19,9 @@ import { fetchInternalJson } from '../../platform/http/internal-client.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 
 /**
- * Fetches the disk usage and write latencies of the worker at `url`. Latencies are grouped into consecutively
- * numbered time intervals, and `since` is the first interval to return. Rejects if the worker sends no
- * readable response.
+ * Fetches the disk usage and write latency statistics of the worker at `url`. The worker aggregates latencies
+ * per time interval and numbers the intervals. Only the intervals from number `since` onward are returned.
+ * The promise rejects if there is no readable response.
  */
 export type ActivityFetcher = (url: string, since: number) => Promise<unknown>;
 
@@ -44,14 +44,17 @@ interface WorkerSample {
 
 /** Maximum number of concurrent requests. */
 const maxConcurrentPolls = 8;
-/** Age after which a worker's report is no longer shown as current. */
+/**
+ * Age, in milliseconds, after which the statistics polled from a worker are considered stale and no longer
+ * shown as current.
+ */
 const staleMs = 10_000;
 const maxBoots = 4_096;
 
 export class ActivityPoller {
   /**
-   * Write statistics for each start (boot) of each worker. A worker's counts restart from zero when it
-   * restarts.
+   * Write latency counts, by worker process and then by time interval. A restarted worker counts from zero
+   * again, so each of its processes has a separate entry.
    */
   private readonly boots = new Map<string, Map<number, LatencySlotCounts>>();
   private readonly samples = new Map<WorkerId, WorkerSample>();

@@ -16,7 +16,10 @@ export const statusPageAssets = {
 export const statusPagePaths = /^\/(page\/.*)?$/;
 const idLengthMax = 100;
 
-/** Returns the router of the status page. `reject` sends the response when there are too many viewers. */
+/**
+ * Creates the Express router that serves the status page's static files and event stream. If too many
+ * browsers are already connected to the stream, `reject` is called to send the error response.
+ */
 export function createStatusPageRouter(viewers: SseClients, reject: (response: Response) => void): Router {
   const router = express.Router();
   router.get(eventStreamPath, (request, response) => {

@@ -1,4 +1,7 @@
-/** The backend of the status page. Combines the event log, the snapshot feed and the connected viewers. */
+/**
+ * Server side of the status page. Records cluster events, builds snapshots of the cluster status, and streams
+ * them to the connected browsers.
+ */
 import { buildClusterStatus } from '../../core/control/status/cluster-status.js';
 import { EventLog, type StoredEvent } from '../events/event-log.js';
 import type { ClusterEventSink } from '../events/event-batcher.js';
@@ -8,7 +11,10 @@ import { SseClients } from './sse-clients.js';
 import { ActivityPoller, type ActivityFetcher } from './activity-poller.js';
 
 export interface StatusPageOptions {
-  /** An ID that is unique to this process, and identifies its event stream to browsers that reconnect. */
+  /**
+   * ID of this process's event stream. It is unique per process, so that a reconnecting browser cannot resume
+   * a stream that another process started.
+   */
   streamId: string;
   source: Omit<StatusSnapshotSource, 'events'>;
   fetchActivity: ActivityFetcher;
@@ -49,8 +55,9 @@ export class StatusPage {
   }
 
   /**
-   * Starts polling the workers' write statistics once a minute, even while no browser shows the status page.
-   * A worker loses these statistics when it exits, which is when they are needed most.
+   * Starts polling the workers' write statistics once a minute while no browser shows the status page. A
+   * worker loses its statistics when it exits, so they must be collected in advance to be available after a
+   * crash.
    */
   startPolling(): this {
     const { timers, source } = this.options;

@@ -27,7 +27,8 @@ export interface StatusSnapshotSource {
   controller: string;
   heartbeatTimeoutMs: number;
   /**
-   * Returns the controller's state, or null if another operator is active or the cluster does not exist yet.
+   * Returns the current state of the controller that runs in this process. Returns null if this operator is a
+   * standby or the KvorumCluster does not exist yet.
    */
   controllerView: () => ControllerStatusInput | null;
   /** Returns the name of the active operator, or '' if it is unknown. */
@@ -103,8 +104,8 @@ export class StatusSnapshotFeed {
   }
 
   /**
-   * Brings the next snapshot forward, so that viewers of the status page see an event promptly. Does nothing
-   * if there are no viewers, or if building a snapshot takes too long.
+   * Schedules the next status snapshot early, so that the status page shows a new cluster event promptly.
+   * Does nothing if no browser shows the page, or if the last snapshot was too expensive to build.
    */
   sendSoon(): void {
     const { timers } = this.options;
@@ -218,8 +219,9 @@ export class StatusSnapshotFeed {
   }
 
   /**
-   * Returns the time since each worker's last heartbeat. The values are refreshed only every `agesMs`,
-   * because they would otherwise make every snapshot differ from the previous one.
+   * Returns the time since each worker's last heartbeat, for the status page. The values are cached for one
+   * second (`agesMs`). They grow continuously, so without the cache every status snapshot would contain a
+   * change to send.
    */
   private agesOf({ ages }: ControllerStatusSnapshot, now: number): ClusterSnapshot['ages'] {
     const before = this.snapshot?.ages ?? [];

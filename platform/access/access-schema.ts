@@ -1,7 +1,9 @@
 /**
- * The schema of a `KvorumAccess` spec. It validates access policy files and the policy that workers receive,
- * and the CRD is generated from it. Unknown fields are rejected, because a silently ignored rule would give a
- * false sense of security. Keywords passed to `meta()` are enforced only by the Kubernetes API server.
+ * Zod schema of the spec of a `KvorumAccess` resource, which grants permissions to clients. The schema is
+ * used to validate access policies and to generate the CRD.
+ *
+ * Unknown fields are rejected, so that a misspelled rule is not silently ignored. Constraints declared with
+ * Zod's `meta()` are only copied into the CRD, so only the Kubernetes API server enforces them.
  */
 import { z } from 'zod';
 import { accessVerbs } from '../../core/access/permissions.js';
@@ -118,7 +120,10 @@ const rate = z
   })
   .refine((amount) => amount >= 1, rateExpected);
 
-/** The fields of a spec other than `cluster`. */
+/**
+ * Schemas of the `subjects`, `rules` and `limits` fields of a `KvorumAccess` spec, which define the
+ * permissions and rate limits of a set of clients.
+ */
 export const accessFields = {
   subjects: list(subject, 256).describe(
     'The clients that the rules apply to. Each sets exactly one field. An empty list grants nothing.',

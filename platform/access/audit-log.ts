@@ -1,8 +1,9 @@
 /**
- * The audit log: one line of JSON per record, written asynchronously to standard output.
+ * The audit log of client requests, written asynchronously to standard output as one JSON record per line.
  *
- * If the reader is slow, records of reads and of rejected requests are dropped and counted. Records of writes
- * are never dropped; instead, the authorizer rejects new writes while the backlog is large.
+ * If standard output is consumed too slowly, the records of read requests and of rejected requests are
+ * dropped and counted. The records of write requests are never dropped. Instead, the worker rejects new write
+ * requests until the backlog shrinks.
  */
 import { Buffer } from 'node:buffer';
 import { pino } from 'pino';
@@ -61,7 +62,10 @@ export class AuditLog {
     private readonly wall: () => number = Date.now,
   ) {}
 
-  /** Whether more than 16 MiB of records are unwritten, so that new writes must be rejected. */
+  /**
+   * Whether more than 16 MiB of audit records are waiting to be output. If so, client write requests must be
+   * rejected, because their audit records may not be dropped.
+   */
   get isBacklogged(): boolean {
     return this.output.backlogBytes > maxBacklogBytes;
   }

@@ -1,10 +1,11 @@
 /**
- * The compiled access policy, which the operator builds from all `KvorumAccess` documents and sends to the
- * workers. It contains everything needed to authenticate and authorize clients without contacting another
- * service. It has only token hashes and public keys, no secrets. Its serialization is deterministic.
+ * The compiled access policy: all `KvorumAccess` resources, merged by the operator into one document that is
+ * sent to the workers. With it, a worker can authenticate and authorize clients without contacting another
+ * service. The document contains token hashes and public keys, but no secrets. Equal policies serialize to
+ * identical bytes.
  *
- * A worker may run an older release than the operator. If it cannot parse a grant (the permissions of one
- * document), it ignores that grant and enforces the others.
+ * A worker may run an older release than the operator. If the worker cannot parse the permissions from one
+ * resource, it ignores those and enforces the rest.
  */
 import { z } from 'zod';
 import { AccessDocumentError, parseGrantSpec, type AccessGrant } from './policy-parser.js';
@@ -22,13 +23,16 @@ export interface CompiledPolicy {
   issuers: readonly TokenIssuer[];
   /** The TLS mode of the workers' client port. If omitted, the policy does not control TLS. */
   tls?: TlsMode | undefined;
-  /** Lists the resources that the operator rejected and omitted, so that workers can report them. */
+  /**
+   * A message that names the `KvorumAccess` resources that the operator rejected and left out of this policy.
+   * It is included so that workers can report the problem.
+   */
   rejected?: string | undefined;
 }
 
 /**
- * The names under which authentication modes and audit levels are serialized, where they differ from the
- * current names. These are the names of release 0.2.0, whose workers must still be able to read the policy.
+ * Maps renamed authentication modes and audit levels to their names in release 0.2.0. The serialized access
+ * policy uses the old names, so that workers that still run 0.2.0 can read it.
  */
 const storedNames: Partial<Record<AuthMode | AuditLevel, string>> = {
   disabled: 'open',
@@ -40,7 +44,10 @@ function storedName(name: AuthMode | AuditLevel): string {
   return storedNames[name] ?? name;
 }
 
-/** Returns the policy of a cluster that is configured with an access file. */
+/**
+ * Builds the access policy from the permissions in a local access policy file (`--access-policy-file`). Such
+ * a policy is always enforced and accepts no JWTs.
+ */
 export function compileAccessFilePolicy(grants: readonly AccessGrant[]): CompiledPolicy {
   return { mode: 'enforce', grants, issuers: [] };
 }
@@ -75,7 +82,10 @@ const serializedGrant = z.object({ name: z.string(), spec: z.unknown() });
 
 export interface ParsedPolicy {
   rules: CompiledPolicy;
-  /** An error message for each grant that could not be parsed. */
+  /**
+   * One error message for each grant (the permissions from one `KvorumAccess` document) that was skipped
+   * because it could not be parsed.
+   */
   skipped: string[];
 }
 

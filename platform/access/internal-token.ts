@@ -1,6 +1,7 @@
 /**
- * The internal token, with which the processes of a cluster query each other's status endpoints on the client
- * port. It is an HMAC derived from the cluster key, so it does not reveal the key. It grants only `view`.
+ * The bearer token that the processes of a cluster use to call each other's HTTP status endpoints. The token
+ * is an HMAC computed with the cluster key (the secret that all processes share), so it does not reveal that
+ * key. It grants only the `view` permission, which covers the cluster status but no stored data.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { ClusterKeys } from '../stream/cluster-keys.js';
@@ -11,7 +12,10 @@ function deriveToken(secret: Buffer): string {
   return `Bearer kvv_${createHmac('sha256', secret).update(purpose).digest('base64url')}`;
 }
 
-/** Returns the `Authorization` header for the internal token, or no header before a key is loaded. */
+/**
+ * Returns the `Authorization` header with which this process authenticates to the other processes of its
+ * cluster. The token is derived from the cluster key, so the result is empty until that key has been loaded.
+ */
 export function internalAuthorizationHeader(keys: Pick<ClusterKeys, 'all'>): Record<string, string> {
   const [key] = keys.all;
   return key === undefined ? {} : { Authorization: deriveToken(key.secret) };

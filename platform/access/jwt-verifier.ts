@@ -84,7 +84,10 @@ export class JwtVerifier {
     }
   }
 
-  /** Whether the key that signed a previously verified token is still one of its issuer's keys. */
+  /**
+   * Returns whether the signing key of an already verified JWT is still trusted, that is, still listed among
+   * the issuer's public keys. Does not check expiry.
+   */
   isValid({ key }: VerifiedClaims): boolean {
     return this.keys.has(key);
   }

@@ -13,7 +13,10 @@ export const namespacePlaceholder = '{namespace}';
  */
 const ambiguousPlaceholder = /\{namespace\}(?:[-a-z\d*]|\{namespace\})/;
 
-/** Validates a pattern. Returns the problem as a message fragment, or '' if it is valid. */
+/**
+ * Validates a key pattern of an access rule, such as `shop/*`. Returns '' if the pattern is valid. Otherwise,
+ * returns the end of an error sentence, such as "is not valid Unicode".
+ */
 export function validateKeyPattern(pattern: string): string {
   const star = pattern.indexOf('*');
   if (pattern === '') return `is empty: use '*' to match all keys`;

@@ -21,7 +21,7 @@ import {
 const pollMs = 500;
 
 export interface PolicyFileState {
-  /** The grants that are in effect. */
+  /** The permissions currently in effect, with one entry per `KvorumAccess` document of the policy file. */
   grants: readonly AccessGrant[];
   /** Why the file, or a part of it, was rejected; '' if all of it is in effect. */
   problem: string;
@@ -62,8 +62,11 @@ function load(file: string, previous: readonly AccessGrant[]): Load {
 }
 
 /**
- * Returns the grants from the previous version of the policy file that stay in effect. A grant is kept if no
- * valid document has its name, and an invalid document has either the same name or an unreadable one.
+ * Returns the previously loaded grants that stay in effect because their document in the reloaded policy file
+ * is now invalid.
+ *
+ * Grants are matched to documents by name. If the name of an invalid document is unreadable, that document
+ * could be any of them, so every previous grant without a valid replacement is kept.
  */
 function retained(
   previous: readonly AccessGrant[],
@@ -75,10 +78,12 @@ function retained(
 }
 
 /**
- * Calls `onChange` with the current state of the file, and again whenever the file changes.
+ * Loads the access policy file and polls it for changes. Calls `onChange` with the initial policy and after
+ * every change.
  *
- * @param intervalMs - Time between two checks. A change is loaded once two checks have seen the same file.
- * @returns A function that stops following the file.
+ * @param intervalMs - The polling interval. A changed file is loaded only after it has stayed the same for
+ *   one interval, because it may still be partly written.
+ * @returns A function that stops the polling.
  */
 export function watchPolicyFile(
   file: string,

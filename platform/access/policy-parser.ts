@@ -20,7 +20,7 @@ export interface AccessGrant {
   name: string;
   subjects: readonly Subject[];
   rules: readonly AccessRule[];
-  /** Limits that apply to each subject separately; null for no limits. */
+  /** Rate limits, applied separately to each client identity in `subjects`. Null means unlimited. */
   limits: RateLimits | null;
 }
 
@@ -39,8 +39,8 @@ const accessDocument = z.strictObject({
 export interface ParsedPolicyDocuments {
   grants: AccessGrant[];
   /**
-   * The errors, one per invalid document. `name` is the document's name, or null if the name cannot be read.
-   * It is '' for the error that the file contains no documents.
+   * One error for each invalid document in the access policy file. `name` is the name of the document, or
+   * null if that is unreadable. A file without any documents yields a single error with an empty `name`.
    */
   rejected: { name: string | null; reason: string }[];
 }

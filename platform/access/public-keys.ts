@@ -10,8 +10,9 @@ const maxKeys = 64;
 const publicFields = ['kty', 'kid', 'alg', 'use', 'crv', 'x', 'y', 'n', 'e'];
 
 /**
- * Returns the public keys among the `keys` member of a key set, with their members in a fixed order.
- * Symmetric keys, keys without an ID and malformed entries are skipped (RFC 7517, section 5).
+ * Extracts the public keys from the `keys` array of a JSON Web Key Set (RFC 7517). Only the public fields of
+ * each key are copied, always in the same order. Symmetric keys, keys without a `kid` and malformed entries
+ * are skipped.
  */
 export function parsePublicKeys(keys: unknown): PublicKey[] {
   if (!Array.isArray(keys)) return [];

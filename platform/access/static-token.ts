@@ -5,7 +5,10 @@ import { createHash, randomBytes } from 'node:crypto';
 
 const tokenPattern = /^kv_[\w-]{43}$/;
 
-/** Generates a token from 32 random bytes. It cannot be guessed, so an unsalted hash is sufficient. */
+/**
+ * Generates a static bearer token from 32 random bytes. Such a token is too random to be guessed, so its hash
+ * can safely be stored without a salt.
+ */
 export function generateToken(): string {
   return `kv_${randomBytes(32).toString('base64url')}`;
 }

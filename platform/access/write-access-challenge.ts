@@ -1,7 +1,8 @@
 /**
- * Proof of write access to a directory. A client that requests a write into a directory first creates an
- * empty file with a random name there, and sends that name. An unauthenticated endpoint thus cannot be used
- * to write where the client could not write itself.
+ * Lets a client prove that it has write access to the local directory into which it requests a backup. The
+ * client creates an empty file with a random name in the directory and sends the name with its request. The
+ * server checks that the file exists. An unauthenticated client therefore cannot make the server write to a
+ * directory that the client cannot write to itself.
  */
 import { existsSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
@@ -16,7 +17,10 @@ export interface WriteAccessProof {
   remove(): Promise<void>;
 }
 
-/** Creates a proof file. A missing directory is created with access for its owner only. */
+/**
+ * Creates an empty, randomly named file in `directory`, with which the caller can prove to the server that it
+ * has write access there. If the directory is missing, it is created with mode 0700.
+ */
 export async function createWriteAccessProof(directory: string): Promise<WriteAccessProof> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const text = randomId();
@@ -25,7 +29,10 @@ export async function createWriteAccessProof(directory: string): Promise<WriteAc
   return { text, remove: () => rm(file, { force: true }) };
 }
 
-/** Whether the proof file that `text` identifies exists in the directory. */
+/**
+ * Returns whether a client has proved that it can write to `directory`. The client must have created a file
+ * there with `createWriteAccessProof`, and `text` must be the random ID in that file's name.
+ */
 export function verifyWriteAccessProof(directory: string, text: unknown): boolean {
   return (
     typeof text === 'string' && proofPattern.test(text) && existsSync(path.join(directory, prefix + text))

@@ -1,6 +1,6 @@
 /**
- * The setting for the decryption key of backups. In the environment it may be the key itself. On the command
- * line, which is visible to all users of the host, it must be a file name.
+ * The setting for the private key that decrypts backups. The environment variable may contain the key itself.
+ * The command-line flag accepts only a file name, because all users of a host can see command lines.
  */
 import path from 'node:path';
 import { stringSetting } from './setting.js';

@@ -48,8 +48,8 @@ export const backupSettings = {
 };
 
 /**
- * Matches the syntax of an age public key. The age library would validate it fully, but is large and is
- * loaded only for encryption.
+ * Matches a public key of the `age` encryption tool, which is used to encrypt backups. This syntax check
+ * avoids loading the large `age` library just to validate a setting.
  */
 const recipient = /^age1[02-9ac-hj-np-z]{58,}$/;
 

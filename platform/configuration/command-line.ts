@@ -16,7 +16,10 @@ export interface ProgramDescription {
   version?: string;
 }
 
-/** A parsed command line. `texts` holds the value of each given flag, by its name in camel case. */
+/**
+ * The result of parsing a command line: the flag values, a help text to print, or a usage error. `texts` maps
+ * each flag's camel-case name, such as `dataDir`, to its raw string value.
+ */
 export type CommandLine =
   | { type: 'values'; texts: Map<string, string>; configFile: string | null }
   | { type: 'help'; text: string }

@@ -25,7 +25,10 @@ export type Configuration<S extends Settings> =
   | {
       type: 'values';
       values: SettingValues<S>;
-      /** The unparsed text of each explicitly given setting, by key. */
+      /**
+       * The raw string value of each setting that was set explicitly (not left at its default), by setting
+       * name.
+       */
       given: ReadonlyMap<string, string>;
       warnings: string[];
       /** One message for each setting that was given only under a deprecated name. */
@@ -65,9 +68,11 @@ export function readConfiguration<S extends Settings>(
 }
 
 /**
- * Adds the setting values from one source, such as the environment or the configuration file, to `sources`. A
- * source may set both the current and the deprecated name of a setting if the values are equal, because the
- * operator passes both to pods.
+ * Reads the settings from one configuration source, such as the environment or the configuration file, and
+ * adds them to `sources`.
+ *
+ * A source may contain a setting under both its current and its deprecated name, as the environment of a
+ * worker pod does. That is an error only if the two values differ.
  *
  * @param lookUp - Returns the source's value for a setting name, such as `dataDir`.
  * @param originOf - Converts a setting name to its form in the source, such as `KVORUM_DATA_DIR`, for

@@ -70,7 +70,10 @@ export const deprecatedSettings: Readonly<Record<string, DeprecatedSetting>> = {
   writePauseTimeoutMs: { key: 'holdMs' },
 };
 
-/** Returns all file keys that are accepted for a setting: the preferred one first, deprecated ones last. */
+/**
+ * Returns all names under which the setting `key` may appear in a configuration file. The preferred name
+ * comes first, and deprecated names come last.
+ */
 export function acceptedSettingNames(key: string): string[] {
   const deprecated = deprecatedSettings[key];
   return [...configFileKeys(key), ...(deprecated === undefined ? [] : configFileKeys(deprecated.key))];
@@ -86,9 +89,12 @@ export function migrateDeprecatedValue(key: string, text: string): string {
 }
 
 /**
- * Returns the environment variables of a pod, with each renamed one also under its deprecated name. During an
- * upgrade or a rollback, a pod may run the 0.2.0 image, which ignores the current names. A worker that ignored
- * `KVORUM_WAIT_FOR_ACCESS_POLICY` would accept unauthenticated clients.
+ * Returns a copy of a pod's environment variables in which each renamed variable is also set under its name
+ * from release 0.2.0.
+ *
+ * During an upgrade or rollback, the pod may run the 0.2.0 image, which recognizes only the old names.
+ * Without the old name of `KVORUM_WAIT_FOR_ACCESS_POLICY`, for example, such a worker would accept
+ * unauthenticated clients.
  */
 export function addDeprecatedEnvAliases(variables: Readonly<Record<string, string>>): Record<string, string> {
   const result = { ...variables };

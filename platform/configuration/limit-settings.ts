@@ -1,4 +1,7 @@
-/** Exposes every protocol limit as a setting, with the same name in the launcher, controller and worker. */
+/**
+ * Defines a configuration setting for each field of `Limits` (timeouts, sizes and rates). The controller, the
+ * workers and the launcher that starts a local cluster all use the same setting names.
+ */
 import { defaultLimits, validateLimits, valueBytesUpperBound, type Limits } from '../../core/limits.js';
 import {
   byteSizeSetting,
@@ -58,9 +61,9 @@ const descriptions: Record<keyof Limits, string> = {
 };
 
 /**
- * Minimum values of the limits that are safe to raise but dangerous to lower. With smaller values,
- * connections, probes and ring updates time out before a response can arrive, all writes are rejected, or the
- * disk fills up completely.
+ * Lowest allowed values of the timeout, size and rate settings that would break the cluster if set too low.
+ * For example, a request could time out before its response can arrive, all writes could be rejected, or the
+ * disk could fill up.
  */
 const minimums: Partial<Record<keyof Limits, number>> = {
   heartbeatIntervalMs: 50,
@@ -93,10 +96,12 @@ export const limitSettings = Object.fromEntries(
 ) as LimitSettings;
 
 /**
- * Minimum for two buffer limits, in bytes: the peer send queue size and the apply lag. It is twice the
- * highest configurable value size limit, because values that large may have been stored under an earlier
- * configuration. With smaller buffers, sending such a value would always close the connection, and a replica
- * could never catch up.
+ * Minimum for the limits `maxPeerQueueBytes` and `maxApplyLagBytes`, in bytes. It is twice the size of the
+ * largest value that any configuration allows, because such a value may have been stored under earlier
+ * settings.
+ *
+ * If these limits were lower, sending that value to a replica would close the connection every time, and the
+ * replica could never catch up.
  */
 const minBufferBytes = 2 * valueBytesUpperBound;
 
@@ -112,7 +117,11 @@ export const maxSizeLimitFlags: readonly string[] = [
   ]),
 ];
 
-/** Extracts and validates the limits, and raises the two buffer limits to at least `minBufferBytes`. */
+/**
+ * Extracts the `Limits` fields from the parsed settings, and returns them with any validation errors.
+ * `maxPeerQueueBytes` and `maxApplyLagBytes` are raised if needed, so that they can accommodate the largest
+ * possible stored value.
+ */
 export function limitsFromSettings(values: Limits): { limits: Limits; problems: string[] } {
   const limits = Object.fromEntries(limitKeys.map((key) => [key, values[key]])) as unknown as Limits;
   const problems = validateLimits(limits);

@@ -5,8 +5,9 @@ import { enumSetting, booleanSetting, ratioSetting, stringSetting } from './sett
 const group = 'Logs, metrics and traces:';
 
 /**
- * Settings for process logs. They are separate from the metrics and tracing settings because the launcher
- * handles the logs of its child processes itself.
+ * The `--log-level` and `--log-format` settings. The launcher of a local cluster forwards the metrics and
+ * tracing settings to its child processes, but handles their logs itself, so these two settings are a
+ * separate group.
  */
 export const logSettings = {
   logLevel: enumSetting({

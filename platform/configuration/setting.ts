@@ -17,7 +17,10 @@ export interface Setting<T> {
   placeholder: string;
   /** Heading under which --help lists the option. */
   group: string;
-  /** The value used if the option is given without one. If omitted, the option requires a value. */
+  /**
+   * The value to assume if the flag is given without an argument. For example, a bare `--tls` means `--tls
+   * required`. If this field is omitted, the flag requires an argument.
+   */
   presetText?: string;
   /** The default in its text form; null if there is no default. */
   defaultText: string | null;

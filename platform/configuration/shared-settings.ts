@@ -3,7 +3,10 @@ import { stringSetting, enumSetting, listSetting, SettingError } from './setting
 import { auditLevels } from '../access/auth-mode.js';
 import { readModes } from '../../core/replication/primary/read-lease.js';
 
-/** The setting with which an administrator confirms data loss, using a token from the controller's status. */
+/**
+ * The `--accept-data-loss` setting, with which an administrator lets the cluster recover despite lost data.
+ * Its value is the confirmation token that the controller's status reports in `unconfirmedDataLoss`.
+ */
 export const acceptDataLossSetting = stringSetting({
   description: 'confirm the data loss that the controller status reports with this token',
   default: '',
@@ -42,8 +45,9 @@ export function validateClusterKeySettings({ clusterKeyFile }: { clusterKeyFile:
 }
 
 /**
- * The setting for the deployment ID, which the launcher or operator supplies. It keeps a cloned cluster from
- * connecting to the original, so it must never be derived from data that a clone would copy.
+ * The `--deployment-id` setting, which distinguishes a cluster from its clones. Processes with different IDs
+ * reject each other's connections. The ID must never be derived from the cluster's stored data, because a
+ * clone would then have the same ID.
  */
 export const deploymentIdSetting = stringSetting({
   description: 'ID of this deployment; connections from peers with another ID, such as a clone, are rejected',
@@ -54,7 +58,9 @@ export const deploymentIdSetting = stringSetting({
 });
 
 /**
- * The setting for the read mode: read leases or quorum confirmation. The launcher forwards it to the workers.
+ * The `--read-mode` setting, which selects how a primary ensures that its reads are current. With `lease`,
+ * the primary relies on a time-limited read lease. With `quorum`, it confirms each read with a majority of
+ * the replicas.
  */
 export const readModeSetting = enumSetting({
   description:
@@ -64,8 +70,8 @@ export const readModeSetting = enumSetting({
 });
 
 /**
- * The controller's setting for the backup from which a new cluster is restored. The launcher sets it; users
- * run `kvorum restore` instead.
+ * Internal controller setting that specifies, as JSON, the backup from which to create a new cluster. Users
+ * do not set it directly; the `kvorum restore` command does.
  */
 export const restoreSetting = stringSetting({
   description: 'backup from which to create a new cluster, as JSON; ignored if the cluster exists',

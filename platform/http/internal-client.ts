@@ -1,6 +1,7 @@
 /**
- * Sends an HTTP request to the client port of another process in the cluster. The connection uses TLS with the
- * cluster key, so it needs no certificate and works in every client TLS mode.
+ * HTTP client for calling the API of another process in the same cluster. It connects with TLS and uses the
+ * cluster's shared secret as a pre-shared key. It therefore needs no certificate, and works whether or not
+ * TLS is enabled for ordinary clients.
  */
 import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
@@ -12,7 +13,10 @@ import { readStreamWithLimit } from '../read-stream-with-limit.js';
 export interface InternalRequest {
   url: string;
   headers?: Record<string, string>;
-  /** A client's `Authorization` header to send instead of the cluster's own; null to send none. */
+  /**
+   * The `Authorization` header to send when the request is made on behalf of a client. Null sends no header.
+   * If omitted, the cluster's internal token is sent.
+   */
   onBehalfOf?: string | null;
   timeoutMs: number;
   /** Maximum size of the response body. */

@@ -1,12 +1,12 @@
 /**
- * The loopback authentication bypass. `kubectl port-forward` connects to the pod's loopback address, and
- * Kubernetes has already authorized the user, so neither a token nor TLS is required there. The check uses
- * the connection's local address, never its remote address, which a proxy can set arbitrarily.
+ * Lets requests that arrive on a loopback address skip authentication and TLS. This is meant for `kubectl
+ * port-forward`, which connects to the pod's loopback address after Kubernetes has authorized the user. The
+ * check uses the local address of the connection, because a proxy can forge the remote address.
  *
- * Forwarded requests are excluded. So are cross-origin requests, even from `--allowed-origins`: an allowed
- * website must not act with the privileges of the user who visits it.
+ * The bypass never applies to requests forwarded by a proxy. It also never applies to cross-origin requests,
+ * even from `--allowed-origins`, because a website must not gain the privileges of its visitor.
  *
- * The bypass must stay disabled on a shared host, where every user can connect through loopback.
+ * Keep the bypass disabled on a shared host, where every user can connect through loopback.
  */
 import { isCrossOrigin } from './origin-guard.js';
 

@@ -79,9 +79,11 @@ export class OriginGuard {
   }
 
   /**
-   * Returns the CORS response headers for an origin, as alternating names and values, or none if the origin
-   * is not allowed. They expose all response headers with `*`, which browsers permit because no cookies are
-   * used.
+   * Returns the CORS response headers for `origin`, as a flat list of alternating names and values. The list
+   * is empty if the origin is not allowed.
+   *
+   * `Access-Control-Expose-Headers` is set to `*`. Browsers honor that wildcard only for requests without
+   * cookies, and Kvorum uses none.
    */
   corsHeaders(origin: string | null): readonly string[] {
     if (origin === null || !this.isAllowed(origin)) return [];
@@ -98,8 +100,9 @@ export class OriginGuard {
   }
 
   /**
-   * Returns the reason for rejecting the request, or '' if it is allowed. `isLocal` indicates a loopback
-   * connection.
+   * Checks a request for DNS rebinding and for a disallowed origin. Returns the error message, or '' if the
+   * request is allowed. The `Host` header is checked only if `isLocal` is true, which means that the request
+   * arrived on a loopback address.
    */
   rejectionReason(requestOrigin: RequestOrigin, isLocal: boolean): string {
     const { host, origin, fetchSite } = requestOrigin;

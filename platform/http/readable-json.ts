@@ -1,6 +1,6 @@
 /**
- * Formats JSON so that it is also readable in a terminal. A large object has one line per member, and a
- * top-level array of objects has one line per element. The output ends with a newline.
+ * Formats JSON so that it is easy to read in a terminal. A large object is printed with one property per
+ * line, and a top-level array of objects with one element per line. The output ends with a newline.
  */
 type Replace = (name: string, value: unknown) => unknown;
 

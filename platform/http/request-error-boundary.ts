@@ -21,8 +21,9 @@ export class RequestErrorBoundary {
   private suppressed = 0;
 
   /**
-   * Registers the metric that counts exceptions. It can be registered only once, so all HTTP servers of a
-   * process must share one instance.
+   * Creates the error boundary and registers the metric that counts unexpected exceptions in request
+   * handlers. A metric can be registered only once, so all HTTP servers of a process must share one error
+   * boundary.
    */
   constructor(
     private readonly logger: Logger,

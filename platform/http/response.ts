@@ -10,7 +10,10 @@ export interface HttpResponse {
   status: number;
   /** Alternating header names and values, excluding connection headers and `Content-Length`. */
   headers: string[];
-  /** Additional pre-serialized header lines, each ending in CRLF, for frequent responses. */
+  /**
+   * Additional HTTP headers as one preformatted string, with each line ending in CRLF. Frequently sent
+   * responses use it to avoid formatting the same headers every time.
+   */
   fields?: string;
   /** The response body. A string must be ASCII, so that its length equals its size in bytes. */
   body: Uint8Array | string;
@@ -25,17 +28,23 @@ export interface HttpResponse {
 /** Produces a large or unbounded response body, such as an export or a watch stream. */
 export interface ResponseBodySource {
   /**
-   * Whether the body has no defined end, like a watch stream, and may be closed at any point. If false, as
-   * for an export, an incomplete body is an error.
+   * True if the response body is an open-ended stream, such as a watch, which may be closed at any point.
+   * False if the body is finite, such as an export, so that closing it early is an error.
    */
   readonly isEndless: boolean;
-  /** Called after the headers are written. `output` is valid until it is ended or `stopped` is called. */
+  /**
+   * Starts producing the response body. The server calls this after it has written the headers. The
+   * implementation may write to `output` until it ends the body or the server calls `stopped`.
+   */
   begin(output: ResponseBodySink): void;
   /** Called when the output buffer has drained and writing can resume. */
   drained(): void;
   /**
-   * Called when the client disconnects or the process shuts down; no more writes are possible. A client that
-   * vanished without closing is detected only on the next write, so an idle source must write periodically.
+   * Called when the response body can no longer be written, because the client has disconnected or the
+   * process is shutting down.
+   *
+   * If a client disappears without closing its connection, only the next write detects that. An idle stream
+   * must therefore write something periodically.
    */
   stopped(): void;
 }

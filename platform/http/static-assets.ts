@@ -10,7 +10,10 @@ import path from 'node:path';
 export interface StaticAssetSource {
   /** URL path of the document, such as `/`. */
   path: string;
-  /** URL prefix of all other files, relative to `path`. */
+  /**
+   * URL prefix under which the web UI's scripts, stylesheets and icon are served. It is relative to `path`,
+   * the URL of the HTML document.
+   */
   directory: string;
   /** File name of the UI's own stylesheet in `ui/static`, loaded in addition to the shared one. */
   style: string;
@@ -27,7 +30,10 @@ export interface StaticAsset {
 const compiledDirectory = path.resolve(import.meta.dirname, '../..');
 const staticDirectory = path.resolve(compiledDirectory, '../ui/static');
 const packagesDirectory = path.resolve(compiledDirectory, '../node_modules');
-/** The browser build of each package that the UIs import. The container image includes these files. */
+/**
+ * Maps each npm package that the web UIs import to the ES module file that is served to browsers. The
+ * container image includes these files.
+ */
 const packageFiles = new Map([
   ['preact', 'preact/dist/preact.mjs'],
   ['preact/hooks', 'preact/hooks/dist/hooks.mjs'],

@@ -4,8 +4,9 @@
  */
 
 /**
- * The known values of each label. A series for every combination is initialized to 0 at startup. An empty
- * list means that the values are determined at runtime, as for workers, partitions and status codes.
+ * Maps each label name of a metric to its possible values. At startup, a series with the value 0 is created
+ * for every combination of label values. A label whose values are known only at runtime, such as a worker ID,
+ * has an empty list.
  */
 export type LabelValues = Readonly<Record<string, readonly string[]>>;
 

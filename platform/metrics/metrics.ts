@@ -1,7 +1,9 @@
 /**
- * A Prometheus registry based on prom-client, which creates metrics from declarations. Series with known
- * label values are initialized to 0, so that the rate of an event that never occurred is 0 instead of
- * missing. Hot paths update plain numbers and distributions, which are read at scrape time.
+ * The Prometheus metrics registry of a process, based on prom-client.
+ *
+ * Every series whose label values are known in advance starts at 0, so that queries return 0 instead of no
+ * data before the first event. Performance-critical code does not call prom-client. It updates its own
+ * counters and histograms, which the registry reads at scrape time.
  */
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { BucketHistogram } from '../../core/histogram.js';
@@ -33,8 +35,8 @@ export interface MetricsOptions {
 }
 
 /**
- * Sampling interval of prom-client's built-in event loop monitor, in milliseconds. It is long because the
- * monitor's metrics are not exported.
+ * Sampling interval of prom-client's built-in event loop monitor, in milliseconds. Kvorum does not export
+ * this monitor's metrics, so a long interval is used to minimize its overhead.
  */
 const unusedProbeMs = 60_000;
 
@@ -119,8 +121,9 @@ export class Metrics {
 }
 
 /**
- * A prom-client histogram that reads its buckets from a `BucketHistogram` at scrape time. This avoids
- * prom-client's `observe`, which takes more CPU time than serving a small request.
+ * Exports Kvorum's own `BucketHistogram` as a prom-client histogram, by reading its buckets at scrape time.
+ * Values are not recorded with prom-client's `observe` method, because one such call takes more CPU time than
+ * serving a small request.
  */
 class ExternalHistogram extends Histogram {
   constructor(

@@ -11,8 +11,8 @@ import type { LogCounts } from '../logger.js';
 import type { Metrics } from './metrics.js';
 
 /**
- * Sampling interval of the event loop delay. It is sufficient for quantiles over minutes, and a shorter one
- * would wake an idle process more often.
+ * Interval at which the event loop delay is sampled, in milliseconds. It yields enough samples to compute
+ * quantiles over several minutes, without waking an idle process too often.
  */
 const probeMs = 500;
 

@@ -14,8 +14,8 @@ export class BulkSendQueue {
   /** Total size of the frames that are waiting in this queue. */
   bytes = 0;
   /**
-   * Size of the last low-priority frame that was passed to the connection. It approximates how much of the
-   * connection's send queue is low-priority data.
+   * Size, in bytes, of the frame that this low-priority queue most recently moved to the connection's send
+   * queue. It is used as an estimate of how many bytes in that send queue are low-priority data.
    */
   latestFrameBytes = 0;
 
@@ -37,7 +37,8 @@ export class BulkSendQueue {
   }
 
   /**
-   * Calls `run` when the caller may send a large frame. It is never called if the connection closes first.
+   * Calls `run` as soon as the connection's send queue has room for a large, low-priority frame. If the
+   * connection closes first, `run` is never called.
    */
   whenWritable(run: () => void): void {
     this.waiting.push(run);

@@ -1,7 +1,10 @@
 /**
- * The cluster key: the shared secret that authenticates peer connections. Its text form has one or two lines
- * of 64 hexadecimal digits. The first key is preferred for outgoing connections, and both are accepted. To
- * rotate, add the new key as the first line, and remove the old one once every process has reloaded the keys.
+ * The cluster key: the shared secret with which the processes of a cluster authenticate their connections to
+ * each other.
+ *
+ * The key text has one key per line, as 64 hexadecimal digits, and two lines during a rotation. Incoming
+ * connections may use either key, and outgoing connections try the first key first. To rotate, add the new
+ * key as the first line. Remove the old key once every process has reloaded the text.
  */
 import { createHash, randomBytes } from 'node:crypto';
 

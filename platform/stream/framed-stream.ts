@@ -19,7 +19,8 @@ import type { Limits } from '../../core/limits.js';
 import type { EndOfTickScheduler } from '../time/end-of-tick.js';
 
 /**
- * Reasons for closing a connection. `ended`: closed by the peer. `failed`: socket error. `idle_timeout`: no data received.
+ * The reasons for which a connection between cluster processes can close. For example, `ended` means that the
+ * peer closed it, `failed` means a socket error, and `idle_timeout` means that no data arrived in time.
  */
 export const closeReasons = [
   'ended',
@@ -33,11 +34,11 @@ export const closeReasons = [
 ] as const;
 export type CloseReason = (typeof closeReasons)[number];
 
-/** Maximum frame size before the handshake. */
+/** Maximum size of a frame received from a peer that has not completed the handshake yet, in bytes. */
 const maxHelloBytes = 4_096;
 /**
- * Maximum frame size, in bytes. It exceeds the maximum message size because a frame can already contain up to
- * 256 KiB when its last message is added.
+ * Maximum size of a received frame (a batch of messages), in bytes. A sender keeps adding messages to a frame
+ * until it reaches 256 KiB. The limit must therefore allow for 256 KiB plus one message of the maximum size.
  */
 const maxFrameBytes = messageBytesMax + 1024 * 1024;
 const lingerMs = 1_000;
@@ -54,7 +55,9 @@ export interface StreamSettings {
   now: () => number;
   endOfTick: EndOfTickScheduler;
   keepalive: KeepaliveTimer;
-  /** Byte counters, shared by all connections with these settings. */
+  /**
+   * Total bytes sent and received. All connections that use this settings object add to the same counters.
+   */
   traffic: TrafficCounters;
 }
 
@@ -63,7 +66,10 @@ export interface TrafficCounters {
   received: number;
 }
 
-/** Creates the settings for all of a process's connections, which share one timer and one `EndOfTickScheduler`. */
+/**
+ * Creates the settings object that all peer connections of a process share. Through it, the connections use
+ * one keepalive timer and one scheduler that batches their socket writes.
+ */
 export function createStreamSettings(
   limits: Pick<Limits, 'maxPeerQueueBytes' | 'peerIdleTimeoutMs'>,
   clock: { now(): number },
@@ -147,9 +153,9 @@ export class FramedStream {
   }
 
   /**
-   * Estimated size of the regular frames in the send queue, in bytes, excluding low-priority frames. The
-   * estimate is never too high. Flow control uses it so that large background transfers do not throttle other
-   * traffic.
+   * Number of bytes of normal-priority data in the send queue, as an estimate that may be too low but never
+   * too high. Flow control uses this instead of the total queue size, so that large, low-priority transfers
+   * do not throttle other traffic.
    */
   get urgentBytes(): number {
     return Math.max(0, this.queuedBytes - this.bulk.latestFrameBytes);
@@ -212,9 +218,9 @@ export class FramedStream {
   }
 
   /**
-   * Returns whether another message may be queued. If the send queue is already over its limit, closes the
-   * connection and returns false. The size of the new message is not considered, so an empty queue accepts
-   * any message.
+   * Returns whether the send queue can accept another message. If the queue already exceeds its size limit,
+   * closes the connection and returns false. Only the bytes already queued count, so an empty queue accepts a
+   * message of any size.
    */
   private checkCapacity(): boolean {
     if (this.closedReason !== null) return false;
@@ -262,9 +268,11 @@ export class FramedStream {
   };
 
   /**
-   * Enforces the idle timeout and sends a keepalive if needed.
+   * Periodic check that closes the connection if no data was received within the idle timeout. Otherwise,
+   * sends a keepalive if nothing was sent since the previous check.
    *
-   * @param wasPaused - Whether this process was paused, so that received data may still be unread.
+   * @param wasPaused - Whether this process has just stalled. If so, the timeout is not enforced, because the
+   *   peer's data may have arrived and still be unread.
    */
   check(now: number, sinceCheckMs: number, wasPaused: boolean): void {
     if (!wasPaused && now - this.receivedAt > this.idleTimeoutMs) {

@@ -1,6 +1,7 @@
 /**
- * Timeout for the steps of a handshake. It fires only after one more poll of the sockets, so that data that
- * arrived while this process was busy still counts as on time.
+ * Timeout for each step of the handshake between two cluster processes. When the time is up, the timer lets
+ * the event loop read the sockets once more before it reports a timeout. A response that arrived while this
+ * process was busy is therefore not treated as late.
  */
 export class HandshakeTimer {
   private timer: NodeJS.Timeout | undefined;

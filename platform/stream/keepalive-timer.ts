@@ -10,13 +10,14 @@ export interface KeepaliveTarget {
 }
 
 /**
- * Number of times that each connection is checked within one idle timeout. A keepalive is sent on every
- * second check, which leaves a margin for it to be late.
+ * Number of keepalive checks per idle timeout period. An idle connection sends a keepalive on every second
+ * check, that is, after two thirds of the timeout. The remaining third is a safety margin for delays.
  */
 const checksPerTimeout = 3;
 /**
- * Maximum idle timeout from which the keepalive interval is derived, in milliseconds. A process with a longer
- * timeout must still send keepalives often enough for peers that use the default.
+ * Cap on the idle timeout that is used to compute the keepalive interval, in milliseconds. The cap equals the
+ * default timeout. A process configured with a longer timeout thus still sends keepalives often enough for
+ * peers that use the default.
  */
 const maxTimeoutMs = defaultLimits.peerIdleTimeoutMs;
 

@@ -1,7 +1,7 @@
 /**
- * The send buffer of a peer connection. The messages of an event loop iteration are batched into a few
- * frames, each a list of messages. They are encoded immediately, so that their exact size is known and the
- * objects need not be retained.
+ * The send buffer of a connection between cluster processes. Messages that are sent in the same event loop
+ * iteration are batched into frames (length-prefixed lists of messages). Each message is encoded as soon as
+ * it is added, so the buffer knows its exact size and keeps no message objects in memory.
  */
 import { WireError, Writer, type Codec } from '../../core/protocol/wire/wire.js';
 
@@ -70,8 +70,10 @@ export class OutgoingFrames {
   }
 
   /**
-   * Passes all buffered bytes to `write` and empties the buffer. `write` returns true if it no longer
-   * references the bytes, in which case their memory is reused.
+   * Passes all buffered bytes to `write` and empties the send buffer.
+   *
+   * @param write - Returns true if it has finished with the bytes, so that their memory may be reused for
+   *   later messages.
    */
   take(write: (bytes: Uint8Array) => boolean): void {
     this.closeFrame();

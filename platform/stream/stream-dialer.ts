@@ -33,8 +33,8 @@ export interface DialerOptions {
   settings: StreamSettings;
   connectTimeoutMs: number;
   /**
-   * Timeout from the TCP connect until the peer's `HandshakeHello` is received. The idle timeout also applies
-   * meanwhile.
+   * Maximum time to wait for the peer's handshake message after the TCP connection is established, in
+   * milliseconds. The connection's idle timeout applies as well, and may expire first.
    */
   helloTimeoutMs: number;
   logger: Logger;
@@ -43,11 +43,15 @@ export interface DialerOptions {
 
 export interface DialerHandler {
   /**
-   * Returns the identity of the peer's latest boot (process start) that this process has recorded, if any. It
-   * is sent to the peer in the handshake.
+   * Returns this process's record of the peer's most recent process start, or null if it has none. The record
+   * is sent in the handshake, so that the peer can detect whether its disk was rolled back to an earlier
+   * state.
    */
   seen(): HandshakeHello['seen'];
-  /** Called after a successful handshake. The callee must set the connection's handler. */
+  /**
+   * Called with the new connection after a successful handshake. The implementation must set `stream.handler`
+   * to receive the connection's frames.
+   */
   opened(stream: FramedStream, hello: HandshakeHello): void;
 }
 
@@ -94,8 +98,8 @@ export class StreamDialer {
   }
 
   /**
-   * Schedules a reconnect. The code that took over the established connection must call this when the
-   * connection closes.
+   * Records that the established connection has closed, and schedules a reconnect. The dialer does not
+   * monitor a connection after passing it to the `opened` callback, so the recipient must call this method.
    */
   onClosed({ reason, detail }: StreamCloseInfo): void {
     this.stream = null;

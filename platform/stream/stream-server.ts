@@ -1,7 +1,10 @@
 /**
- * Accepts peer connections: reads the peer's `HandshakeHello`, responds with its own, and lets the handler accept or
- * reject the peer. The response is sent even on rejection, so that both sides can log the reason, but a peer
- * from another cluster receives a blank one. A probe connection is closed after the response.
+ * TCP server for connections from other cluster processes. It reads the peer's handshake message
+ * (`HandshakeHello`), replies with its own, and lets a handler accept or reject the peer.
+ *
+ * A rejected peer also gets a reply, so that both sides can log the reason. The reply to a peer from another
+ * cluster omits this process's identity. A connection that is only a liveness probe is closed after the
+ * reply.
  */
 import { createServer, type Server, type Socket } from 'node:net';
 import { listenOnAddress } from '../listen.js';
@@ -20,22 +23,25 @@ import type { HandshakeHello } from '../../core/protocol/messages/peer-message.j
 import type { Address, DialerOptions } from './stream-dialer.js';
 
 /**
- * Options for accepting peer connections. They match those for outgoing connections, except that
- * `helloTimeoutMs` starts when a connection is accepted.
+ * Options for accepting connections from other cluster processes. They are the options for outgoing
+ * connections, without the connect timeout. The handshake timeout (`helloTimeoutMs`) starts when a connection
+ * is accepted.
  */
 export type StreamServerOptions = Omit<DialerOptions, 'connectTimeoutMs'>;
 
 export interface StreamServerHandler {
   /**
-   * Returns the identity of the peer's latest boot (process start) that this process has recorded, if any. It
-   * is sent to the peer in the handshake.
+   * Returns this process's record of the connecting peer's most recent process start, or null if it has none.
+   * The record is sent in the handshake, so that the peer can detect whether its disk was rolled back to an
+   * earlier state.
    */
   seen(hello: HandshakeHello): HandshakeHello['seen'];
   /** Runs checks in addition to `validateHandshakeHello`. Returns the reason for rejecting the peer, or null. */
   validate(hello: HandshakeHello): HandshakeRejection | null;
   /**
-   * Called after a successful handshake. The callee must set the connection's handler, and later record its
-   * closing in the metrics.
+   * Called with the new connection after a successful handshake. The implementation must set
+   * `stream.handler`. When the connection closes, the implementation must also update the closed-connections
+   * metric.
    */
   opened(stream: FramedStream, hello: HandshakeHello): void;
 }

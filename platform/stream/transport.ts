@@ -28,7 +28,8 @@ export function dial(address: { host: string; port: number }, { identity, secret
 }
 
 /**
- * Starts the server side of the TLS handshake. Call it in the event loop iteration that accepted `socket`.
+ * Starts the server side of the TLS handshake on an incoming connection from another cluster process. Must be
+ * called in the same event loop iteration in which `socket` was accepted.
  *
  * @param timeoutMs - How long to wait for the first byte before closing the socket.
  * @param onPlaintext - Called instead of `onAccepted` if the peer sends plaintext.

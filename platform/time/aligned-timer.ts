@@ -1,13 +1,16 @@
 /**
- * Periodic timers that fire at multiples of their period on the wall clock. All processes on a host thus wake
- * up together, and each can run its own periodic work and handle the others' periodic messages in one wakeup.
- * This saves CPU time when idle, but makes the processes compete for the CPU at those moments. Correctness
- * depends on neither the alignment nor the frequency.
+ * Periodic timers that fire when the wall-clock time is a multiple of their period.
+ *
+ * All processes on a host therefore wake up at the same moments. In a single wakeup, a process can both do
+ * its own periodic work and handle the periodic messages of the others. This saves CPU time in an idle
+ * cluster, although the processes compete for the CPU at those moments. Correctness never depends on when or
+ * how often these timers fire.
  */
 
 /**
- * Returns the milliseconds until the next aligned time. The result is between 0.25 and 1.25 periods, so that
- * a timer that fires slightly early does not fire twice for the same period.
+ * Returns the milliseconds until the wall-clock time is next a multiple of `intervalMs`. If that is less than
+ * a quarter of an interval away, the following multiple is used. Otherwise, a timer that fired slightly early
+ * would fire again almost immediately.
  */
 export function msUntilNextAlignedTick(intervalMs: number, wall = Date.now()): number {
   const remaining = intervalMs - (wall % intervalMs);

@@ -12,7 +12,8 @@
 import { socketReadCounter } from '../shared-read-buffer.js';
 
 /**
- * Maximum number of socket polls per batch. A higher value gives larger batches but increases tail latency.
+ * Maximum number of event loop iterations for which deferred work is postponed while new socket input keeps
+ * arriving. A higher value batches more work together but increases tail latency.
  */
 const maxPolls = 4;
 
@@ -28,21 +29,27 @@ export class EndOfTickScheduler {
   private previousReadCount = 0;
 
   /**
-   * Schedules `run` for the end of this event loop iteration. If `run` defers more work, that runs in the
-   * same batch.
+   * Schedules `run` in the batch of work that executes at the end of this event loop iteration. Work that
+   * `run` itself defers joins the same batch. Work deferred at any deeper level waits for the next batch.
    */
   readonly defer = (run: () => void): void => {
     this.work.push(run);
     this.schedule();
   };
 
-  /** Runs `run` once at the end of this iteration, after all deferred work. */
+  /**
+   * Schedules `run`, which writes buffered output, for the end of this event loop iteration. It is called
+   * after the callbacks scheduled with `defer`, so that their output is included.
+   */
   readonly flush = (run: () => void): void => {
     this.flushes.push(run);
     this.schedule();
   };
 
-  /** Runs `run` once at the end of this iteration, after all flushes. */
+  /**
+   * Schedules slow work for the very end of this event loop iteration. `run` is called after the callbacks
+   * scheduled with `defer` and `flush`, so that it does not delay their output.
+   */
   readonly last = (run: () => void): void => {
     this.finalTasks.push(run);
     this.schedule();
@@ -57,8 +64,9 @@ export class EndOfTickScheduler {
   }
 
   /**
-   * Either lets the event loop poll the sockets once more or runs the batched work. There is always at least
-   * one extra poll, because it is not known at first whether more input is pending.
+   * Runs the deferred work, or postpones it by one event loop iteration if more socket input has arrived
+   * since the previous call, up to `maxPolls` iterations. The first call always postpones, because it cannot
+   * know yet whether input is still arriving.
    */
   private readonly pollAgain = (): void => {
     this.pollsLeft -= 1;

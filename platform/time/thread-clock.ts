@@ -34,9 +34,9 @@ export class ThreadClock {
   }
 
   /**
-   * Returns the milliseconds since `startedAt`, which is a result of `now`. The measurement can be too high
-   * or too low if the thread was preempted inside `now`, between reading the system clock and the scheduler
-   * statistics.
+   * Returns the milliseconds elapsed since `startedAt` (an earlier result of `now()`), excluding the time
+   * that this thread waited for a CPU. `now()` reads the clock and the wait time in two steps, so the result
+   * can be inaccurate if the thread is preempted between them.
    */
   since(startedAt: number): number {
     return Math.max(0, this.now() - startedAt);

@@ -1,14 +1,14 @@
 /**
- * Ticks a state machine at a fixed interval, and at a longer one while it reports that it is idle, because
- * each wakeup costs an idle process CPU time.
+ * A timer that periodically calls a state machine's `tick` function. While the state machine reports that it
+ * is idle, the timer uses a longer interval to save CPU time.
  */
 import { msUntilNextAlignedTick } from './aligned-timer.js';
 
 export interface TickRate {
   everyMs: number;
   /**
-   * The tick interval while the state machine is idle, in milliseconds. These ticks occur at multiples of the
-   * interval on the wall clock.
+   * Interval between `tick` calls while the state machine is idle, in milliseconds. These calls are aligned
+   * to the wall clock: with 1000, for example, they occur on each full second.
    */
   idleMs: number;
 }
@@ -17,7 +17,12 @@ export class Ticker {
   private timer: NodeJS.Timeout | null = null;
   private isIdle = false;
 
-  /** @param tick - Returns `busy` if the state machine has pending time-dependent work. */
+  /**
+   * Creates a ticker, which does not run until `start` is called.
+   *
+   * @param tick - The periodic callback. It returns `busy` to be called again after the regular interval, or
+   *   `idle` to be called after the longer idle interval.
+   */
   constructor(
     private readonly tick: () => 'busy' | 'idle',
     private readonly rate: TickRate,
@@ -27,7 +32,10 @@ export class Ticker {
     this.wait(this.rate.everyMs);
   }
 
-  /** Returns to the regular interval. Call it when an event gives the state machine time-dependent work. */
+  /**
+   * Switches the ticker from the long idle interval back to the regular interval. Call it when the state
+   * machine gets new work that depends on timely ticks, such as a timeout.
+   */
   wake(): void {
     if (!this.isIdle) return;
     this.stop();

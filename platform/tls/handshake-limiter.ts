@@ -1,8 +1,9 @@
 /**
- * Rate limiter for TLS handshakes. A handshake takes about a millisecond on the main thread. Without a limit,
- * thousands of clients that reconnect at once would block that thread for seconds, and delay the renewal of
- * read leases. Starting a few handshakes at a time avoids this, and does not increase the total time that
- * they take.
+ * Rate limiter for TLS handshakes, each of which takes about 1 ms on the main thread.
+ *
+ * Without a limit, thousands of clients that reconnect at once would block the thread for seconds. That would
+ * delay urgent work, such as renewing the leases under which primaries serve reads. The limiter starts a few
+ * handshakes at a time, so that other work can run in between.
  */
 
 const maxPerInterval = 4;

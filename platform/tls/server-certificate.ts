@@ -32,7 +32,11 @@ export interface CertificateReloadListener {
  */
 const settings = { minVersion: 'TLSv1.2', ecdhCurve: 'X25519:P-256' } as const;
 const reloadIntervalMs = 10_000;
-/** Polling interval while there is no certificate. It is shorter because clients are waiting for one. */
+/**
+ * Interval at which the TLS certificate files are polled until a usable certificate has been loaded, in
+ * milliseconds. It is shorter than the normal reload interval, because TLS clients cannot connect in the
+ * meantime.
+ */
 const initialPollMs = 1_000;
 const ticketKeyBytes = 48;
 /** The extended key usages `serverAuth` and `anyExtendedKeyUsage` (RFC 5280, section 4.2.1.12). */
@@ -58,8 +62,8 @@ export class ServerCertificate {
   ) {}
 
   /**
-   * Describes the current certificate problem: the files were rejected, or the certificate in use is outside
-   * its validity period. It is '' if there is no such problem.
+   * An error message if the TLS certificate files failed to load, or if the certificate in use is expired or
+   * not yet valid. Empty otherwise.
    */
   get problem(): string {
     if (this.rejection !== '' || this.context === null) return this.rejection;
@@ -68,8 +72,9 @@ export class ServerCertificate {
   }
 
   /**
-   * Reads the certificate files and starts using their certificate. An expired or not yet valid certificate
-   * is used only if none is loaded; a later call picks it up once it is valid.
+   * Loads the TLS certificate and private key from their files, and starts using them. A certificate that is
+   * expired or not yet valid is accepted only if no other certificate is in use. Otherwise it is rejected,
+   * and the next call checks it again.
    *
    * @returns Whether the certificate changed.
    * @throws {@link CertificateError} if the files are rejected. The previous certificate stays in use.
@@ -137,7 +142,10 @@ export function validateCertificateFiles(files: CertificateFiles): string {
   }
 }
 
-/** Checks that a server can complete a handshake with the pair, and returns its validity period. */
+/**
+ * Checks that the private key matches the certificate and that the certificate may be used by a TLS server,
+ * and throws if not. Returns the start and end of the validity period, in Unix milliseconds.
+ */
 function validate(cert: string, key: string): { startsAt: number; expiresAt: number } {
   const certificate = new X509Certificate(cert);
   // createSecureContext compares the two only if their key types are equal.

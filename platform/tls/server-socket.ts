@@ -1,6 +1,6 @@
 /**
- * The server side of a TLS connection, over an accepted socket from which the first bytes may have been
- * peeked.
+ * Wraps an accepted TCP socket in a server-side TLS socket. This works even if the first bytes have already
+ * been read and pushed back, for example to detect whether the client uses TLS.
  */
 import type { Socket } from 'node:net';
 import { TLSSocket, type SecureContext } from 'node:tls';
@@ -31,7 +31,10 @@ export class ServerTlsSocket extends TLSSocket {
     this.on('_tlsError', () => this.destroy());
   }
 
-  /** Resets the underlying socket, because Node can reset only plain TCP sockets. */
+  /**
+   * Closes the connection with a TCP reset (RST). The call is forwarded to the underlying TCP socket, because
+   * Node.js cannot reset a TLS socket.
+   */
   override resetAndDestroy(): this {
     this.transport.resetAndDestroy();
     return this;

@@ -37,7 +37,10 @@ export function NavigationBar({ currentPage, cluster, data, children }: Navigati
 }
 
 export interface LiveIndicatorProps {
-  /** Connection state. `busy` means periodic polling instead of live updates. */
+  /**
+   * State of the page's live update connection. `busy` means that changes are too frequent to stream, so the
+   * page polls instead. `paused` means that the browser tab is hidden.
+   */
   state: 'connecting' | 'live' | 'busy' | 'lost' | 'paused';
   children: string;
 }

@@ -56,7 +56,10 @@ function updateWatch(): void {
   live.follow({ prefix: isListed ? prefix : undefined, key: isWatchedSeparately ? key : undefined });
 }
 
-/** Navigation guard. Asks for confirmation if navigating to `key` would discard unsaved changes. */
+/**
+ * Returns whether the data browser may navigate to the given route. If the navigation would close a form with
+ * unsaved changes, asks the user for confirmation first.
+ */
 function canNavigate({ key }: Route): boolean {
   const stays = isNewKeyFormOpen.peek() ? key === null : key === routeKey.peek();
   return stays || confirmDiscard();

@@ -48,7 +48,8 @@ export function EditForm({ selected }: { selected: SelectedKey }) {
 }
 
 /**
- * Returns the value as editable text, or null if a textarea would alter it and only a file can replace it.
+ * Decodes a stored value for editing in a textarea. Returns null if the value is binary or has mixed line
+ * endings, because a textarea would corrupt it. The user can replace such a value only by uploading a file.
  */
 function editableText(stored: StoredValue | null): string | null {
   if (stored === null) return '';

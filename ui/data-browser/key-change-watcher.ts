@@ -11,7 +11,10 @@ import { getSessionClient, reportClientError } from './session.js';
 
 export type WatchConnectionState = 'connecting' | 'live' | 'busy' | 'lost';
 
-/** The keys to watch: the listed prefix, the selected key if that prefix does not cover it, or both. */
+/**
+ * The keys that the data browser watches for changes. `prefix` is the prefix of the displayed key list. `key`
+ * is the selected key, and is set only if `prefix` does not already cover it.
+ */
 export interface WatchedKeys {
   prefix: string | undefined;
   key: string | undefined;

@@ -19,7 +19,10 @@ export interface KeyPage {
   rows: readonly KeyListRow[];
   /** Cursor for the next page, or undefined on the last page. */
   next: string | undefined;
-  /** True if the user may not list this prefix, so `rows` contains only the readable keys and prefixes. */
+  /**
+   * True if the user lacks permission to list all keys with this prefix. In that case, `rows` contains only
+   * the keys and prefixes that the user's access rules allow reading.
+   */
   isPartial: boolean;
   /** Keys written since this page was first displayed. */
   changed: ReadonlySet<string>;

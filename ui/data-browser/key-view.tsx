@@ -83,8 +83,8 @@ function MissingKey({ selected }: { selected: SelectedKey }) {
 }
 
 /**
- * Converts a deleted value to a draft that recreates it. The draft's TTL is the time that the key had left
- * when it was last read.
+ * Converts the value of a deleted key into the write that undoes the deletion. If the key had a TTL, the
+ * write uses the time that remained when the key was last read.
  */
 function toDraft({ bytes, type, expiresIn }: StoredValue): ValueDraft {
   return { bytes, type, ttl: expiresIn === null ? undefined : Math.ceil(expiresIn) };

@@ -30,8 +30,8 @@ export function canList(rules: readonly Rule[], prefix: string): boolean {
 }
 
 /**
- * Returns the user's readable key patterns that start with `prefix`, sorted. They are shown instead of a
- * listing if the user may not read all keys with that prefix.
+ * Returns the key patterns, such as `shop/*`, that start with `prefix` and that the user may read, in sorted
+ * order. The data browser shows these patterns when the user lacks permission to list all keys with `prefix`.
  */
 export function readablePatternsUnder(rules: readonly Rule[], prefix: string): string[] {
   return [...new Set(readable(rules).filter((one) => one.startsWith(prefix)))].sort();

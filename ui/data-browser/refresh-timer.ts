@@ -1,7 +1,10 @@
 /** Schedules the reloads that follow watch events, at a rate that limits the load on the cluster. */
 
 const minDelayMs = 250;
-/** Refresh delay as a multiple of the last load time, which limits loading to about 10% of the time. */
+/**
+ * The data browser waits this many times the duration of the last load before it reloads. It therefore spends
+ * at most about 10% of the time loading.
+ */
 const delayFactor = 10;
 
 export class RefreshTimer {

@@ -8,7 +8,10 @@ import { parseRoute, type Route } from './route.js';
 /** The current route. */
 export const currentRoute = signal(parseRoute(location.hash));
 
-/** Index of the displayed browser history entry. Entries are numbered consecutively. */
+/**
+ * Position of the displayed route in the browser history. The router numbers history entries consecutively,
+ * so that it can return to this entry if a navigation is cancelled.
+ */
 let shownEntry = numberOfEntry() ?? 0;
 
 function numberOfEntry(): number | null {

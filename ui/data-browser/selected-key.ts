@@ -30,12 +30,18 @@ export interface StoredValue {
 export interface ValueDraft {
   bytes: Uint8Array<ArrayBuffer>;
   type: string;
-  /** TTL for a new key, in seconds. */
+  /**
+   * TTL to set on the key, in seconds. If omitted, an existing key keeps its expiry time and a new key does
+   * not expire.
+   */
   ttl?: number | undefined;
 }
 
 export interface EditConflict {
-  /** The user's rejected write, or null for a deletion. */
+  /**
+   * The value that the user tried to write when the conflict occurred. Null if the user tried to delete the
+   * key.
+   */
   draft: ValueDraft | null;
   /** The current value, or null if the key does not exist. */
   current: StoredValue | null;
@@ -89,14 +95,18 @@ export class SelectedKey {
     });
   }
 
-  /** Schedules a throttled reload after a watch event. */
+  /**
+   * Schedules a throttled reload of the selected key, after a watch has reported that the key changed. Does
+   * nothing while the user's own write is in progress.
+   */
   changed(): void {
     if (!this.isWriting.peek()) this.timer.schedule(() => this.read());
   }
 
   /**
-   * Whether the user is editing or deleting the key, or resolving a conflict. The change must apply to the
-   * version that the user saw, so the displayed version must not be replaced.
+   * Whether the user is in the middle of editing or deleting the key, or of resolving a write conflict. While
+   * true, a reload must not replace the displayed value, because the user's write is conditional on the
+   * displayed version.
    */
   private get hasPendingChange(): boolean {
     const isHeld = this.isEditing.peek() || this.isConfirmingDelete.peek() || this.isWriting.peek();
@@ -156,7 +166,10 @@ export class SelectedKey {
     if (found !== null) this.display(found.current);
   }
 
-  /** Returns the stored value that the user saw last. During a conflict, that is `conflict.current`. */
+  /**
+   * Returns the key's stored value as it was last shown to the user, or null if the key did not exist. During
+   * a write conflict, this is the newer value shown in the conflict view.
+   */
   private lastSeen(): StoredValue | null {
     const conflict = this.conflict.peek();
     return conflict === null ? this.stored.peek() : conflict.current;

@@ -13,13 +13,19 @@ export function markUnsaved(): void {
   window.addEventListener('beforeunload', promptBeforeUnload);
 }
 
-/** Clears the flag after the changes are saved or discarded. */
+/**
+ * Records that the open form no longer has unsaved changes, so that leaving the form or the page needs no
+ * confirmation.
+ */
 export function clearUnsaved(): void {
   hasUnsavedChanges.value = false;
   window.removeEventListener('beforeunload', promptBeforeUnload);
 }
 
-/** Returns whether unsaved changes may be discarded, prompting if there are any. Consent clears the flag. */
+/**
+ * Asks the user whether to discard the unsaved changes, if there are any. Returns false if the user declines.
+ * Otherwise, resets `hasUnsavedChanges` and returns true.
+ */
 export function confirmDiscard(): boolean {
   if (hasUnsavedChanges.peek() && !window.confirm('Discard unsaved changes?')) return false;
   clearUnsaved();

@@ -1,6 +1,6 @@
 /**
- * Form that protects unsaved input. Any action that would discard it, other than the form's own buttons,
- * requires confirmation.
+ * Form wrapper for editing a value in the data browser. Once the user has typed something, pressing Escape or
+ * navigating away asks for confirmation. The form's own buttons do not ask.
  */
 import { useEffect, useRef } from 'preact/hooks';
 import type { ComponentChildren } from 'preact';

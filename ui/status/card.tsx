@@ -2,7 +2,10 @@
 import type { ComponentChildren } from 'preact';
 
 export interface CardProps {
-  /** Element ID and CSS class, which determines the card's position in the grid. */
+  /**
+   * Name of the card, used as both its element ID and its CSS class. The stylesheet uses the class to
+   * position the card in the page's grid.
+   */
   name: string;
   title: string;
   note?: ComponentChildren;

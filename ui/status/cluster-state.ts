@@ -1,6 +1,7 @@
 /**
- * State of the status page: signals for the parts of the cluster snapshot, and the user's selection, which
- * several components share. Unchanged parts keep their identity, so only changed parts are re-rendered.
+ * Shared state of the status page, as Preact signals: the fields of the latest cluster status snapshot, and
+ * the key, partition or worker that the user has selected. An unchanged field keeps its object identity
+ * across snapshots, so the components that use it are not re-rendered.
  */
 import { batch, computed, signal } from '@preact/signals';
 import type { ClusterSnapshot } from '../../core/status-snapshot/cluster-snapshot.js';
@@ -43,8 +44,8 @@ export const selectedPartition = computed(() =>
 );
 
 /**
- * Selects a partition, and clears the key in the lookup field so that the partition is shown instead of the
- * key.
+ * Selects a partition on the status page, or clears the selection if null. Also empties the key lookup field,
+ * because the page would otherwise keep showing the looked-up key.
  */
 export function selectPartition(partition: number | null): void {
   pick('', partition);

@@ -25,8 +25,8 @@ export class Connection {
   /** Latest snapshot, or null until the first arrives. */
   readonly snapshot = signal<ClusterSnapshot | null>(null);
   /**
-   * Milliseconds since the last event, while the connection is lost. Null while it is not lost, or if no
-   * event was ever received.
+   * How long the status page has been disconnected from the controller, in milliseconds since the last
+   * received event. Null while connected, and before the first event.
    */
   readonly disconnectedMs = signal<number | null>(null);
   private source: EventSource | null = null;

@@ -19,8 +19,8 @@ const glyphs: Record<ClusterHealth, string> = {
 
 const isLost = computed(() => statusConnection.state.value === 'lost');
 /**
- * The label of the cluster's health. While disconnected, it is prefixed with "Last known", because it may be
- * outdated.
+ * The text that describes the cluster's health in the status page header. While the page is disconnected from
+ * the controller, the text starts with "Last known".
  */
 const conditionText = computed(() => {
   if (!hasStatusSnapshot.value) return 'Connecting';
@@ -30,8 +30,8 @@ const conditionText = computed(() => {
 export const documentTitle = computed(() => (isLost.value ? 'Disconnected' : conditionText.value));
 
 /**
- * The cluster's health. It is a separate signal, so that screen readers announce only its changes and not
- * every update of the summary.
+ * The cluster's overall health, or null until the first status arrives. The screen reader announcement
+ * depends only on this signal, so it is repeated only when the health changes, not on every status update.
  */
 const condition = computed(() => (hasStatusSnapshot.value ? clusterSummary.value.condition : null));
 const announcement = computed(() =>

@@ -6,7 +6,10 @@ export const keyBytesMax = 1_024;
 export type KeyLocation =
   | { type: 'none' }
   | { type: 'refused'; reason: string }
-  /** `tag` is the hash tag that determines the partition, or null if the entire key is hashed. */
+  /**
+   * The key belongs to `partition`. `tag` is the key's hash tag: the part of the key that is hashed to choose
+   * the partition. It is null if the whole key is hashed.
+   */
   | { type: 'found'; partition: number; tag: string | null };
 
 export function locateKey(key: string, partitionCount: number): KeyLocation {

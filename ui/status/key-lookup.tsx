@@ -51,7 +51,10 @@ function hashOf(key: string): string {
   return `#${new URLSearchParams({ key }).toString()}`;
 }
 
-/** Selects the key in the URL fragment, which links from the data browser provide. */
+/**
+ * Looks up the key given in the URL fragment (`#key=…`), now and whenever the fragment changes. The data
+ * browser uses such URLs to link to a key on the status page.
+ */
 export function syncSelectedKeyWithUrl(): void {
   const follow = () => {
     const key = new URLSearchParams(location.hash.slice(1)).get('key');

@@ -1,6 +1,6 @@
 /**
- * Chart of recent write latency (p50 and p99), with failover markers, write counts and failed requests. The x
- * unit is one time slot (the interval of one data point), and the browser scales the chart to the available
+ * SVG chart of recent write latency (p50 and p99) on the status page, with failover markers, write counts and
+ * failed requests. Each data point is one SVG unit wide, and the browser stretches the chart to the available
  * width.
  */
 import { computed } from '@preact/signals';
@@ -17,8 +17,8 @@ const strip = { top: 146, bottom: 172 };
 const minuteStep = 2;
 const markedReasons = new Set(['Failover', 'WorkerUnreachable', 'QuorumLost']);
 /**
- * Number of recent intervals (chart data points) that the p50, p99 and write rate in the chart's header
- * summarize. The current, incomplete interval is not included.
+ * The header of the latency chart shows the p50, p99 and write rate over this many of the latest data points.
+ * The data point that is still being collected is excluded.
  */
 const figureSlots = 3;
 
@@ -140,8 +140,8 @@ function Curves() {
 }
 
 /**
- * Returns the points of a latency curve over consecutive time slots. A single slot is drawn as a short dash,
- * because one point would be invisible.
+ * Returns the SVG coordinates of a latency curve, with one point per time interval in `run`. If `run` has
+ * only one interval, returns two points that form a short dash, because a single point would be invisible.
  */
 function pointsOf(run: readonly LatencyTimeSlot[], valueOf: ValueOf): string[] {
   const shifts = run.length === 1 ? [0.1, 0.9] : [0.5];
@@ -149,10 +149,12 @@ function pointsOf(run: readonly LatencyTimeSlot[], valueOf: ValueOf): string[] {
 }
 
 /**
- * Returns the SVG path of the request count bars below the latency curves, with one bar per time interval.
+ * Returns the SVG path of the bars below the latency curves, which show the number of requests in each time
+ * interval.
  *
- * @param from - Returns the count at which an interval's bar starts, so that bars can be stacked.
- * @param to - Returns the count at which the bar ends.
+ * @param from - Returns the request count at the bottom of an interval's bar. It is nonzero if the bar is
+ *   stacked on another.
+ * @param to - Returns the request count at the top of the bar.
  */
 function barsOf(slots: readonly LatencyTimeSlot[], max: number, from: ValueOf, to: ValueOf): string {
   const levelAt = (requests: number) => strip.bottom - ((strip.bottom - strip.top) * requests) / max;

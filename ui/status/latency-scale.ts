@@ -2,7 +2,10 @@
 import type { LatencyTimeSlot } from '../../core/status-snapshot/cluster-snapshot.js';
 
 export interface LatencyScale {
-  /** Axis bounds as base-10 exponents of milliseconds: -1 is 0.1 ms. */
+  /**
+   * Lower bound of the logarithmic latency axis, as a power of ten in milliseconds. For example, -1 means 0.1
+   * ms.
+   */
   low: number;
   high: number;
 }
@@ -11,8 +14,8 @@ const lowest = -2;
 const highest = 5;
 
 /**
- * Returns a logarithmic axis that covers the latencies in `slots`. It spans at least a factor of ten, and
- * stays within the exponents `lowest` and `highest`.
+ * Returns the bounds of the latency chart's logarithmic axis, chosen to fit the p50 and p99 values in
+ * `slots`. The axis spans at least one power of ten, and never extends below 0.01 ms or above 100 s.
  */
 export function latencyScale(slots: readonly LatencyTimeSlot[]): LatencyScale {
   const values = slots.flatMap(({ p50, p99 }) => [p50, p99]).filter((value) => value !== null && value > 0);

@@ -1,7 +1,10 @@
 /**
- * Ring diagram. The outer band shows partition states by shape and color. Inside, each worker has a lane that
- * is thick where it is primary and thin where it is a follower. For keyboard users, the ring acts as a slider
- * over the partitions.
+ * Circular diagram of all partitions on the status page. The outermost band shows the state of each partition
+ * by shape and color.
+ *
+ * Inside that band, each worker has a concentric circle, called a lane. The lane is thick at partitions for
+ * which the worker is the primary, and thin where the worker is a follower. Keyboard users step through the
+ * partitions as with a slider.
  */
 import { computed } from '@preact/signals';
 import type {
@@ -32,7 +35,10 @@ const movingRadius = 195;
 const lanesOuter = 164;
 const lanesInner = 90;
 const laneMax = 18;
-/** Inner and outer band radius by state, so that unhealthy states differ in shape as well as color. */
+/**
+ * Inner and outer radius of a partition's segment in the ring diagram, for each partition state. Different
+ * radii make states distinguishable by shape, not only by color.
+ */
 const shapes: Record<PartitionState, [inner: number, outer: number]> = {
   full: [bandInner, bandOuter],
   few: [bandInner, bandInner + 9],
@@ -244,7 +250,10 @@ function mostSevereState(segment: readonly PartitionSnapshot[]): PartitionState 
   return partitionStates[Math.max(0, ...ranks)] ?? 'full';
 }
 
-/** Returns the SVG path of all segments of the outer band whose partitions are in the state `wanted`. */
+/**
+ * Returns one SVG path that draws all segments in the state `wanted` in the ring diagram's outer band. A
+ * segment represents one or more consecutive partitions.
+ */
 function bandPath(wanted: PartitionState): string {
   const { length } = states.value;
   // With many segments, widen unhealthy ones so that they stand out.
@@ -256,8 +265,8 @@ function bandPath(wanted: PartitionState): string {
 }
 
 /**
- * Returns an SVG path that marks, with arcs at `radius`, the ring segments that contain a partition matching
- * `predicate`.
+ * Returns an SVG path of arcs at `radius` in the ring diagram. The arcs cover every segment (a group of
+ * consecutive partitions) in which at least one partition matches `predicate`.
  *
  * @param space - The gap to leave at each end of an arc, as a fraction of one segment.
  */
@@ -271,8 +280,11 @@ function segmentArcs(predicate: (partition: PartitionSnapshot) => boolean, radiu
 }
 
 /**
- * Returns the radius of a worker's lane, and the distance between lanes (`pitch`). `lanes` is the number of
- * lanes, and `position` 0 is the outermost.
+ * Returns the radius of a worker's lane (its concentric circle in the ring diagram), and the distance between
+ * adjacent lanes as `pitch`.
+ *
+ * @param position - The index of the lane, counted from the outside.
+ * @param lanes - The total number of lanes.
  */
 function laneAt(position: number, lanes: number): { radius: number; pitch: number } {
   const pitch = Math.min(laneMax, (lanesOuter - lanesInner) / lanes);

@@ -8,7 +8,10 @@ export const ringCenterCoordinate = 200;
  * Size of the gap at the top of the ring diagram, which holds the worker labels, as a fraction of the circle.
  */
 export const ringTopGapFraction = 0.03;
-/** Maximum number of distinguishable segments. Beyond it, several partitions share a segment. */
+/**
+ * Maximum number of segments drawn in the ring diagram. If the cluster has more partitions than this, each
+ * segment represents several partitions.
+ */
 export const maxRingSegments = 512;
 
 /** Groups consecutive partitions into at most `maxRingSegments` segments. */
@@ -19,7 +22,11 @@ export function groupIntoSegments<Partition>(partitions: readonly Partition[]): 
   );
 }
 
-/** Returns the start angle of segment `index`. An index of `count` gives the end of the last segment. */
+/**
+ * Returns the angle at which segment `index` of the ring diagram starts, as a fraction of a full circle,
+ * clockwise from the top. `count` is the number of segments. Pass `index = count` to get the end of the last
+ * segment.
+ */
 export function segmentStartAngle(index: number, count: number): number {
   return ringTopGapFraction / 2 + (1 - ringTopGapFraction) * (count === 0 ? 0 : index / count);
 }

@@ -21,7 +21,7 @@ import {
 } from './cluster-state.js';
 import { formatBackupStatus } from './state-labels.js';
 
-/** Icon path for each worker state. */
+/** SVG path data of the icon that the worker table shows for each worker state. */
 const glyphs: Record<WorkerState, string> = {
   ready: 'M8 2a6 6 0 1 1 0 12a6 6 0 1 1 0-12Z',
   starting:
@@ -73,7 +73,10 @@ export function WorkerTable() {
   );
 }
 
-/** Lists workers that are not ready first if there are too many to see without scrolling. */
+/**
+ * Returns the workers in display order. If the table is long enough to need scrolling, workers that are not
+ * ready are moved to the top. Otherwise the order is unchanged.
+ */
 function sortForDisplay(all: readonly WorkerSnapshot[]): WorkerSnapshot[] {
   const isReady = ({ state }: WorkerSnapshot) => state === 'ready';
   if (all.length <= maxVisibleRows) return [...all];

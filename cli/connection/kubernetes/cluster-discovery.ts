@@ -10,7 +10,8 @@ import { createPodFetch } from './pod-fetch.js';
 import { connectToPod } from './port-forward.js';
 
 /**
- * Cluster selection. Defaults come from the kubeconfig, and `cluster` defaults to the namespace's only one.
+ * The command-line options that select a Kvorum cluster in Kubernetes. `context` and `namespace` default to
+ * the values in the kubeconfig. `cluster` may be omitted if the namespace contains only one cluster.
  */
 export interface ClusterSelectionOptions {
   context?: string;
@@ -28,7 +29,10 @@ export interface ClusterConnection {
   controllers: () => Promise<string[]>;
   /** A `fetch` that can connect to these URLs. */
   fetch: AgentFetch;
-  /** Adds the options that select this cluster to a suggested command line. */
+  /**
+   * Adds options such as `--namespace` to a command that the CLI suggests to the user, so that the command
+   * targets this cluster.
+   */
   addSelectionFlags: (command: string) => string;
 }
 

@@ -32,7 +32,10 @@ class PodAgent extends Agent {
   }
 }
 
-/** Converts a denied port-forward to a Kvorum error response, so that the client does not retry it. */
+/**
+ * Converts a 401 or 403 error from a Kubernetes port-forward into an HTTP error response. The Kvorum client
+ * then reports the missing permission instead of retrying the connection. Returns null for any other error.
+ */
 function toDeniedResponse(error: Error): Response | null {
   if (!(error instanceof PodConnectionError) || ![401, 403].includes(error.status)) return null;
   const { message, status } = error;

@@ -19,7 +19,8 @@ export interface PodPort {
 export class PodConnectionError extends Error {
   override readonly name = 'PodConnectionError';
   /**
-   * The error code of a refused connection, from which the Kvorum client concludes that no request was sent.
+   * The Node.js error code for a refused connection. The Kvorum client treats this code as proof that the
+   * request was not sent.
    */
   readonly code = 'ECONNREFUSED';
 
@@ -42,7 +43,7 @@ interface FrameSocket {
 }
 
 const dataChannel = 0;
-/** Size of the port number that precedes the data on each channel. */
+/** Size in bytes of the port number that Kubernetes sends at the start of each port-forward channel. */
 const portBytes = 2;
 
 export async function connectToPod(config: KubeConfig, target: PodPort): Promise<Duplex> {

@@ -21,8 +21,8 @@ interface ResponseBody {
 /** Maximum number of operations in one batch request, as enforced by the server. */
 const maxOperations = 1_000;
 /**
- * Maximum total length of the keys and values in one batch request, in characters. The server accepts 8 MiB
- * of JSON, and an escaped character can take six bytes.
+ * Maximum total length of the keys and values in one batch request, in characters. JSON escaping can expand a
+ * character to six bytes. Even then, the keys and values stay below the server's limit of 8 MiB per request.
  */
 const maxLength = 2 ** 20;
 
@@ -53,10 +53,11 @@ export async function* executeBatchRows(
 }
 
 /**
- * Returns as many operations from the start of `rows` as can be sent in one request.
+ * Returns the operations from the start of `rows` that can be sent together in one batch request.
  *
- * A request never contains a read of a key followed by a write to that key. A read whose value does not fit
- * in the response is repeated in a later request, and would then wrongly see the write.
+ * The request is cut off at the size limit, or before a write to a key that the same request reads. The
+ * reason for the second rule is that a read is retried in a later request if its value does not fit in the
+ * response. The retried read would then see the write, although the read came first.
  */
 function takeRequestRows(rows: readonly BatchOperationRow[]): readonly BatchOperationRow[] {
   const read = new Set<string>();

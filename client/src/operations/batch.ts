@@ -17,7 +17,8 @@ export type BatchOperation<Value> =
   | ({ op: 'put'; key: string; value: Value } & WriteOptions)
   | { op: 'delete'; key: string; ifMatch?: string }
   /**
-   * Extends a key's TTL or a job's claim to `ttl` seconds. The result is a conflict if the key has neither.
+   * Extends a key's TTL, or a consumer's claim on a queued job, to `ttl` seconds. The result is `conflict` if
+   * the key has no TTL and is not a claimed job.
    */
   | { op: 'renew'; key: string; ttl: number; ifMatch?: string };
 

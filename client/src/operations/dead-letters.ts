@@ -8,13 +8,19 @@ import type { CallOptions } from '../transport/transport.js';
 
 /** A dead-lettered job. `key` is an ordinary key: read it with `get`, and discard the job with `delete`. */
 export interface DeadLetter extends WriteResult {
-  /** The key that the job had in its queue, and has again after a redrive. */
+  /**
+   * The key that the job had before it was moved to the dead-letter queue. {@link redrive} moves the job back
+   * to this key.
+   */
   readonly originalKey: string;
 }
 
 /** Options for {@link redrive}. */
 export interface RedriveOptions extends CallOptions {
-  /** Redrives only this job. It is the `key` of a {@link DeadLetter}. */
+  /**
+   * The key of a single dead-lettered job to move back to its queue, as given by {@link DeadLetter.key}. By
+   * default all dead-lettered jobs are moved.
+   */
   key?: string | undefined;
 }
 
@@ -22,7 +28,10 @@ export interface RedriveOptions extends CallOptions {
 export interface Redriven {
   /** Number of jobs that were moved back to the queue. */
   readonly redriven: number;
-  /** Dead-letter keys that were not moved, usually because their original key is in use again. */
+  /**
+   * Keys of the jobs that remain in the dead-letter queue. A job is usually skipped because the key that it
+   * would be moved back to already exists.
+   */
   readonly skipped: readonly string[];
 }
 

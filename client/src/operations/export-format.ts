@@ -13,15 +13,18 @@ export interface ExportRow {
   value?: string;
   valueBase64?: string;
   contentType?: string;
-  /** The version in the exporting cluster. An import ignores it. */
+  /** The version that the key had when it was exported. An import ignores this field. */
   version?: string;
   /** The remaining TTL in seconds. If `expiresAt` is also present, the earlier expiry applies. */
   ttl?: number | 'keep';
-  /** The expiry time of the key or of its owner, in RFC 3339 format. */
+  /**
+   * The time at which the key expires, in RFC 3339 format. If `owner` is set, this is the expiry time of the
+   * owner key.
+   */
   expiresAt?: string;
   /** For a delayed job in a queue, the time from which it can be claimed, in RFC 3339 format. */
   notBefore?: string;
-  /** The owner key, with which this key is deleted. */
+  /** The key that owns this key. When the owner expires or is deleted, this key is deleted too. */
   owner?: string;
   deleted?: boolean;
   ifAbsent?: boolean;

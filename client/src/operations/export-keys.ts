@@ -9,7 +9,12 @@ import type { CallOptions } from '../transport/transport.js';
 export interface ExportOptions extends CallOptions {
   /** Exports only the keys with this prefix. */
   prefix?: string | undefined;
-  /** Omits keys with a TTL and dependent keys. @defaultValue false */
+  /**
+   * Excludes keys that are deleted automatically from the export: keys with a TTL, and keys that were written
+   * with the `owner` option.
+   *
+   * @defaultValue false
+   */
   omitExpiring?: boolean | undefined;
 }
 

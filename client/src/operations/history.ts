@@ -24,7 +24,7 @@ export interface HistoryEntry {
 
 /** Options for {@link undo}. */
 export interface UndoOptions extends CallOptions, ExpiryOptions {
-  /** The version to restore. Defaults to the one before the latest. */
+  /** The earlier version of the key to restore. Defaults to the key's second most recent version. */
   to?: string | undefined;
   /** Undoes the change only if this is still the latest version. */
   ifMatch?: string | undefined;
@@ -32,7 +32,10 @@ export interface UndoOptions extends CallOptions, ExpiryOptions {
 
 /** The result of {@link undo}. `version` is the key's version afterwards. */
 export interface UndoResult extends WriteResult {
-  /** The earlier version whose value was restored, or undefined if the key is now absent. */
+  /**
+   * The earlier version whose value the undo restored. Undefined if the undo returned the key to a state in
+   * which it did not exist.
+   */
   restored: string | undefined;
 }
 
@@ -77,11 +80,14 @@ export async function* history(
 }
 
 /**
- * Reverts the latest change of a key, which can be a deletion. A second call reverts the first.
+ * Reverts the latest write or deletion of a key. The revert is itself a change, so calling `undo` again
+ * reverts it.
  *
- * Unless `options` specifies an expiry, a permanent version is restored as permanent, and an expiring one
- * keeps the key's current TTL or owner. If the key no longer has one, `ttl` or `owner` is required: an expired
- * session or lock must not return as a permanent key.
+ * The restored key expires as follows:
+ * - If `options` sets `ttl` or `owner`, that setting applies.
+ * - If the earlier version had no TTL or owner, the key does not expire.
+ * - Otherwise the key keeps its current TTL or owner. If it currently has neither, the call fails, so that an
+ *   expired session or lock is not restored as a permanent key.
  *
  * @param collection - The collection that contains the key.
  * @param key - The key to revert.

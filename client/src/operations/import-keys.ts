@@ -13,8 +13,12 @@ export interface ImportOptions extends CallOptions {
   /** Accepts a file without a trailer. @defaultValue false */
   partial?: boolean | undefined;
   /**
-   * Compares each row with the current value first. `skip` writes only absent keys; `overwrite` also writes keys
-   * that have a different value or kind of expiry. By default every row is written.
+   * How the import treats keys that already exist:
+   * - `skip`: leaves them unchanged.
+   * - `overwrite`: writes them only if they differ from the imported row in value, content type, owner, or in
+   *   whether they have a TTL.
+   *
+   * By default, every row is written without a comparison.
    */
   onConflict?: 'skip' | 'overwrite' | undefined;
   /** Reports the outcome without writing. Requires `onConflict`. @defaultValue false */
@@ -22,8 +26,9 @@ export interface ImportOptions extends CallOptions {
 }
 
 /**
- * The number of rows by outcome. `created`, `replaced`, `unchanged`, `skipped` and `sampleKeys` are filled
- * only with the option `onConflict`.
+ * The result of {@link importKeys}: how many rows were stored or skipped, and why. The fields `created`,
+ * `replaced`, `unchanged`, `skipped` and `sampleKeys` are populated only if the import used the `onConflict`
+ * option.
  */
 export interface ImportResult {
   /** Rows that were stored, including deletions. */
@@ -48,13 +53,14 @@ type ImportResponse = Partial<ImportResult> & { ownerMissingLines?: number[] };
 
 const maxRequestRows = 1_000;
 /**
- * Maximum length of an import request's body, in characters. It is low enough that the worker can validate
- * the whole request before writing. A row that is longer than this is sent in a request of its own.
+ * Maximum length of the body of one import request, in characters. Requests are kept small so that the server
+ * can validate all rows of a request before it writes any. A single row that exceeds the limit is sent in a
+ * request of its own.
  */
 const maxRequestLength = 2 ** 20;
 /**
- * Maximum total length, in characters, of the rows that are buffered until their owner key has been imported.
- * `deferredRowOverhead` is added to the length of each row.
+ * Size limit, in characters, of the import's buffer for postponed rows. A row is postponed if its `owner`
+ * field names a key that has not been imported yet. Each row counts as its length plus `deferredRowOverhead`.
  */
 const maxDeferredLength = 32 * 2 ** 20;
 const deferredRowOverhead = 100;
@@ -135,14 +141,15 @@ class ImportRun {
     sampleKeys: { created: [], replaced: [], skipped: [] },
   };
   /**
-   * Rows that were not stored because their owner key did not exist yet, by key. They are sent again once the
-   * owner has been imported.
+   * Postponed rows of the import, indexed by key. The server could not store these rows, because their
+   * `owner` field names a key that did not exist yet. Each row is sent again after its owner has been
+   * imported.
    */
   private readonly deferred = new Map<string, ExportLine>();
   private deferredLength = 0;
   /**
-   * Summary of the rows that were dropped because their owner key is missing: the first such row, and the
-   * total count. Undefined if there are none.
+   * The first row, and the total number of rows, that the import dropped because the key named in their
+   * `owner` field did not exist. Undefined if no row was dropped.
    */
   private unresolved: { first: ExportLine; count: number } | undefined;
   private hasOverflowed = false;
@@ -237,7 +244,10 @@ class ImportRun {
     throw new UnknownOutcomeError(message, { code: 'invalid-import', applied: 'unknown' });
   }
 
-  /** Returns the error to throw for a failed import. Its message states which rows were stored before. */
+  /**
+   * Returns the error to throw for a failed import. The message of `error` is extended with the lines of the
+   * file that had already been stored when the import failed.
+   */
   describeFailure(error: unknown): unknown {
     const { rows } = this.result;
     const isAborted = this.options.signal?.aborted === true;
@@ -256,8 +266,10 @@ class ImportRun {
   }
 
   /**
-   * Adapts a worker's error message about one import request to the whole file. Converts the line number to a
-   * line of the file, and removes the sentence that reports how many rows of the request were stored.
+   * Rewrites the server's error message for one import request, so that it applies to the whole import file.
+   *
+   * The server counts lines and stored rows per request. The line number is therefore converted to a line
+   * number in the file, and the count of stored rows is removed.
    */
   private withFileLines(message: string): string {
     if (this.inFlight.length === 0) return message;

@@ -29,7 +29,10 @@ export interface Placement {
 /** The authenticated identity of a client and its permissions, as returned by {@link whoami}. */
 export interface Identity {
   subject: string;
-  /** Each rule allows its verbs on its keys. A key that ends with `*` is a prefix. */
+  /**
+   * The client's access rules. Each rule permits the operations in `verbs` on the keys in `keys`. An element
+   * of `keys` that ends with `*` matches all keys with that prefix.
+   */
   rules: { keys: string[]; verbs: ('read' | 'write' | 'delete' | 'view')[] }[];
 }
 

@@ -1,4 +1,7 @@
-/** Handles the names of release 0.2.0: translates its JSON fields, and rejects its client options. */
+/**
+ * Backward compatibility for names that changed after release 0.2.0. Old JSON field names are translated to
+ * the current names. Old client option names are rejected with an error.
+ */
 import { invalidRequestError } from '../errors.js';
 
 type Fields = Record<string, unknown>;
@@ -6,9 +9,10 @@ type Fields = Record<string, unknown>;
 const legacyOptions = { with: 'owner', atLeast: 'minVersion', existing: 'onConflict' };
 
 /**
- * The current name of each JSON field that was renamed after release 0.2.0. The old names appear in old
- * export files, and in the responses of workers that have not been upgraded yet. Ignoring them would truncate
- * listings and empty binary values.
+ * Maps the JSON field names of release 0.2.0 to their current names.
+ *
+ * The old names still appear in old export files, and in responses from workers that have not been upgraded.
+ * Without this mapping, the client would stop listings after the first page and read binary values as empty.
  */
 const legacyFields = {
   with: 'owner',
@@ -19,10 +23,10 @@ const legacyFields = {
 };
 
 /**
- * Rejects options that have been renamed. JavaScript callers get no type error for them, and ignoring one
- * would, for example, store a key without its owner.
+ * Throws if `options` uses an option name that was changed after release 0.2.0. JavaScript callers get no
+ * type error for an old name, so the option would otherwise be ignored silently.
  *
- * @throws {@link InvalidRequestError} that states the current name.
+ * @throws {@link InvalidRequestError} with a message that gives the option's current name.
  */
 export function rejectLegacyOptions(options: object): void {
   for (const [former, current] of Object.entries(legacyOptions)) {
@@ -31,7 +35,10 @@ export function rejectLegacyOptions(options: object): void {
   }
 }
 
-/** Renames the fields of a row in place, unless it also has the current name. Returns the row. */
+/**
+ * Replaces the field names of release 0.2.0 in `row` with their current names. A field is left unchanged if
+ * `row` already has a field with the current name. Modifies `row` in place and returns it.
+ */
 export function renameLegacyRowFields(row: Fields): Fields {
   for (const [former, current] of Object.entries(legacyFields)) {
     if (!(former in row) || current in row) continue;
@@ -41,7 +48,10 @@ export function renameLegacyRowFields(row: Fields): Fields {
   return row;
 }
 
-/** Renames in place the fields of a successful response, and those of the rows in its lists. */
+/**
+ * Replaces the field names of release 0.2.0 in a JSON response with their current names, in place. Objects
+ * that are directly nested in the response or in its arrays are also updated.
+ */
 export function renameLegacyResponseFields(response: Fields): void {
   for (const row of [response, ...Object.values(response).flat()])
     if (typeof row === 'object' && row !== null) renameLegacyRowFields(row as Fields);

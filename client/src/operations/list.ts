@@ -29,15 +29,18 @@ interface RangeOptions extends CallOptions {
 
 /** Options for {@link list}. */
 export interface ListOptions extends RangeOptions {
-  /** Receives the error for each value that the codec rejects, and skips the key. By default it is thrown. */
+  /**
+   * Called with the error for each value that cannot be decoded. The listing then skips that key and
+   * continues. Without this callback, the listing throws the error.
+   */
   onInvalid?: ((error: InvalidValueError) => void) | undefined;
 }
 
 /** Options for {@link listKeys}. */
 export interface ListKeysOptions extends RangeOptions {
   /**
-   * Groups keys that contain this string after `prefix` into one common prefix. Use `/` to list like a
-   * directory.
+   * Separator for listing keys like a directory, usually `/`. Keys that contain the separator after `prefix`
+   * are grouped into one result. For example, `a/1` and `a/2` are listed once, as `a/`.
    */
   delimiter?: string | undefined;
 }

@@ -6,8 +6,10 @@ export const deadLetterSegment = '~dead/';
 const maxJobKeyBytes = 1_000;
 
 /**
- * Returns whether `key` is a job of the queue with the prefix `queue`. The key must start with that prefix.
- * Dead-lettered jobs and keys longer than `maxJobKeyBytes` do not count, because they cannot be claimed.
+ * Returns whether `key` is a job that consumers can claim from a queue. It returns false for jobs in the
+ * dead-letter queue, and for keys longer than `maxJobKeyBytes`.
+ *
+ * @param queue - The key prefix of the queue. The caller must ensure that `key` starts with it.
  */
 export function belongsToQueue(queue: string, key: string): boolean {
   return (

@@ -43,9 +43,15 @@ export interface ClaimOptions extends CallOptions, RetryOptions {
   waitMs?: number | undefined;
 }
 
-/** A job returned by {@link claim}. Its `version` identifies the claim. */
+/**
+ * A job that {@link claim} has reserved for this consumer. Pass its `version` to complete the job, or to
+ * renew or release the reservation.
+ */
 export interface ClaimedJob<Value> extends Entry<Value> {
-  /** The number of this delivery, starting at 1. */
+  /**
+   * How many times this job has been delivered to a consumer, including this time. It is 1 for the first
+   * attempt.
+   */
   readonly attempt: number;
 }
 
@@ -56,15 +62,20 @@ export interface ReleaseOptions extends CallOptions {
   /** Makes the job available immediately, and does not count this delivery as an attempt. */
   cancel?: boolean | undefined;
   /**
-   * Raises the job's attempt count to at least this number. Overwriting a job with `put` resets its count,
-   * and this option restores it. Cannot be combined with `delay` or `cancel`.
+   * Raises the number of attempts that the server has counted for the job to at least this value.
+   *
+   * Overwriting a job with `put` resets its attempt count. Pass the earlier count here, so that the retry
+   * limit still applies. Cannot be combined with `delay` or `cancel`.
    */
   minAttempt?: number | undefined;
 }
 
 /** The result of {@link release}. */
 export interface Released extends WriteResult {
-  /** Whether this was the last attempt. `key` is then the job's key in the dead-letter queue. */
+  /**
+   * Whether the job has used up its attempts and was moved to the dead-letter queue. If so, `key` is the
+   * job's new key in that queue.
+   */
   readonly deadLettered: boolean;
 }
 
@@ -73,7 +84,8 @@ export interface RawClaimedJob {
   job: Omit<ClaimedJob<unknown>, 'value'>;
   row: JsonRow;
   /**
-   * The earliest time at which the server could have granted the claim. The client counts the TTL from then.
+   * The earliest time at which the server could have assigned the job to this consumer. The client measures
+   * the claim's TTL from this time, so that it never overestimates the time left.
    */
   since: ClockReading;
 }
@@ -171,7 +183,10 @@ export async function release(
   return { key: key.slice(store.prefix.length), version, deadLettered };
 }
 
-/** Sends a claim request. If it is aborted while a job is in transit, that job is released again. */
+/**
+ * Requests the next available job of a queue, and returns it without decoding its value. If the caller aborts
+ * but the server has already assigned a job, that job is returned to the queue.
+ */
 export function sendClaimRequest(
   collection: Collection<unknown>,
   queue: string,

@@ -8,8 +8,10 @@ import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
 /**
- * How a key in the cluster differs from its row in an export. It is `absent`, has a `different` value or
- * content type, or is `permanent`: it has the row's value, but has lost its TTL or owner.
+ * How a key in the cluster differs from its row in an export file:
+ * - `absent`: the key does not exist.
+ * - `different`: the key has another value or content type.
+ * - `permanent`: the value matches, but the row has a TTL or an owner and the key has neither.
  */
 export type Difference = 'absent' | 'different' | 'permanent';
 

@@ -30,19 +30,31 @@ export type Change<Value> =
   | Deletion
   /** The key was set to a value that the collection's codec rejects. The watch continues. */
   | { type: 'invalid'; key: string; version: string; error: InvalidValueError }
-  /** With `initial`: all existing keys have been delivered. */
+  /**
+   * Signals that the watch has delivered all existing keys, and that later events are live changes. Emitted
+   * only if the `initial` option is set.
+   */
   | { type: 'synced' }
-  /** With `initial`: the history was compacted. Discard all state; the existing keys are delivered again. */
+  /**
+   * Signals that the watch has missed changes that the cluster no longer retains. The caller must discard its
+   * copy of the keys, and the watch then delivers all existing keys again. Emitted only if the `initial`
+   * option is set.
+   */
   | { type: 'reset' };
 
 /** An event of {@link watchKeys}. */
 export type KeyChange = { type: 'put'; key: string; version: string } | Deletion;
 
-/** An endless stream of events. It needs no cleanup if it is never iterated. */
+/**
+ * A watch on keys: an async iterator over change events that never ends normally. A watch that is created but
+ * never iterated does not have to be closed.
+ */
 export interface Watch<Event> extends AsyncGenerator<Event, never, undefined> {
   /**
-   * Resolves once the cluster has fixed the starting position: the watch includes every later write, by any
-   * client. Rejects if the watch cannot be started; the first iteration throws the same error.
+   * Resolves once the watch is established. From then on, the watch is guaranteed to report every new write,
+   * by any client.
+   *
+   * Rejects if the watch cannot be started. Iterating the watch then throws the same error.
    */
   readonly ready: Promise<void>;
 }
@@ -81,7 +93,10 @@ interface PollResult {
   cursor: string;
 }
 
-/** Duration of one poll. Some proxies close connections that are idle for longer. */
+/**
+ * Maximum time that one long poll of a watch waits for changes, in seconds. It is kept short because some
+ * proxies close idle connections.
+ */
 const waitSeconds = 20;
 const defaultTimeoutMs = 60_000;
 
@@ -216,7 +231,11 @@ async function decodedChange<Value>(store: HttpCollection<Value>, row: ChangeRow
   }
 }
 
-/** Polls once, waiting up to `seconds` for changes. Without `since` in the query, returns the current cursor. */
+/**
+ * Sends one long poll for a watch, and waits up to `seconds` for changes. The result includes a cursor, which
+ * the caller passes as `query.since` in the next poll. If `query.since` is not set, the cursor marks the
+ * current position.
+ */
 export function pollChanges(
   store: HttpCollection<unknown>,
   query: Query,

@@ -2,13 +2,18 @@
 import { sleep } from '../transport/timeout.js';
 import type { CallOptions } from '../transport/transport.js';
 
-/** How long a cancelled acquisition waits for a response that may be in transit. */
+/**
+ * How long to keep waiting for the response to a lock or job claim request after the caller has aborted it,
+ * in milliseconds. If the response shows that the request succeeded, the lock or claim is released.
+ */
 const responseGraceMs = 500;
 const releaseTimeoutMs = 2_000;
 
 /**
- * Runs `request` and returns its result. If `signal` aborts meanwhile, the request may still succeed on the
- * server. It therefore gets a short grace period, and whatever it acquired is released on a best-effort basis.
+ * Runs `request`, which acquires a lock or claims a job, and returns its result.
+ *
+ * If `signal` aborts, the request may still succeed on the server. This function therefore waits briefly for
+ * the response, and calls `release` if the request did succeed. Errors from `release` are ignored.
  *
  * @throws The reason of `signal` if it aborts before the request has completed.
  */

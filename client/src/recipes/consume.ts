@@ -1,4 +1,7 @@
-/** `consume`: the consumer loop. It claims jobs, renews their claims while they run, and settles them. */
+/**
+ * `consume`: the consumer loop of a job queue. It claims jobs and renews each claim while the job's handler
+ * runs. A job is deleted if its handler succeeds, and released for a retry if the handler fails.
+ */
 import type { Collection } from '../collection.js';
 import {
   AccessError,
@@ -22,7 +25,10 @@ import {
 } from '../operations/queue.js';
 import { sleep } from '../transport/timeout.js';
 
-/** A job as a handler receives it. `signal` aborts before the claim can expire. */
+/**
+ * A queued job, as passed to the handler of {@link consume}. If the consumer cannot renew its claim on the
+ * job, `signal` aborts before the job can be delivered to another consumer.
+ */
 export interface Job<Value> extends ClaimedJob<Value>, Pick<Lock, 'signal' | 'remainingMs'> {}
 
 /** A job whose attempt has failed. `value` is undefined if it could not be decoded. */
@@ -37,7 +43,10 @@ export interface ConsumeOptions<Value> extends RetryOptions {
   concurrency?: number | undefined;
   /** Seconds until a job is delivered again if this process dies. @defaultValue 30 */
   ttl?: number | undefined;
-  /** Resolves when the queue has no jobs left. Waits for jobs that are delayed, or claimed by others. */
+  /**
+   * If true, {@link consume} returns once the queue is empty. Delayed jobs and jobs that other consumers are
+   * processing count as still in the queue.
+   */
   untilEmpty?: boolean | undefined;
   /** Stops claiming jobs. Jobs in progress run to completion. */
   signal?: AbortSignal | undefined;
@@ -95,7 +104,7 @@ export async function consume<Value>(
   for (const result of results) if (result.status === 'rejected') throw result.reason;
 }
 
-/** A failed attempt to process a job that is missing from the server's attempt count for that job. */
+/** A failure of a job's handler that the server has not counted toward the job's retry limit. */
 interface UnreportedFailure<Value> {
   job: FailedJob<Value>;
   error: unknown;
@@ -104,9 +113,11 @@ interface UnreportedFailure<Value> {
 
 class Consumer<Value> {
   /**
-   * Failed attempts that the server has not counted, by job key. This happens if a handler overwrites its job
-   * and then throws: the write ends the claim and resets the attempt count. The consumer reports the failure
-   * when it next receives the job.
+   * Handler failures that the server has not counted toward the retry limit, indexed by job key.
+   *
+   * Writing to a job's key resets the job's attempt count on the server. If a handler does this and then
+   * throws, the failure is not counted. The consumer stores the failure here, and reports it when it next
+   * receives that job.
    */
   private readonly rewritten = new Map<string, UnreportedFailure<Value>>();
   private readonly onError: NonNullable<ConsumeOptions<Value>['onError']>;
@@ -202,8 +213,10 @@ class Consumer<Value> {
   }
 
   /**
-   * Corrects the server's attempt count for a job if the count misses an earlier failure (see `rewritten`).
-   * The correction releases the job. Returns true in that case, and the caller must then not process the job.
+   * Reports an earlier failure of this job that the server did not count, if there is one.
+   *
+   * The failure is reported by releasing the job back to the queue with the correct attempt count. Returns
+   * true in that case, and the caller must not process the job.
    */
   private async reportMissedFailure({ job }: RawClaimedJob): Promise<boolean> {
     const failure = this.rewritten.get(job.key);

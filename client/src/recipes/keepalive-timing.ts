@@ -2,7 +2,10 @@
  * Computes how long a lock or a job claim is certainly held, and when to renew it.
  */
 
-/** Readings of the monotonic and wall clocks. The former can stop during suspend, and the latter can jump. */
+/**
+ * One moment in time, as read from both the monotonic clock and the wall clock. Both are needed to measure
+ * elapsed time safely: the monotonic clock can stop while the host is suspended, and the wall clock can jump.
+ */
 export interface ClockReading {
   monotonicMs: number;
   wallMs: number;
@@ -12,7 +15,8 @@ export interface ClockReading {
 export interface KeepaliveTiming {
   ttlMs: number;
   /**
-   * Time at which the last successful acquisition or renewal was sent. The TTL cannot have started earlier.
+   * Time at which the client sent the last request that successfully acquired or renewed the lock. The client
+   * measures the TTL from this time, because the server cannot have started the TTL earlier.
    */
   since: ClockReading;
   /** Time of the next renewal, on the monotonic clock. */
@@ -20,14 +24,20 @@ export interface KeepaliveTiming {
 }
 
 const renewalsPerTtl = 3;
-/** Fraction of the TTL that is relied on. The remainder is a margin for clock drift and late timers. */
+/**
+ * Fraction of a lock's TTL after which the client treats the lock as lost, unless it was renewed. The rest of
+ * the TTL is a safety margin for clock drift and late timers.
+ */
 const trustedTtlFraction = 0.9;
 /** Maximum delay before retrying a failed renewal. */
 const retryDelayMs = 250;
 const checksPerTtl = 10;
 const maxCheckIntervalMs = 1_000;
 
-/** Returns the time between the moment a holder considers its lock lost and the earliest possible expiry. */
+/**
+ * Returns the safety margin for a lock's TTL, in milliseconds. If renewals fail, the client treats the lock
+ * as lost this long before the lock can expire on the server.
+ */
 export function expirySafetyMarginMs(ttlMs: number): number {
   return (1 - trustedTtlFraction) * ttlMs;
 }
@@ -60,7 +70,10 @@ export function expiryCheckIntervalMs(ttlMs: number): number {
   return Math.min(maxCheckIntervalMs, ttlMs / checksPerTtl);
 }
 
-/** Returns the delay until the next check, or 0 if the lock may be lost. */
+/**
+ * Returns how long to wait before checking again whether a lock has expired, in milliseconds. Returns 0 if
+ * the lock may already have expired.
+ */
 export function nextExpiryCheckDelayMs(timing: KeepaliveTiming, now: ClockReading): number {
   return Math.min(expiryCheckIntervalMs(timing.ttlMs), remainingLockTimeMs(timing, now));
 }

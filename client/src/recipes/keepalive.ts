@@ -28,7 +28,10 @@ interface Lease extends HeldLockOrClaim {
   /** Description of the lock or claim, for error messages. */
   description: string;
   ttlMs: number;
-  /** Aborts the work with this signal's reason. */
+  /**
+   * The caller's abort signal. When it aborts, the signal passed to the callback that runs under the lock
+   * also aborts, with the same reason.
+   */
   signal: AbortSignal | undefined;
 }
 
@@ -83,9 +86,10 @@ export async function runWithKeepalive<Result>(
 }
 
 /**
- * Returns the renewal schedule for a lock or job claim that was just acquired. The TTL is counted from the
- * first acquisition attempt, so retries may have used up most of it. If at most a third remains, the TTL is
- * renewed before this function returns.
+ * Returns the renewal schedule for a lock or job claim that was just acquired.
+ *
+ * The client measures the TTL from its first attempt to acquire the lock. If that request needed retries,
+ * little of the TTL may be left. When a third or less is left, this function first tries to renew the TTL.
  */
 async function initialTiming(lease: Lease): Promise<KeepaliveTiming> {
   const { collection, key, token, since, ttlMs, signal } = lease;
@@ -102,7 +106,10 @@ function markLost({ workAbort, description }: KeepaliveState, cause?: unknown): 
   workAbort.abort(new LockLostError(message, { code: 'lock-lost', applied: 'nothing', cause }));
 }
 
-/** Renews the TTL until the work is done, then calls `release`. Never throws. */
+/**
+ * Periodically renews the TTL of a lock or job claim until `state.isDone` signals that the caller's callback
+ * has finished. Then calls `release` if the lock or claim is still held. Never throws.
+ */
 async function renewUntilDone(
   state: KeepaliveState,
   release: (timeLeftMs: number) => Promise<unknown>,

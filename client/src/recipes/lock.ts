@@ -27,7 +27,10 @@ export interface LockOptions {
    * Maximum time to wait for the lock, in milliseconds. Defaults to the client's timeout. May be `Infinity`.
    */
   waitMs?: number | undefined;
-  /** Cancels waiting for the lock. Once it is acquired, aborts {@link Lock.signal} with the same reason. */
+  /**
+   * Abort signal for the call. If it aborts before the lock is acquired, the call stops waiting. If it aborts
+   * while the lock is held, {@link Lock.signal} aborts with the same reason.
+   */
   signal?: AbortSignal | undefined;
   /** Value stored in the lock's key, for example to identify the holder. Defaults to an empty string. */
   holder?: string | undefined;
@@ -36,8 +39,10 @@ export interface LockOptions {
 /** A held lock, as passed to the callback of {@link withLock}. */
 export interface Lock {
   /**
-   * Aborts before another client can acquire the lock. Reading this property checks the clock, so synchronous
-   * work can call `lock.signal.throwIfAborted()` between its steps.
+   * Signal that aborts when the lock is about to be lost, before another client can acquire it.
+   *
+   * Each read of this property checks whether the lock's time has run out. Synchronous code, which blocks
+   * timers, can therefore detect the loss by calling `lock.signal.throwIfAborted()`.
    */
   readonly signal: AbortSignal;
   /**
@@ -132,11 +137,11 @@ function isTransient(error: unknown): boolean {
 }
 
 /**
- * Waits until the lock's key changes or the long poll times out. Returns the watch cursor for the next call,
- * or undefined if the poll failed.
+ * Waits until the lock's key changes or the long poll times out. Returns the watch cursor to pass as
+ * `watched.since` in the next call, or undefined if the poll failed.
  *
- * Without a cursor in `watched.since`, returns the current cursor immediately. Waiting could miss a release
- * that happened just before the watch started.
+ * If `watched.since` is undefined, this function only fetches the current cursor and does not wait. The lock
+ * may have been released before that cursor, so the caller must try to acquire it again first.
  */
 async function waitForChange(
   store: HttpCollection<unknown>,

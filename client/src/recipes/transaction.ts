@@ -170,8 +170,9 @@ type Reads = Map<string, Promise<Entry<Uint8Array> | undefined>>;
 class Attempt<Value> implements Transaction<Value> {
   readonly reads: Reads = new Map();
   /**
-   * Whether a write has a condition of its own, such as `ifMatch`. The commit can then fail with a conflict
-   * although no key that was read has changed.
+   * Whether the caller set an explicit condition, such as `ifMatch`, on any write in the transaction. If so,
+   * a conflict on commit may be caused by that condition, rather than by a concurrent change to a key that
+   * the transaction read.
    */
   hasOwnConditions = false;
   private readonly writes = new Map<string, Write<Value>>();
@@ -229,7 +230,10 @@ class Attempt<Value> implements Transaction<Value> {
     this.writes.set(write.key, write);
   }
 
-  /** Throws a `ConflictError` unless the reads that succeeded saw one state of the store. */
+  /**
+   * Checks that the transaction's reads form a consistent snapshot, and throws a `ConflictError` if a key has
+   * changed since it was read. Failed reads are ignored. With fewer than two reads, no check is needed.
+   */
   async validateReads(): Promise<void> {
     const results = await Promise.allSettled(this.conditions());
     const conditions = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));

@@ -36,7 +36,10 @@ export function exportRows(table: FakeStoreTable, parameters: URLSearchParams): 
   return okResponse({ keys, omitted: all.length - keys.length });
 }
 
-/** Stores the rows of one request of `importKeys`. */
+/**
+ * Handles an import request in the in-memory fake of a cluster: parses the rows in the request body and
+ * stores them in `table`.
+ */
 export async function importRows(
   table: FakeStoreTable,
   parameters: URLSearchParams,

@@ -81,10 +81,10 @@ function validateOperations(operations: readonly Operation[]): FakeHttpResponse 
 }
 
 /**
- * Returns whether a write can be applied: its conditions must be met, and its owner key, if any, must be able
- * to have dependent keys.
+ * Returns whether the in-memory store can apply a write. The write's conditions must be met. If the write
+ * sets `owner`, that key must exist and must not have an owner itself.
  *
- * @param transaction - The writes of the same transaction, which may create or delete the owner key.
+ * @param transaction - All writes of the same transaction, which may create or delete the owner key.
  */
 function isWritable(
   table: FakeStoreTable,

@@ -1,4 +1,7 @@
-/** Queue operations of the in-memory store. The delivery state of a job is part of its row. */
+/**
+ * Job queue operations of the in-memory fake of a cluster. A job's attempt count and current claim are stored
+ * in the same table row as its value.
+ */
 import type { FetchInit } from '../transport/fetch.js';
 import {
   okResponse,

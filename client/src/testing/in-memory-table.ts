@@ -7,7 +7,10 @@ export interface FakeStoreRow {
   version: string;
   /** Expiry time on the `performance.now()` clock, or Infinity if the key has no TTL. */
   expiresAtMs: number;
-  /** When the claim or delay of a job ends. */
+  /**
+   * For a queued job that is claimed or delayed, the time until which no consumer can claim it. In
+   * milliseconds on the `performance.now()` clock.
+   */
   heldUntil?: number | undefined;
   /** Number of deliveries of a job. */
   attempts?: number;
@@ -55,7 +58,10 @@ export class FakeStoreTable {
     if (this.rows.delete(key)) this.recordChange({ key, version });
   }
 
-  /** Moves a job's value and expiry time to another key. */
+  /**
+   * Moves a queued job from the key `from` to the key `to`. The job keeps its value, content type and expiry
+   * time, but not its claim or attempt count.
+   */
   move(from: string, to: string, { value, contentType, expiresAtMs }: FakeStoreRow, version: string): void {
     this.delete(from, version);
     this.put(to, { value, contentType, expiresAtMs, version });

@@ -19,9 +19,10 @@ const maxTtlSeconds = 315_360_000;
 const tagOf = (key: string) => /\{[^}]+\}/.exec(key)?.[0];
 
 /**
- * Returns the error for invalid expiry options, or undefined if they are valid.
+ * Validates the `ttl` and `owner` options of a write. Returns an error response, or undefined if they are
+ * valid.
  *
- * @param code - The error code, which depends on whether the options are in the query or in the body.
+ * @param code - The error code to use in the response.
  */
 export function validateExpiry(write: FakeStoreWrite, code: ErrorCode): FakeHttpResponse | undefined {
   const { op, key, ttl, owner, ifAbsent } = write;
@@ -52,7 +53,10 @@ export function findFailedPrecondition(
   return op === 'renew' && isPermanent ? 'The key has no TTL or claim that can be renewed.' : undefined;
 }
 
-/** Returns whether a key can own dependent keys. */
+/**
+ * Returns whether a key may be named in the `owner` option of a write. The key must exist, and must not have
+ * an owner itself.
+ */
 export function canOwnDependentKeys(owner: Expiry | undefined): boolean {
   return owner !== undefined && owner.owner === undefined;
 }
@@ -64,7 +68,10 @@ export function expiryAfterWrite({ op, ttl, owner }: FakeStoreWrite, row: FakeSt
   return { expiresAtMs: typeof ttl === 'number' ? performance.now() + 1_000 * ttl : Infinity, owner };
 }
 
-/** Extends the claim or TTL of a row, and returns the remaining seconds. It never shortens either. */
+/**
+ * Extends a key's TTL so that at least `seconds` remain. If the key is a claimed job, extends the claim
+ * instead. Returns the number of seconds that now remain.
+ */
 export function extendTtl(
   row: FakeStoreRow,
   seconds: number,

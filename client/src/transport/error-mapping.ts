@@ -26,8 +26,9 @@ interface FailedCall {
   attempts: number;
   url: string;
   /**
-   * Whether the write is conditional on a specific version of a key. Versions are never reused, so once that
-   * condition has failed, no attempt of the write can succeed later.
+   * Whether the write requires the key to have a specific version, as with `ifMatch`. A key never returns to
+   * an earlier version. Once the server reports a mismatch, a delayed attempt of the same write therefore
+   * cannot succeed either.
    */
   hasVersionCondition?: boolean;
 }

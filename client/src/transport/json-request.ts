@@ -107,9 +107,12 @@ export async function* fetchPaginatedRows<Item>(
 }
 
 /**
- * Like {@link requestJson}, for a write of several keys. In a session, it records the new version of each
- * key, which `extractVersions` finds in the response. The next read of a key goes to the primary if the
- * response has no version for it, or if the call fails.
+ * Sends a request that writes several keys, and returns the parsed JSON response.
+ *
+ * In a read-your-writes session, it also records the new version of each key for later reads. If a key's new
+ * version is unknown, for example because the call failed, the next read of that key is sent to the primary.
+ *
+ * @param extractVersions - Returns the new versions from the response, in the order of `keys`.
  */
 export async function requestJsonWrite<Answer>(
   store: HttpCollection<unknown>,
@@ -150,7 +153,10 @@ export async function encodeRowValue<Value>(
     : { valueBase64: encodeBase64(encoded), contentType };
 }
 
-/** Decodes the value of a row. `key`, which includes the collection's prefix, is used in errors. */
+/**
+ * Decodes the value in a row of a JSON response with the collection's codec. `row.key` is used only in error
+ * messages, and must include the collection's prefix.
+ */
 export function decodeRowValue<Value>(store: HttpCollection<Value>, row: Partial<JsonRow>): Promise<Value> {
   return store.decodeValue(rowValueBytes(row), row.key?.slice(store.prefix.length));
 }

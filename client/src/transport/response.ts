@@ -12,7 +12,10 @@ export interface ParsedResponse {
   code: string;
   applied: Applied;
   retryAfterMs: number;
-  /** How long the server waited before executing a blocking request. */
+  /**
+   * How long the server held a blocking request before executing it, in milliseconds. An example is a claim
+   * request that waits for a job to be enqueued.
+   */
   waitedMs: number;
   /** The remaining TTL in seconds, for a read with `includeTtl=true` of a key that has one. */
   expiresIn?: number;

@@ -1,9 +1,9 @@
 /**
- * A token bucket that limits the retries of a client, so that they do not amplify an overload.
+ * The retry budget: a token bucket that limits a client's retries, so that they do not worsen an overload.
  *
- * It allows a burst of 10 retries and refills by one retry per 10 requests and one per second. The refill over
- * time keeps a client with a single call in flight retrying throughout an outage. Retries of a call that
- * succeeds are refunded, so a failover does not use up the budget.
+ * A retry costs one token, and the bucket holds up to 10. One token is added for every 10 requests. One token
+ * is also added per second, so that a client that sends no new requests can still retry. When a call
+ * succeeds, the tokens spent on its retries are returned.
  */
 
 const capacity = 10;
@@ -20,13 +20,13 @@ export class RetryBudget {
     return this.credit;
   }
 
-  /** Adds the credit for the time since the previous refill. */
+  /** Adds tokens to the retry budget in proportion to the time since the previous refill. */
   refill(nowMs: number): void {
     this.refund(creditPerMs * (nowMs - (this.refilledAt ?? nowMs)));
     this.refilledAt = nowMs;
   }
 
-  /** Adds the credit for a request that is not a retry. */
+  /** Adds a fraction of a token to the retry budget. Called for each new request, but not for retries. */
   recordRequest(): void {
     this.refund(creditPerRequest);
   }

@@ -1,12 +1,16 @@
 /**
- * Retry policy: decides whether to return, retry or fail after an attempt, and what may have been applied. It
- * is pure, so that every case can be tested without a network.
+ * The client's retry policy. After each attempt of a request, it decides whether to return, retry or throw.
+ * It performs no I/O, so it can be tested without a network.
  *
- * Every write has an idempotency key, so retrying is always safe. Failing needs care, because an attempt
- * without a response may still be in flight. Only two later responses resolve that uncertainty. One is a
- * success, which the server records under the idempotency key. The other is a failed condition on a specific
- * version, which can never hold again. That does not apply to a deletion, whose earlier attempt may already
- * have deleted dependent keys (keys that are deleted together with their owner key).
+ * Retrying a write is always safe, because every write has an idempotency key. However, an attempt that
+ * received no response may still be applied later. The write's outcome is then reported as unknown, unless a
+ * later attempt ends in one of two ways:
+ * - It succeeds. The idempotency key then prevents the earlier attempt from being applied as well.
+ * - It fails because the key does not have the required version. Versions are never reused, so the earlier
+ *   attempt cannot succeed later either.
+ *
+ * The second case does not apply to deletions. Deleting a key also deletes the keys that it owns, and the
+ * earlier attempt may already have deleted some of those.
  */
 import type { Applied } from '../errors.js';
 import type { ParsedResponse } from './response.js';
@@ -24,7 +28,10 @@ export interface FailedAttempt {
     | 'broken'
     /** There was no response, and the endpoint also failed a liveness probe. */
     | 'dead'
-    /** The attempt timed out, although the endpoint did not fail a liveness probe. */
+    /**
+     * The attempt timed out without a response. Unlike with `dead`, no liveness probe of the server has
+     * failed, so the server may only be slow.
+     */
     | 'silent';
   cause?: unknown;
 }
@@ -35,11 +42,15 @@ export type AttemptOutcome =
 export interface CallState {
   isWrite: boolean;
   /**
-   * Whether the write is conditional on a specific version of a key. Versions are never reused, so once that
-   * condition has failed, it can never be met again.
+   * Whether the write requires the key to have a specific version, as with `ifMatch`. A key never returns to
+   * an earlier version. Once the server reports a mismatch, a delayed attempt of the same write therefore
+   * cannot succeed either.
    */
   hasVersionCondition: boolean;
-  /** Whether the call deletes a key, and can therefore be applied in part if the key has dependent keys. */
+  /**
+   * Whether the call deletes a key. A deletion also removes the keys that name the deleted key as their
+   * `owner`. A failed deletion may already have removed some of those keys.
+   */
   isDelete: boolean;
   attempts: number;
   /** Whether an earlier attempt may have been or may still be applied. */
@@ -49,7 +60,7 @@ export interface CallState {
 export interface RetryDecisionInput {
   /** Time until the call's deadline. */
   remainingMs: number;
-  /** Remaining retry budget; see `retry-budget.ts`. */
+  /** Number of retries that the client's retry rate limiter currently allows. See `retry-budget.ts`. */
   credit: number;
   /** Random number from 0 to 1 for jitter, so that clients that failed together do not retry together. */
   random: number;
@@ -101,9 +112,12 @@ export function decideRetry(
 }
 
 /**
- * Plans a retry, or returns undefined if the call must fail. Two kinds of retry do not use the retry budget,
- * because they cannot amplify an overload. One is the retry of a request that was never sent. The other is
- * the first retry after a worker failure, which all calls pending on that worker need at the same time.
+ * Decides when to retry a failed attempt, or returns undefined if the call must fail.
+ *
+ * Retries are normally rate-limited by the retry budget. Two kinds are exempt:
+ * - A retry after a failure to connect, because the request put no load on the server.
+ * - The first retry after a worker has failed, because all calls that were pending on that worker need to
+ *   fail over at once.
  */
 function retry(
   call: CallState,
@@ -130,14 +144,22 @@ function retry(
   return { type: 'repeat', pauseMs, switchEndpoint: !hasResponse || outcome.status !== 429, cost };
 }
 
-/** Picks the initial endpoint index from a random `random` in [0, 1), to spread clients across workers. */
+/**
+ * Returns the index of the endpoint that a new client uses first. The choice is random, to spread clients
+ * across workers.
+ *
+ * @param count - The number of endpoints.
+ * @param random - A random number in [0, 1).
+ */
 export function initialEndpointIndex(count: number, random: number): number {
   return Math.floor(random * count) % count;
 }
 
 /**
- * Returns the index of the endpoint to use after the endpoint `failed` has failed. The index advances only if
- * `failed` is still the current endpoint, so concurrent failures advance it once.
+ * Returns the index of the endpoint to use after a request to the endpoint with index `failed` has failed.
+ *
+ * The client moves to the next endpoint only if it is still using the failed one. Several concurrent failures
+ * of one endpoint therefore cause only one switch.
  */
 export function failoverEndpointIndex(current: number, failed: number, count: number): number {
   return current === failed ? (failed + 1) % count : current;

@@ -1,14 +1,18 @@
 /**
- * Tracks the latest version of each key that a session has written or read, so that no replica can return an
- * older one. Keeps 1,000 keys. After an eviction, untracked keys are read from the primary.
+ * Version tracking for read-your-writes sessions. A session records the latest version of each key that it
+ * has written or read, and requires at least that version in later reads.
+ *
+ * At most 1,000 keys are tracked. Once that limit has been exceeded, any untracked key may have been seen
+ * before, so all untracked keys are read from the primary.
  */
 
 const maxKeys = 1_000;
 
 interface TrackedVersion {
   /**
-   * The latest version that the session has seen. Empty if the next read must go to the primary, because the
-   * key was absent or a write to it failed.
+   * The latest version of the key that this client session has read or written. An empty string means that
+   * the version is unknown, because the key was absent or a write to it failed. The next read of the key must
+   * then go to the primary.
    */
   version: string;
   /** The value of `SessionVersionTracker.clock` when this version was recorded. */
@@ -19,8 +23,10 @@ export class SessionVersionTracker {
   private readonly keys = new Map<string, TrackedVersion>();
   private evicted: TrackedVersion | undefined;
   /**
-   * A logical clock that counts recorded versions. A caller reads it before sending a request, and passes
-   * that value to `record` as `startedAt`.
+   * A counter that is incremented each time a key's version is recorded.
+   *
+   * Callers read the counter before sending a request, and pass that value to `record` as `startedAt`. This
+   * lets `record` detect that the key was recorded again while the request was in flight.
    */
   clock = 0;
 
@@ -32,7 +38,12 @@ export class SessionVersionTracker {
     return this.known(key)?.version;
   }
 
-  /** Records a version unless a later one is known, because responses can arrive out of order. */
+  /**
+   * Records the version of `key` that a response reported. Responses can arrive out of order, so the version
+   * is ignored if newer information about the key is already recorded.
+   *
+   * @param startedAt - The value of `clock` when the request was sent.
+   */
   record(key: string, version: string, startedAt: number): void {
     const known = this.known(key);
     if (known !== undefined && version !== '') {

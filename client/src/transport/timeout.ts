@@ -4,8 +4,10 @@
 const maxTimerMs = 2 ** 31 - 1;
 
 /**
- * Resolves to the result of `work`, or to `fallback` after `limitMs`. Rejects with the reason of `outer` if
- * it aborts. In every case, the signal passed to `work` is aborted afterwards.
+ * Runs `work` with a timeout. Resolves to its result, or to `fallback` if it takes longer than `limitMs`. If
+ * the signal `outer` aborts first, rejects with that signal's reason.
+ *
+ * `work` receives its own abort signal, which aborts as soon as the returned promise settles.
  */
 export function withTimeout<Result>(
   limitMs: number,

@@ -25,7 +25,11 @@ export class TokenSource {
     return this.cached;
   }
 
-  /** Invalidates `token` if it is still cached, so that concurrent failures cause only one refresh. */
+  /**
+   * Removes a rejected bearer token from the cache, so that the next request fetches a new one. Does nothing
+   * if the token has already been replaced. Several requests that fail with the same token therefore cause
+   * only one refresh.
+   */
   invalidate(token: Promise<string | FailedAttempt>): void {
     if (token === this.cached) this.cached = undefined;
   }

@@ -42,11 +42,15 @@ export interface TransportCall extends CallOptions {
   /** How long the server may hold a blocking request before it responds. */
   waitMs?: number;
   /**
-   * Overrides for the retries of a read. `target` replaces the path and query. `timeoutMs` replaces the
-   * timeout, and counts from the failure of the first attempt.
+   * Settings that apply when a read is retried, in place of those of the first attempt:
+   * - `target`: the URL path and query to request.
+   * - `timeoutMs`: the timeout for all retries, measured from the failure of the first attempt.
    */
   retry?: { target: string; timeoutMs: number };
-  /** Post-processes a response, to recognize a success that has no version header. */
+  /**
+   * Hook that can reclassify a parsed response. By default, a response without a version header is treated as
+   * unexpected. Calls whose successful responses lack that header use this hook to mark them as successful.
+   */
   read?: (response: ParsedResponse) => ParsedResponse;
 }
 
@@ -61,17 +65,26 @@ export interface TransportOptions {
  * Timeout for the response headers of one attempt. It exceeds a worker's own five-second request deadline.
  */
 const responseTimeoutMs = 7_000;
-/** Additional time per request byte, which allows for an upload rate of 64 KiB/s. */
+/**
+ * Milliseconds added to a request's timeout for each byte of its body. This gives large requests enough time
+ * to upload at 64 KiB/s.
+ */
 const sendMsPerByte = 1_000 / 2 ** 16;
-/** Maximum duration of a write. The server retains idempotency records for at least a minute. */
+/**
+ * Maximum time for a write, including retries, in milliseconds. The server is only guaranteed to deduplicate
+ * retries for one minute, so a later retry could apply the write twice.
+ */
 const maxWriteMs = 50_000;
-/** Time without a response after which an endpoint is probed for liveness. Also the probe's timeout. */
+/**
+ * How long the client waits for a response before it sends a liveness probe to the server, in milliseconds.
+ * The same value is used as the timeout of the probe.
+ */
 const probeAfterMs = 1_000;
 /** Maximum time that writes wait for a watch of the same client to start, in milliseconds. */
 const maxWriteDelayMs = 5_000;
 /**
- * Header values that every `fetch` accepts. Trailing line breaks, as in a token file, are stripped by
- * `fetch`.
+ * Matches strings that every `fetch` implementation accepts as a header value: printable ASCII. Trailing line
+ * breaks, which are common in token files, are allowed because `fetch` strips them.
  */
 const headerText = /^[ -~]*[\t\r\n]*$/;
 const connectionRefused = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|Connection ?refused/i;
@@ -89,8 +102,8 @@ export class Transport {
   private endpoint: number;
   private readonly budget = new RetryBudget();
   /**
-   * Random prefix of this client's idempotency keys. A counter follows it, so that consecutive keys are close
-   * together in the server's index.
+   * Random prefix for this client's idempotency keys. Each idempotency key is this prefix plus a counter. The
+   * shared prefix keeps the client's idempotency keys close together in the server's database index.
    */
   private readonly idempotencyKeyPrefix = randomId();
   private writes = 0;
@@ -104,8 +117,10 @@ export class Transport {
   }
 
   /**
-   * Delays this client's writes until the promise `start` has settled, for at most `maxWriteDelayMs`. A watch
-   * calls this while it starts, so that it does not miss those writes.
+   * Delays this client's writes until the promise `start` has settled, for at most `maxWriteDelayMs`.
+   *
+   * This method is called when a watch is created. Without the delay, a write made right afterwards could be
+   * applied before the watch is established, and the watch would miss it.
    */
   delayWritesUntil(start: Promise<unknown>): void {
     const settled = withTimeout<unknown>(maxWriteDelayMs, undefined, undefined, () =>
@@ -247,9 +262,11 @@ export class Transport {
 }
 
 /**
- * Returns a function that reports the remaining milliseconds. Writes are also limited by the wall clock,
- * because the monotonic clock can stop during suspend, and a retry after the idempotency record has expired
- * would be applied twice.
+ * Starts a countdown of `limitMs` for a call, and returns a function that reports the remaining milliseconds.
+ *
+ * The countdown uses the monotonic clock, which can stop while the host is suspended. Writes are additionally
+ * limited to `maxWriteMs` on the wall clock. Otherwise a write could be retried after a long suspend, when
+ * the server no longer deduplicates it, and be applied twice.
  */
 export function createTimeoutCountdown(limitMs: number, isWrite: boolean): () => number {
   // NaN, for example from a missing setting, would disable the limit.

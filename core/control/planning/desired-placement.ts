@@ -1,9 +1,9 @@
 /**
- * Computes and caches the replica placement that the controller works towards.
+ * Computes and caches the desired placement: the workers that should host each partition's replicas.
  *
- * It is recomputed when the set of eligible workers changes, but not as replicas move, so that a rebalance is
- * not reversed by its own progress. It is also recomputed when another controller has changed the ring, so
- * that its changes are taken as the starting point.
+ * The placement is recomputed when the set of eligible workers changes, or when another controller has
+ * changed the ring configuration. It is not recomputed after each replica move, because a new result could
+ * undo moves that were just made.
  */
 import { planPlacement, type PartitionPlacement, type PlacementMember } from '../../ring/placement.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
@@ -12,8 +12,9 @@ import { supportsDataFormat } from '../ring/data-format-upgrade-gate.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
 /**
- * Returns whether a worker may host replicas: it is expected to stay, has reported its local store, and has
- * not been down for `replacementDelayMs` or longer.
+ * Returns whether the controller may place replicas on a worker. The worker must be a configured member that
+ * is not being removed, and must have reported the ID of its database. If it is down, it must have been down
+ * for less than `replacementDelayMs`.
  */
 export function canHostReplicas(worker: WorkerRecord, replacementDelayMs: number, now: number): boolean {
   if (worker.expected === null || worker.expected.desiredState === 'remove' || worker.storeId === '')
@@ -53,9 +54,8 @@ export class DesiredPlacement {
   }
 
   /**
-   * Returns whether a worker is a voter in the ring configuration but has not yet reported to this
-   * controller. Such a worker remains eligible for replicas, because a controller that has just started has
-   * not received every worker's heartbeat.
+   * Returns whether a worker hosts a voting replica but has not yet sent a heartbeat to this controller. This
+   * is normal right after the controller starts, so the worker's replicas must not be moved away yet.
    */
   private isUnreportedVoter(record: RingRecord, worker: WorkerRecord, now: number): boolean {
     if (worker.storeId !== '' || worker.expected?.desiredState === 'remove') return false;

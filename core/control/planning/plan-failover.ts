@@ -1,7 +1,4 @@
-/**
- * Plans failovers for partitions that need a new configuration immediately, because their current one is not
- * serving.
- */
+/** Plans failovers: finds the partitions that have no serving primary and need a new one immediately. */
 import {
   commitQuorumSize,
   isDataLossConfirmed,
@@ -28,8 +25,10 @@ export interface FailoverPlan {
 
 export interface FailoverState {
   /**
-   * Returns whether this controller is responsible for the partition's unfinished reconfiguration. If so, it
-   * may retry immediately instead of waiting for another controller to finish.
+   * Returns whether this controller started the partition's unfinished reconfiguration, or inherited it at
+   * startup. If so, it may retry immediately. Otherwise it must give the other controller time to finish.
+   *
+   * @param attempt - The epoch that was allocated for the reconfiguration.
    */
   isOwnAttempt(partition: number, attempt: number): boolean;
   /** Returns whether the partition is in backoff after a recent failure. */
@@ -108,8 +107,9 @@ function failoverCause(
 }
 
 /**
- * Returns whether a reconfiguration of the partition was started but not committed. That is the case if the
- * ring has allocated a newer epoch for the partition, or a live voter has promised one.
+ * Returns whether a change of the partition's primary or voters was started but not committed. Each change
+ * uses a new epoch. A change is therefore unfinished if an epoch above the current one is reserved in the
+ * ring configuration, or has been accepted by a live voter.
  */
 function hasUnfinishedReconfiguration(
   view: PlannerInput,
@@ -140,13 +140,13 @@ function isForeignAttemptPending(
 }
 
 /**
- * Returns whether to delay the failover of a primary that has missed heartbeats but may still be serving
- * clients. Failing over such a primary would itself cause an outage.
+ * Returns whether to delay the failover of a primary that has missed heartbeats. The primary may still be
+ * serving clients, in which case a failover would cause a needless outage.
  *
  * The failover is delayed for a limited time in two cases:
- * - The followers are still connected to the primary.
- * - The controller had lost contact with all workers, and too few followers have since reported the primary
- *   as disconnected.
+ * - Enough followers for a quorum report that they are still connected to the primary.
+ * - The controller recently lost contact with all workers, so the fault may be its own. This case ends early
+ *   if so many followers report the primary as disconnected that it cannot have a quorum.
  *
  * There is no delay if a reconfiguration of the partition has already started.
  */

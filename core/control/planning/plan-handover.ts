@@ -32,10 +32,11 @@ import { canAcceptReplicaRole } from '../workers/worker-directory.js';
 export const maxConcurrentHandovers = 32;
 const balancingMovesMax = 8;
 /**
- * Time to wait after a primary reports a full disk before another replica is made primary, in milliseconds.
+ * Time to wait after a primary reports a full disk before moving its role to another replica, in
+ * milliseconds.
  *
- * Disks often fill up together, but are reported one by one. If all are full, no replica can persist the new
- * epoch, and the handover would leave the partition unavailable even for reads.
+ * Disks often fill up together, and the wait gives the other workers time to report theirs. If all disks are
+ * full, no replica could take over, and trying would make the partition unavailable even for reads.
  */
 const diskFullMs = 1_000;
 /**

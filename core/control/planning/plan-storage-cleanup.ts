@@ -1,7 +1,9 @@
 /**
- * Plans the commands that let workers discard data: replicas that are no longer in the ring, untrusted local
- * stores, and the files of quarantined stores. Any of these could be the last complete copy, so a command is
- * sent only while a quorum of the other replicas is in sync.
+ * Plans the commands that let workers discard data. This covers replicas that a worker no longer hosts,
+ * databases that are no longer trusted, and database files that were quarantined earlier.
+ *
+ * Any of these could be the last complete copy of some data. A command is therefore sent only while a quorum
+ * of the other replicas is in sync.
  */
 import type { ControlRequestOf } from '../../protocol/messages/control-message.js';
 import {
@@ -29,9 +31,9 @@ export function planStorageCleanup(view: PlannerInput): StorageCleanupCommand[] 
 }
 
 /**
- * Plans the command that stops a worker from voting because its local store (its database files) must be
- * replaced. Every partition must have a quorum without that worker. At most one worker is selected, because
- * stopping two at once could break a quorum.
+ * Plans the command that takes a worker's database out of service when the database must be replaced. The
+ * worker then stops voting in all partitions, so every partition must have a quorum without it. At most one
+ * worker is selected, because losing two at once could break a quorum.
  */
 function planRevocation(view: PlannerInput): StorageCleanupCommand[] {
   const worker = view.workers
@@ -78,8 +80,9 @@ function planQuarantine(view: PlannerInput, worker: WorkerRecord): CleanupReques
 }
 
 /**
- * Returns whether every partition has an in-sync quorum without the given local store. All partitions are
- * checked, because an outdated ring configuration may not list all of the store's replicas.
+ * Returns whether one worker's database (`store`) can be discarded, because every partition has a quorum of
+ * in-sync replicas elsewhere. Partitions that do not list the worker are checked too, because the ring
+ * configuration may be outdated.
  */
 function isDispensable(view: PlannerInput, store: ReplicaIdentity): boolean {
   return view.record.partitions.every((record, partition) =>
@@ -88,10 +91,13 @@ function isDispensable(view: PlannerInput, store: ReplicaIdentity): boolean {
 }
 
 /**
- * Plans the deletion of a worker's oldest quarantined database files when its disk is short of space.
+ * Plans the deletion of a worker's oldest quarantined (set aside as unusable) database, to free disk space.
+ * Returns null unless all of these hold:
  *
- * Every partition must have an in-sync quorum on other workers. Files that may be the only copy of some data
- * are never deleted. Nothing is deleted once an administrator has confirmed a data loss.
+ * - The worker is short of disk space.
+ * - Every partition has a quorum of in-sync replicas on other workers.
+ * - The database is not marked as retained, which would mean that it may be the only copy of some data.
+ * - No administrator has ever confirmed a data loss in this cluster.
  */
 function planQuarantineDeletion(view: PlannerInput, worker: WorkerRecord): CleanupRequest | null {
   const { id, storeId, runId, store } = worker;
@@ -108,8 +114,11 @@ function planQuarantineDeletion(view: PlannerInput, worker: WorkerRecord): Clean
 }
 
 /**
- * Returns whether every committed write of the partition is available without the replica `without`. That
- * requires enough other voters to overlap every majority, all up and synced in the current epoch or later.
+ * Returns whether the partition's committed writes would all survive the loss of the replica `without`.
+ *
+ * Every committed write is on a majority of the voters. The check therefore requires enough other voters to
+ * include a member of every possible majority. These voters must be up, free of corruption, and synced in the
+ * current epoch or later.
  */
 function hasSyncedQuorumWithout(
   view: PlannerInput,

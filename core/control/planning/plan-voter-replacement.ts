@@ -32,9 +32,10 @@ export interface ReplacementPlan {
 const learnerDownMs = 5_000;
 
 /**
- * Plans the next learner changes and replacement tasks.
+ * Plans the next steps in moving replicas between workers: which learners (non-voting replicas) to add or
+ * remove, and which voters to replace.
  *
- * @param pending - Number of learner changes that are queued but not yet in the ring.
+ * @param pending - Number of learner changes that are queued but not yet saved in the ring configuration.
  */
 export function planReplacements(
   view: PlannerInput,
@@ -116,11 +117,11 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
 }
 
 /**
- * Plans the replacement of a lost voter when exactly half of a partition's voters are up. Returns null if no
- * replacement is possible.
+ * Plans the replacement of a permanently lost voter when exactly half of a partition's voters are up. Returns
+ * null if no replacement is possible.
  *
- * The remaining half cannot commit writes. It does overlap every majority, so it has every committed write
- * and can copy the data to a new voter.
+ * Half of the voters cannot commit new writes. However, every committed write is on a majority, so at least
+ * one live voter has it. The live voters can therefore supply all data to a new voter.
  */
 export function planEmergencyReplacement(
   view: PlannerInput,
@@ -257,8 +258,9 @@ function replacementTask(
 }
 
 /**
- * Returns whether a voter may be added to the partition without removing another. The limit is the
- * replication factor, but at least two voters, so that a single replica can be moved to another worker.
+ * Returns whether a partition may gain a voter without losing another. That is allowed while it has fewer
+ * voters than the replication factor. With a replication factor of 1, a second voter is allowed too, because
+ * moving the only replica temporarily requires two.
  */
 function mayGrow(view: PlannerInput, record: PartitionRecord): boolean {
   return record.voters.length < Math.max(2, view.record.replicationFactor);

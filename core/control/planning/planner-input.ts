@@ -29,20 +29,26 @@ export interface PlannerInput {
   unsettled: boolean;
   /** Whether an administrator has ever confirmed a data loss in this cluster (see `unsafe-recovery.ts`). */
   hasLoss: boolean;
-  /** Returns how many primary handovers or voter replacements of the partition have failed in a row. */
+  /**
+   * Returns the number of consecutive failed attempts to move the partition's primary role or to replace one
+   * of its voting replicas.
+   */
   moveFailures(partition: number): number;
   /** Returns whether the partition is being reconfigured. */
   isBusy(partition: number): boolean;
   /**
-   * Returns whether the partition's replicas are all up, but have not yet been reported in sync since a
-   * recent handover or voter replacement.
+   * Returns whether the partition is still catching up after a recent planned change of its primary or
+   * voters. All its replicas are up, but not all have been reported in sync yet.
    */
   isSettling(partition: number): boolean;
-  /** Returns whether a reconfiguration has just finished and the primary's next report is still pending. */
+  /**
+   * Returns whether the partition was just reconfigured, and its primary has not yet reported to the
+   * controller that it is serving.
+   */
   isAboutToServe(partition: number): boolean;
   /**
-   * Returns why the partition is unavailable although enough of its workers are up. Returns '' if it is
-   * available or merely failing over.
+   * Returns the reason why the partition is unavailable even though enough of its workers are up. Returns ''
+   * if the partition is available, or if a normal failover is in progress.
    */
   unavailableReason(partition: number): string;
   /**
@@ -51,15 +57,19 @@ export interface PlannerInput {
    */
   hasLostData(partition: number): boolean;
   /**
-   * Returns for how many milliseconds the condition named `key` has been true. Call it in every planning pass
-   * in which the condition is true, because a pass without a call resets the timer.
+   * Returns how long a condition has been continuously true, in milliseconds. `key` is a name that the caller
+   * chooses for the condition.
+   *
+   * Calling this method is what marks the condition as true. If a run of the planner does not call it with
+   * `key`, that timer is reset.
    */
   lastsMs(key: string): number;
 }
 
 /**
- * Number of failures after which a handover or voter replacement is tried without pausing writes. Pausing
- * waits for in-flight writes, so it keeps failing if those cannot commit.
+ * Number of consecutive failures after which a planned change of a partition's primary or voters is attempted
+ * without first pausing writes. The pause waits for in-flight writes to commit. If they cannot commit, every
+ * attempt with a pause would fail.
  */
 const pauseFailuresMax = 2;
 
@@ -80,7 +90,10 @@ export function hasQuorum(view: PlannerInput, record: PartitionRecord): boolean 
   return liveVoters(view, record).length >= commitQuorumSize(record.voters.length);
 }
 
-/** Returns the primary's report if it is serving in the ring's current configuration, otherwise null. */
+/**
+ * Returns the latest status report from the partition's primary replica. Returns null unless that primary is
+ * up and is serving requests in the partition's current epoch.
+ */
 export function servingPrimaryReport(
   view: Pick<PlannerInput, 'record' | 'workers'>,
   partition: number,
@@ -119,8 +132,11 @@ export function isPartitionHealthy(view: PlannerInput, partition: number): boole
 }
 
 /**
- * Orders voters by preference as leader, for breaking ties between equally up-to-date replicas: healthy
- * workers first, then those with the fewest primaries, then the desired primary.
+ * Sorts a partition's voting replicas by their suitability as the next primary, best first. The order is used
+ * only to choose between equally up-to-date replicas.
+ *
+ * Healthy workers come first, then workers that are primary for fewer partitions. A remaining tie goes to the
+ * primary in the desired placement.
  */
 export function rankLeaderCandidates(
   view: PlannerInput,

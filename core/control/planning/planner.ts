@@ -61,8 +61,8 @@ export class Planner {
   }
 
   /**
-   * Starts the non-urgent work of a planning pass, after its failovers: storage cleanup, and the learner
-   * changes, handovers and voter replacements that lead to the desired placement.
+   * Starts the controller's non-urgent work, after failovers have been planned. It cleans up unused storage,
+   * and moves replicas and primary roles toward the desired placement.
    */
   private improve(view: PlannerInput, record: RingRecord, now: number): void {
     const { edits, requests, retries, reconfigurations } = this.components;

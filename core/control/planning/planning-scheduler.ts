@@ -3,7 +3,10 @@
  * without a primary, on the next tick after a worker reports a change, and otherwise periodically.
  */
 
-/** Interval between planning passes while the cluster is stable, in heartbeats. */
+/**
+ * Interval between runs of the controller's planner while the cluster is stable, as a multiple of the
+ * heartbeat interval.
+ */
 const quietHeartbeats = 4;
 
 export class PlanningScheduler {

@@ -42,8 +42,8 @@ export function isPrimaryPartitioned(view: PlannerInput, partition: number): boo
 
 export interface PrimaryReachability {
   /**
-   * Number of followers that recently reported a live connection to the primary. Connections to an
-   * unresponsive peer time out, so each report is evidence that the primary is running.
+   * Number of followers that recently reported an open connection to the primary. This shows that the primary
+   * is running, because a connection to an unresponsive worker would have timed out.
    */
   connected: number;
   /** Number of followers that recently reported no connection to the primary. */

@@ -33,7 +33,7 @@ export interface LostPartition {
   partition: number;
   /** The partition's current configuration in the ring. */
   record: PartitionRecord;
-  /** The local stores from which the partition would be reinitialized, most up-to-date first. */
+  /** The surviving replicas from which the partition would be rebuilt, most up-to-date first. */
   voters: ReplicaIdentity[];
   /** Whether no data of the partition remains, so that it would restart empty. */
   isEmpty: boolean;
@@ -60,7 +60,11 @@ export interface UnconfirmedDataLoss {
   foreign: WorkerId[];
 }
 
-/** Returns the data loss to offer for confirmation, or null if there is none. */
+/**
+ * Detects partitions that cannot recover automatically because too many of their replicas are lost. Returns a
+ * report with the token that an administrator must supply to accept the data loss and restart them. Returns
+ * null if there are no such partitions.
+ */
 export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss | null {
   const partitions = lostPartitions(view);
   if (partitions.length === 0) return null;
@@ -84,10 +88,12 @@ export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss
 }
 
 /**
- * Returns the partitions that an administrator can recover by confirming a data loss.
+ * Returns the partitions that can be restarted from their surviving replicas if an administrator accepts a
+ * data loss.
  *
- * A recovery can use a disk that was rolled back, but doing so lets that disk vote again in all its
- * partitions. Such a disk is therefore not used if it is also a voter of an unaffected partition.
+ * A surviving replica may be on a disk that was rolled back to an earlier state. Using that disk makes it
+ * trusted again for all of its partitions. It is therefore not used if it also hosts a voter of a partition
+ * that is not being recovered.
  */
 function lostPartitions(view: PlannerInput): LostPartition[] {
   const { partitions } = view.record;
@@ -125,7 +131,10 @@ function distinct(survivors: readonly Survivor[]): ReplicaIdentity[] {
   return [...stores.values()];
 }
 
-/** Returns whether the local store is up and has reported all its replicas, whether or not it is trusted. */
+/**
+ * Returns whether the worker is alive, still has the database with ID `storeId`, and has reported all its
+ * replicas to the controller. The database may be untrusted, but must not belong to another cluster.
+ */
 function hasReported(worker: WorkerRecord | undefined, { storeId }: ReplicaIdentity): worker is WorkerRecord {
   if (worker?.storeId !== storeId) return false;
   return worker.liveness === 'alive' && worker.complete && !worker.isOfAnotherCluster;
@@ -185,8 +194,8 @@ function listSurvivors(
 }
 
 /**
- * Returns the local stores that are not voters of the partition, excluding any that may belong to another
- * cluster.
+ * Returns the workers that are not voters of the given partition, but host a replica of some other partition.
+ * Workers whose database is untrusted are excluded.
  */
 function listNonVoters(view: PlannerInput, { voters }: PartitionRecord): ReplicaIdentity[] {
   const trusted = view.workers.all().filter(({ distrustReason }) => distrustReason === '');
@@ -212,8 +221,9 @@ function freshVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
 }
 
 /**
- * Computes the confirmation token: a short hash of the partitions, their configurations, the state of each
- * disk, and any additional inputs in `others`.
+ * Computes the token that an administrator must supply to accept a data loss. It is a short hash of the
+ * affected partitions, the state of their replicas, and the strings in `others`. If any of these changes, an
+ * earlier token is no longer valid.
  */
 export function dataLossConfirmationToken(
   workers: WorkerDirectory,
@@ -236,11 +246,12 @@ export function dataLossConfirmationToken(
 }
 
 /**
- * Returns a ring configuration in which the partitions with confirmed data loss are reset to epoch 0, with
- * the surviving replicas as voters. Returns null if any of them has changed since the loss was detected.
+ * Applies a data loss that an administrator has accepted. Returns a ring configuration in which each affected
+ * partition is reset to epoch 0, with its surviving replicas as voters. Returns null if any of these
+ * partitions has changed since the loss was detected.
  *
- * The confirmation token is stored in the primary's `storeId` field, to distinguish a reset partition from a
- * new one.
+ * New partitions also have epoch 0. To mark a partition as reset, the administrator's confirmation token is
+ * stored in its `primary.storeId` field.
  */
 export function applyConfirmedDataLoss(
   record: RingRecord,

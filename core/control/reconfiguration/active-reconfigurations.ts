@@ -5,14 +5,15 @@ import type { ReconfigurationTask } from '../reconfiguration-task.js';
 import { Reconfiguration, type ReconfigurationDependencies } from './reconfiguration.js';
 
 /**
- * Number of running reconfiguration batches at which no further handovers or voter replacements are started.
- * The limit for failovers is twice as high.
+ * Maximum number of reconfiguration batches (groups of partitions whose primary or voters are changed
+ * together) that may run concurrently. Failovers may exceed this limit, up to twice the number.
  */
 const maxConcurrentBatches = 8;
 const batchItemsMax = 1_024;
 /**
- * Time for which a failover delays handovers and voter replacements, in milliseconds. It is limited so that a
- * slow failover does not block work on other partitions.
+ * How long the controller postpones planned changes of primaries and voters after a failover starts, in
+ * milliseconds. This gives the failover priority, without letting a slow failover block work on other
+ * partitions.
  */
 const failoverPriorityMs = 3_000;
 const waitMsMax = 10_000;
@@ -35,10 +36,10 @@ export class ActiveReconfigurations {
   }
 
   /**
-   * Returns whether handovers and voter replacements must be postponed so that they do not slow down a
-   * recently started failover. They are postponed for at most `waitMsMax`.
+   * Returns whether planned changes of primaries and voters must wait, so that they do not slow down a
+   * failover that has just started. They wait for at most `waitMsMax` milliseconds.
    *
-   * @param plannedAt - Time at which the planner last looked for handovers and replacements.
+   * @param plannedAt - Monotonic time at which the controller last planned such changes, in milliseconds.
    */
   hasFailoverPriority(plannedAt: number, now: number): boolean {
     if (now - plannedAt >= waitMsMax) return false;

@@ -1,6 +1,9 @@
 /**
- * The two ring updates of a reconfiguration: allocating its epoch, and committing the new configuration. Each
- * checks a precondition per partition, so that it can be applied to a newer ring than it was planned on.
+ * Builds the two updates to the ring configuration that change a partition's primary or voters. The first
+ * reserves a new epoch, and the second commits the new primary and voters.
+ *
+ * The ring configuration may have changed since the update was planned. Each update therefore skips the
+ * partitions that were changed in the meantime.
  */
 import {
   includesReplica,
@@ -15,8 +18,9 @@ import { isSamePartitionConfig, type PartitionReconfiguration } from './partitio
 type BootCountLookup = (worker: WorkerId) => number;
 
 /**
- * Returns whether a partition is unchanged since its reconfiguration was planned. For a task that assigns the
- * partition's initial voters, it is enough that the partition is still in epoch 0.
+ * Returns whether a planned reconfiguration is still valid, because the partition's configuration has not
+ * changed since planning. A plan that assigns a new partition's first voters stays valid for as long as the
+ * partition is in epoch 0.
  */
 export function isPlannedConfigurationCurrent(
   item: PartitionReconfiguration,

@@ -1,13 +1,13 @@
 /**
- * Selects a partition's leader for the next epoch from the voters' responses to a fence request, which makes
- * them reject earlier epochs.
+ * Selects a partition's next leader. The controller first fences the voters: each promises to reject earlier
+ * epochs, and reports its log position. The most up-to-date voter, by `syncedEpoch` and then `lastSeq`,
+ * becomes the leader.
  *
- * The responding quorum overlaps every majority, so its most up-to-date replica (by `syncedEpoch`, then
- * `lastSeq`) has every committed write, unless a disk has lost data. To rule that out, a response counts only
- * if:
- * - it comes from a local store that the ring configuration lists,
- * - no peer knows of a later boot of that store, and
- * - the store still has every entry that its peers saw it acknowledge.
+ * The controller waits for enough responses to include a member of every majority. The leader therefore has
+ * every committed write, unless a disk has lost data. To exclude such disks, a response counts only if:
+ * - it comes from the same database that the ring configuration lists for that voter,
+ * - no other voter has seen a later start of that database, which would indicate a rolled-back disk, and
+ * - the voter still has every log entry that other voters saw it acknowledge.
  */
 import { assert } from '../../assert.js';
 import type { WorkerReportOf } from '../../protocol/messages/control-message.js';
@@ -35,8 +35,8 @@ export interface LeaderSelectionInput {
   record: PartitionRecord;
   responses: readonly FenceResponse[];
   /**
-   * Workers that failed to sync their peers in an earlier attempt. They are not chosen if there is a quorum
-   * without them.
+   * Workers that were chosen as leader in an earlier attempt, but failed to bring the other replicas up to
+   * date. They are not chosen again if the other voters form a quorum.
    */
   excluded: ReadonlySet<WorkerId>;
   /** Tie-breaker among equally up-to-date replicas, most preferred first. */
@@ -77,8 +77,9 @@ export function explainNoLeader(choice: Exclude<LeaderSelection, { type: 'chosen
 }
 
 /**
- * Returns the number of voters that must respond before a leader can be selected. This is normally enough to
- * overlap every majority. After a confirmed data loss, all remaining voters must respond.
+ * Returns how many of a partition's voters must report their log position before a new leader can be
+ * selected. Normally this is the smallest number that includes a member of every majority, such as 2 of 3.
+ * After an administrator has accepted a data loss, all remaining voters must report.
  */
 export function requiredFenceResponseCount(record: PartitionRecord): number {
   return isDataLossConfirmed(record) ? record.voters.length : fenceQuorumSize(record.voters.length);
@@ -131,8 +132,11 @@ function isListed(response: FenceResponse, record: PartitionRecord): boolean {
 }
 
 /**
- * Returns whether the responding voter's disk was rolled back to an earlier state. That is the case if a peer
- * has seen a later boot of the same local store, or a different boot with the same boot count.
+ * Returns whether a voter's disk was rolled back to an earlier state, such as an old snapshot.
+ *
+ * Each worker counts its process starts on disk (`bootCount`), and a rollback lowers that count. A rollback
+ * is detected if another voter has seen a higher count from this disk, or the same count from a different
+ * process.
  */
 function isStaleDisk(response: FenceResponse, peers: readonly FenceResponse[]): boolean {
   if (!isRuleEnabled('boot-count-not-reused')) return false;
@@ -146,9 +150,11 @@ function isStaleDisk(response: FenceResponse, peers: readonly FenceResponse[]): 
 }
 
 /**
- * Returns whether a voter has lost log entries that a peer saw it acknowledge. A correct replica truncates
- * its log only when it enters a new epoch. Its (`syncedEpoch`, `lastSeq`) pair therefore never falls below an
- * acknowledged position.
+ * Returns whether a voter has lost log entries that another voter saw it acknowledge.
+ *
+ * Log positions are compared by epoch, then by sequence number. A replica truncates its log only when it
+ * enters a higher epoch, so its position never decreases. A position below an acknowledged one therefore
+ * proves a loss.
  */
 function hasLostAcks(response: FenceResponse, peers: readonly FenceResponse[]): boolean {
   const { syncedEpoch, lastSeq } = response;

@@ -27,8 +27,8 @@ export interface PartitionReconfiguration {
   base: PartitionRecord;
   responses: Map<WorkerId, FenceResponse>;
   /**
-   * Workers that have responded to the fence request (the request to promise the new epoch), even if their
-   * response omitted this partition.
+   * Workers that have responded to the controller's request to reject earlier epochs (the fence request). The
+   * request covers several partitions, and a worker is listed even if its response omitted this one.
    */
   responded: Set<WorkerId>;
   quorumAt: number | null;

@@ -24,11 +24,12 @@ export function buildPauseWritesRequests(
 }
 
 /**
- * Builds a fence request, which asks a voter to promise a new epoch, for each voter that has not responded
- * yet.
+ * Builds a fence request for each voter that has not responded yet. The request makes the voter promise to
+ * reject all epochs below the new one.
  *
- * A voter is skipped until the controller has checked the epochs that it promised earlier. They can reveal
- * that the persisted ring configuration is outdated, and the new promise would overwrite that evidence.
+ * A voter is skipped until the controller has compared the voter's previously promised epochs with the stored
+ * ring configuration. That comparison detects an outdated configuration, and a new promise would overwrite
+ * the values that it needs.
  */
 export function buildFenceRequests(
   items: readonly PartitionReconfiguration[],

@@ -157,8 +157,9 @@ export class Reconfiguration {
   }
 
   /**
-   * Allocates a single epoch for the whole batch, once no partition is still waiting for its writes to pause.
-   * Each worker then needs only one fence request.
+   * Reserves one new epoch for all partitions in this reconfiguration batch, so that one request per worker
+   * can announce it. Does nothing while any of the partitions is still waiting for its primary to pause
+   * writes.
    */
   private allocate(): void {
     if (this.allocating || this.inState('pausing').length > 0) return;
@@ -242,8 +243,9 @@ export class Reconfiguration {
   }
 
   /**
-   * Returns whether to select a leader without waiting for the remaining voters. A handover or voter
-   * replacement keeps waiting for its intended leader as long as that worker is up.
+   * Returns whether to stop waiting for the remaining voters and select a leader now. That is the case
+   * `reconfigurationBatchWaitMs` after a quorum has responded. A planned change, unlike a failover, also
+   * waits for the response of its intended leader as long as that worker is up.
    */
   private isLate(item: PartitionReconfiguration, now: number): boolean {
     const { quorumAt, task, base, responded } = item;

@@ -33,8 +33,8 @@ export class RetryBackoff {
   private readonly excludedLeaders = new Map<number, ReadonlySet<WorkerId>>();
   private readonly ownAttempts = new Map<number, number>();
   /**
-   * The last epoch that earlier controllers allocated, or null until this controller has read the ring
-   * configuration.
+   * The ring configuration's epoch counter when this controller first read it, or null until then. Epochs up
+   * to this value were allocated by earlier controllers.
    */
   private inherited: number | null = null;
   /** Partitions that the previous controller left in the middle of a reconfiguration. */
@@ -70,9 +70,10 @@ export class RetryBackoff {
   }
 
   /**
-   * Takes responsibility for the reconfigurations that were unfinished when this controller started, so that
-   * they are retried without a grace period. If the previous controller is in fact still running, it is
-   * preempted and backs off.
+   * Takes over the partition reconfigurations that the previous controller left unfinished, so that this
+   * controller retries them immediately. Only the first call has an effect.
+   *
+   * If the previous controller is still running, the retry overrides its attempt, and it backs off.
    */
   inherit({ epochCounter, partitions }: RingRecord): void {
     if (this.inherited !== null) return;

@@ -45,8 +45,9 @@ function isUnable(worker: WorkerRecord): boolean {
 
 export class DataFormatUpgradeGate {
   /**
-   * Start of the current period in which no worker is known to lack support for the latest data format. Null
-   * while any worker reports that it cannot read that format.
+   * Monotonic time at which the rollback window started, in milliseconds. The cluster switches to the latest
+   * data format only after that window. Reset to null whenever a worker reports that it cannot read the
+   * latest format.
    */
   private supportedSince: number | null = null;
 

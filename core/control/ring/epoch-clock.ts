@@ -1,13 +1,13 @@
 /**
- * Derives epoch numbers from the wall clock, so that epochs and key versions are never reused after a
- * restore.
+ * Derives replication epoch numbers from the wall clock, so that epochs, and the key versions that contain
+ * them, are never reused.
  *
- * A cluster that is rolled back has no record of the epochs that it used in the meantime. To stay above them,
- * a controller converts the current time to an epoch number and starts counting there. It then allocates
- * epochs no faster than the clock advances.
+ * A cluster that is restored to an earlier state has no record of the epochs that it used after that state.
+ * Time keeps advancing, however. Each controller therefore starts counting at the current time, converted to
+ * an epoch number, and then limits its allocations to the rate of the clock.
  *
- * If the clock is far behind the stored epoch counter, a fixed offset is added to the clock (see
- * `initialEpochCounter`). If the clock was never set, epochs simply increase by one.
+ * See `initialEpochCounter` for clocks that are far behind. If the clock was never set, epochs simply
+ * increase by one.
  */
 import {
   wallClockToEpoch,
@@ -20,25 +20,31 @@ import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 
 /**
- * Maximum number of epochs that failovers may allocate ahead of the clock, which advances by 16 epochs per
- * second. Planned reconfigurations have the lower limit `plannedLeadMax`.
+ * Maximum amount by which a newly allocated epoch may exceed the epoch derived from the clock, which grows by
+ * 16 per second. This limit applies to failovers. Planned reconfigurations have the lower limit
+ * `plannedLeadMax`.
  */
 export const maxEpochsAheadOfClock = 1_024;
 const plannedLeadMax = epochsPerSecond;
 /**
- * Safety margin added to the highest epoch and ring version that the workers report when a lost ring
- * configuration is recovered. It covers values that were allocated but never reached a worker.
+ * Margin used when a lost ring configuration is rebuilt from the workers' reports. It is added to the highest
+ * reported epoch and ring version, because the previous controller may have allocated higher values that no
+ * worker received.
  */
 export const recoveryEpochSafetyMargin = 64;
 
 type Counters = Pick<RingRecord, 'version' | 'epochCounter'>;
 
 /**
- * Returns the value at which a controller starts counting epochs: the wall-clock time converted to an epoch
- * number, but at least `least`.
+ * Returns the epoch number at which a controller starts counting. It is the current time converted to an
+ * epoch number, but never less than `least`.
  *
- * If that number is more than `behindMax` below `least`, the clock is assumed to be behind. The number is
- * then raised in steps of `epochWrapSize`, so that epochs still grow with time.
+ * If the clock is far behind, the result would always be `least` and would not grow with time. In that case,
+ * `epochWrapSize` is added to the converted time until it is at least `least - behindMax`.
+ *
+ * @param least - The minimum result.
+ * @param wall - The current time, in milliseconds since the Unix epoch.
+ * @param behindMax - Number of epochs by which the clock may lag behind `least` without being adjusted.
  */
 export function initialEpochCounter(least: number, wall: number, behindMax: number): number {
   const clock = wallClockToEpoch(wall);
@@ -62,8 +68,11 @@ export function initialEpochAfterRestore(highest: number, wall: number): number 
  */
 export class EpochClock {
   /**
-   * The epoch and monotonic time at which this controller started counting epochs, or null if it has not
-   * started. `from` is the ring's epoch counter at that time.
+   * The starting point of this controller's epoch allocation, or null if it has not been set yet.
+   *
+   * - `from`: the epoch counter that was stored in the ring configuration.
+   * - `epoch`: the clock-derived epoch at which counting started.
+   * - `now`: the monotonic time at which counting started, in milliseconds.
    */
   private start: { from: number; epoch: number; now: number } | null = null;
   private readonly implausibleReporters = new Set<WorkerId>();
@@ -77,8 +86,9 @@ export class EpochClock {
   }
 
   /**
-   * Resets the starting point for epoch allocation. Call it when another controller has changed the ring
-   * configuration, or a stale copy has replaced it.
+   * Makes the next epoch allocation recompute its starting value from the clock and the stored epoch counter.
+   * Call it when another controller has changed the ring configuration, or when the configuration was
+   * replaced by an older copy.
    */
   restart(): void {
     this.start = null;
@@ -102,9 +112,10 @@ export class EpochClock {
   }
 
   /**
-   * Returns the version and epoch counter for a new or recovered ring configuration. Both exceed the highest
-   * values that workers have reported (`seen`). Call `restart` afterwards, because the epoch counter may jump
-   * far ahead.
+   * Returns the initial version and epoch counter for a ring configuration that is being created, or rebuilt
+   * after a loss. Call `restart` afterwards, because the epoch counter may jump far ahead.
+   *
+   * @param seen - The highest values that workers have reported. The results exceed them.
    */
   countersAbove(seen: Counters): Counters {
     const above = (highest: number) =>
@@ -113,18 +124,20 @@ export class EpochClock {
   }
 
   /**
-   * Returns whether `epoch` is one of the numbers that this controller skipped when it advanced the epoch
-   * counter to the current time. If a worker has promised such an epoch, the persisted ring configuration is
-   * outdated.
+   * Returns whether this controller skipped `epoch` when it advanced the stored epoch counter to match the
+   * clock. According to the stored ring configuration, no skipped epoch was ever used. If a worker reports
+   * one, that configuration is outdated.
    */
   isSkipped(epoch: number): boolean {
     return this.start !== null && epoch > this.start.from && epoch <= this.start.epoch;
   }
 
   /**
-   * Returns whether the highest epoch or ring version that a worker reports should be accepted. A value far
-   * above the known ones is rejected, so that one faulty worker cannot raise the counters. It is accepted
-   * once several workers report such values, because the controller's clock may be wrong.
+   * Returns whether to trust `highest`, the highest epoch or ring version that a worker reports.
+   *
+   * A value far above the expected range is rejected, so that one faulty worker cannot inflate the cluster's
+   * counters. If at least two workers report such values, they are accepted, because the controller's own
+   * clock may be wrong.
    */
   isPlausible(worker: WorkerId, highest: number, known: Counters | null): boolean {
     const counted = known === null ? 0 : Math.max(known.version, known.epochCounter);

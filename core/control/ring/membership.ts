@@ -1,6 +1,6 @@
 /**
- * Maintains the ring's member list, which holds the workers' addresses. It contains no store IDs, and
- * updating it never changes the identities of a partition's replicas.
+ * Maintains the list of workers and their network addresses in the ring configuration. Updating the list
+ * never changes which replicas a partition has.
  */
 import type { RingMember, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
@@ -13,7 +13,9 @@ export function toRingMember(expectation: ExpectedWorker): RingMember {
 }
 
 /**
- * Returns the addresses of all ring members and expected workers. The platform's address takes precedence.
+ * Returns the network address of every worker that is in the ring configuration or is expected to join it. If
+ * the address from Kubernetes or the local settings differs from the one in the ring configuration, the
+ * former is used.
  */
 export function workerAddresses(
   record: RingRecord | null,
@@ -76,8 +78,9 @@ export function withDesiredMembers(
 }
 
 /**
- * Returns whether a worker that has just made contact should be reported as back from a failure. Returns
- * false while the cluster is bootstrapping, and for a worker that is joining for the first time.
+ * Returns whether a worker that has just contacted the controller should be reported as recovered from a
+ * failure. Returns false while the cluster is being created, and for a worker that is joining for the first
+ * time.
  */
 export function hasWorkerRecovered(worker: WorkerRecord, record: RingRecord | null): boolean {
   if (worker.deadAt === null || record === null) return false;
@@ -91,9 +94,11 @@ export function replicaHostingWorkers(record: RingRecord): Set<WorkerId> {
 }
 
 /**
- * Returns a ring configuration in which a worker's new disk inherits the votes of its old disk, or null if
- * nothing changes. This is deliberately unsafe, and runs only when a mutation test disables the rule
- * `registration-keeps-identities`.
+ * Replaces the disk ID (`storeId`) of every voter in the ring configuration with the ID that its worker
+ * currently reports. Returns the updated configuration, or null if no ID differs.
+ *
+ * This is deliberately unsafe, because a new, empty disk then votes in place of the old one. It runs only in
+ * tests that disable the safety rule `registration-keeps-identities`.
  */
 function withReportedStores(record: RingRecord, workers: WorkerDirectory): RingRecord | null {
   const refreshed = <T extends { id: WorkerId; storeId: string }>(identity: T): T => {

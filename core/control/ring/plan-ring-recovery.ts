@@ -41,7 +41,10 @@ export type ReportedReplica = Pick<ReplicaReport, 'promisedEpoch' | 'syncedEpoch
  */
 export interface RingRecoveryResponse extends ReplicaIdentity {
   ring: RingRecord | null;
-  /** ID of the deployment in which its local store was last confirmed, or '' if unknown. */
+  /**
+   * ID of the deployment (Kvorum installation) whose controller last verified this worker's disk, or '' if
+   * unknown.
+   */
   home: string;
   /**
    * Whether the worker's disk may have been rolled back, in which case the promised epochs that it reports
@@ -60,8 +63,8 @@ export interface RingRecoveryInput {
   expected: readonly WorkerId[];
   home: string;
   /**
-   * The persisted ring configuration that was found to be outdated, or null if none is persisted. A
-   * controller may have made changes based on it.
+   * The ring configuration that is currently persisted and was found to be older than the workers' copies.
+   * Null if no ring configuration is persisted.
    */
   outdated: RingRecord | null;
 }
@@ -72,13 +75,13 @@ export interface RingRecoveryPlan {
   /** Workers that must still respond before the ring can be adopted. Empty if it can be adopted now. */
   missing: WorkerId[];
   /**
-   * If the cluster was moved to another deployment, the IDs of the deployments in which the workers' local
-   * stores were last used. Otherwise empty.
+   * IDs of the previous deployments (Kvorum installations) in which the workers' disks were used. Empty
+   * unless the cluster was moved to a new deployment.
    */
   homes: string[];
   /**
-   * Responses of the workers that count as part of the recovered cluster: their data belongs to the selected
-   * ring configuration, or they have stored no ring configuration.
+   * Responses of the workers that belong to the recovered cluster. A worker belongs to it if its stored ring
+   * configuration comes from that cluster, or if it has stored none.
    */
   holders: readonly RingRecoveryResponse[];
   /**
@@ -180,12 +183,12 @@ function listUncertainPartitions(
 }
 
 /**
- * Returns whether the partition's voters are certain to be on the same workers as in the recovered ring
- * configuration. A new voter must first promise a later epoch, so it is enough that no other worker has done
- * so.
+ * Returns whether ring recovery can be sure that no worker was added to a partition's voters after `ring` was
+ * written. A worker must promise a higher epoch before it becomes a voter. The function therefore checks that
+ * no worker outside the listed voters has made such a promise.
  *
- * A voter may have rejoined with a new disk since. That is safe: the next leader selection then needs all
- * other voters, which overlap every majority that included the new disk.
+ * A listed voter may have rejoined with a new disk in the meantime. That is safe: the next leader selection
+ * then consults all other voters, and every write quorum included at least one of them.
  */
 function hasKeptItsVoters(
   { voters }: PartitionRecord,
@@ -198,8 +201,10 @@ function hasKeptItsVoters(
 }
 
 /**
- * Returns whether a later configuration of the partition is ruled out by the workers' logs. That requires
- * that no replica has synced in a later epoch, and that at most one disk is missing, rolled back or wiped.
+ * Returns whether the workers' logs prove that a partition was not reconfigured after `ring` was written.
+ * Ring recovery accepts this proof if both conditions are met:
+ * - No replica has synced its log with a leader of a later epoch.
+ * - At most one worker's disk is missing, rolled back or wiped.
  */
 function hasNoLaterSync(
   { epoch, voters }: PartitionRecord,

@@ -50,12 +50,17 @@ interface WorkerResponse extends RestoreReport {
 }
 
 const requestIntervalMs = 1_000;
-/** Tolerance by which the controller's clock may be behind the backup's completion time. */
+/**
+ * Allowed clock skew when a backup is restored, in milliseconds. The restore waits if the controller's clock
+ * is earlier than the backup's completion time by more than this amount.
+ */
 const clockSlackMs = 60_000;
 /**
- * Amount by which epoch numbers grow in one day, since they are derived from the wall clock. A restore that
- * began more than a day ago is restarted with a new epoch, because the original cluster may have used higher
- * epochs since.
+ * Number of epochs that correspond to one day. Epoch numbers are derived from the wall clock, so they also
+ * indicate when a restore from a backup began.
+ *
+ * An unfinished restore that is older than one day starts over with a new epoch, because the backed-up
+ * cluster may have used higher epochs in the meantime.
  */
 const epochsPerDay = 86_400 * epochsPerSecond;
 
@@ -128,9 +133,12 @@ export class RestoredRingBuilder {
   }
 
   /**
-   * Returns the plan for restoring the backup, or a status message if no plan can be made yet (for example,
-   * because the clock is wrong). If the workers report restores in progress, the newest one is resumed, even
-   * if another controller started it.
+   * Plans the restore of the cluster from a backup: which worker loads which partitions, and in which epoch.
+   * If workers report unfinished restores, the plan continues the latest one, even if another controller
+   * started it.
+   *
+   * Returns a status message instead of a plan if the backup has not been located yet, or if the controller's
+   * clock is wrong.
    */
   private planFor(
     expected: readonly WorkerRecord[],

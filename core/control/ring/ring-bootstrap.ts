@@ -1,8 +1,9 @@
 /**
- * Bootstraps the initial ring, which is created only if the ring store is empty and no worker reports data.
+ * Creates the first ring configuration (the assignment of partitions to workers) of a new cluster. This
+ * happens only if no ring configuration is persisted and no worker reports data.
  *
- * It assigns voters to each partition in epoch 0, which is not a configuration and never serves requests. The
- * first real configuration is established by the regular reconfiguration procedure.
+ * Each partition gets its voters and the placeholder epoch 0, in which it serves no requests. The regular
+ * reconfiguration procedure then elects its first primary.
  */
 import type { Limits } from '../../limits.js';
 import { planPlacement } from '../../ring/placement.js';
@@ -120,9 +121,11 @@ export function buildInitialRing(
 }
 
 /**
- * Returns the highest epoch that predates a new or restored cluster. A replica that last synced in this epoch
- * or earlier is left over from another cluster. Returns 0 (unknown) for a ring configuration that was
- * recovered from the workers.
+ * Returns the epoch threshold for detecting data that an earlier cluster left on a disk. A replica whose log
+ * was last synced in this epoch or a lower one predates this cluster.
+ *
+ * The threshold is known only for a cluster that was just created or restored from a backup. Otherwise the
+ * result is 0.
  */
 export function staleEpochThreshold({ epochCounter, partitions }: RingRecord): number {
   const isNew = partitions.every(({ attempt }) => attempt === 0);

@@ -69,7 +69,10 @@ export class RingEditor {
     });
   }
 
-  /** Reinitializes the lost partitions if an administrator has confirmed exactly the current data loss. */
+  /**
+   * Performs unsafe recovery: reinitializes the partitions that have lost a majority of their disks. Does
+   * nothing unless an administrator has supplied the confirmation token that matches the current data loss.
+   */
   acceptLoss(view: PlannerInput): void {
     const loss = this.isAcceptingLoss ? null : findUnconfirmedDataLoss(view);
     if (loss === null || !matchesDataLossToken(loss, this.dependencies.confirmedLossToken())) return;

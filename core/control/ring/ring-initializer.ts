@@ -1,6 +1,7 @@
 /**
- * Produces a ring when the ring store has none or only an outdated copy: by bootstrapping a new cluster,
- * restoring from a backup, or recovering the ring from the workers.
+ * Creates a ring configuration (the assignment of partitions to workers) when the persisted one is missing or
+ * outdated. It bootstraps a new cluster, restores a cluster from a backup, or recovers the configuration from
+ * the workers' copies.
  */
 import type { RestoreFailure } from '../../backup/restore-message.js';
 import type { WorkerReportOf } from '../../protocol/messages/control-message.js';
@@ -58,12 +59,18 @@ export class RingInitializer {
     return new RingRecovery(options, this.workers, this.recoveries, this.emit);
   }
 
-  /** The data loss that an administrator can confirm to recover the ring, or null if there is none. */
+  /**
+   * Describes the data that may be lost if the ring configuration is recovered without the missing disks.
+   * Recovery continues once an administrator confirms this loss. Null if no confirmation is pending.
+   */
   get loss(): UnconfirmedDataLoss | null {
     return this.updater.absent ? this.recovery.loss : null;
   }
 
-  /** Records that the ring exists, regardless of who created it, and discards earlier recovery responses. */
+  /**
+   * Cancels any recovery of the ring configuration that is in progress, and discards the worker responses
+   * collected for it. Call this when a persisted ring configuration has been found.
+   */
   found(): void {
     if (this.recovery.isInProgress) this.recovery = this.nextRecovery();
   }

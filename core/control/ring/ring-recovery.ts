@@ -21,9 +21,9 @@ import { planRingRecovery, type RingRecoveryResponse } from './plan-ring-recover
 export type RingRecoveryStep =
   | { type: 'wait'; waitingFor: string }
   /**
-   * Persist `record` as the recovered ring configuration. Its version and epoch counter are the highest that
-   * were found. `homes` lists the IDs of the deployments from which the cluster was moved. `accepted` is the
-   * data loss that an administrator has confirmed, if any.
+   * Recovery is complete, and the caller must persist `record` as the new ring configuration. `homes` lists
+   * the IDs of the previous deployments if the cluster was moved. `accepted` is the data loss that an
+   * administrator confirmed to allow the recovery, or null.
    */
   | { type: 'adopt'; record: RingRecord; homes: string[]; accepted: UnconfirmedDataLoss | null };
 
@@ -38,8 +38,9 @@ export interface RingRecoveryOptions {
 interface WorkerResponse extends Pick<RingRecoveryResponse, 'id' | 'storeId' | 'ring'> {
   highestEpoch: number;
   /**
-   * Number of full replica reports that the worker had sent when this response arrived. Recovery waits for
-   * the next report, because the earlier ones may be outdated.
+   * Number of full heartbeats (those that list all replicas) received from the worker before this response.
+   * Ring recovery takes the replica states from a later full heartbeat, because the earlier ones may be
+   * outdated.
    */
   reportsBefore: number;
   replicas: RingRecoveryResponse['replicas'] | null;
@@ -135,8 +136,11 @@ export class RingRecovery {
   }
 
   /**
-   * Copies the worker's replica states into its recovery response, once it has sent a new full report. Later
-   * changes are irrelevant, because no reconfiguration can commit while the persisted ring is missing.
+   * Fills in `response.replicas` with the worker's replica states, for ring recovery. Does nothing until the
+   * worker has sent a full heartbeat after the response.
+   *
+   * The states are copied only once. Later changes do not matter, because no partition can be reconfigured
+   * while the persisted ring configuration is missing.
    */
   private takeReplicas(response: WorkerResponse): void {
     const worker = this.workers.get(response.id);

@@ -26,7 +26,7 @@ import { staleEpochThreshold } from './ring-bootstrap.js';
 export type RingChangeOutcome = 'swapped' | 'conflict' | 'unknown' | 'void';
 
 export interface RingChange {
-  /** Whether the change allocates an epoch. */
+  /** True if this change increments the ring configuration's epoch counter to reserve a new epoch number. */
   allocates?: boolean;
   /** Returns the changed ring, or null if the change's precondition is not met. Must not mutate `record`. */
   apply(record: RingRecord): RingRecord | null;
@@ -63,7 +63,7 @@ const staleRereadMs = 700;
 
 export class RingUpdater {
   record: RingRecord | null = null;
-  /** Whether the ring store has no ring, or only an outdated copy. */
+  /** True if the persisted ring configuration is missing or is known to be outdated. */
   absent = false;
   /**
    * The outdated copy in the ring store, which is to be replaced by the workers' ring. Null if there is none.
@@ -97,8 +97,9 @@ export class RingUpdater {
    */
   private readonly evidence = { version: 0, epoch: 0, worker: '' };
   /**
-   * ID of a worker whose promised epoch proves that the persisted ring configuration is outdated (see
-   * `EpochClock.isSkipped`), or '' if there is none.
+   * ID of a worker that has promised an epoch which, according to the persisted ring configuration, was never
+   * allocated. Such a promise proves that the persisted configuration is outdated. '' if there is no such
+   * worker. See `EpochClock.isSkipped`.
    */
   private promisedSkipped = '';
   /**
@@ -127,7 +128,10 @@ export class RingUpdater {
     return this.trusted ? this.confirmedAt : -Infinity;
   }
 
-  /** Whether the controller may act on the ring: it has been read, and no worker has anything newer. */
+  /**
+   * Whether the controller may base decisions on its cached ring configuration. True if the configuration has
+   * been loaded, no worker has reported a higher ring version or epoch, and the controller has not halted.
+   */
   get trusted(): boolean {
     return this.record !== null && !this.appearsStale && this.halted === '';
   }
@@ -158,8 +162,8 @@ export class RingUpdater {
   }
 
   /**
-   * Checks whether a worker's reported ring version or promised epochs show that the persisted ring
-   * configuration is outdated.
+   * Compares the ring version and the epochs in a worker's heartbeat with the persisted ring configuration.
+   * Higher values on the worker indicate that the persisted configuration is outdated.
    */
   observeReplicas(worker: WorkerRecord, now: number): void {
     const isProof = this.observePromises(worker, worker.ringVersion, [...worker.replicas.values()], now);
@@ -180,8 +184,11 @@ export class RingUpdater {
   }
 
   /**
-   * Records the highest epoch that a worker has promised. If the worker has sent no heartbeat yet, it may
-   * belong to a clone of the cluster, so an epoch that this cluster has not allocated is ignored.
+   * Compares the highest epoch that a worker has promised with the persisted ring configuration, to detect an
+   * outdated configuration.
+   *
+   * A worker that has sent no heartbeat yet might belong to a clone of this cluster. Its epoch is therefore
+   * ignored if it exceeds this cluster's epoch counter.
    */
   observeHighestPromise(worker: WorkerRecord, promisedEpoch: number, now: number): void {
     if (worker.runId === '' && promisedEpoch > (this.record?.epochCounter ?? Infinity)) return;

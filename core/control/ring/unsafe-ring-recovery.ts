@@ -24,8 +24,11 @@ export interface UnsafeRingRecoveryInput {
 }
 
 /**
- * Returns the data loss to offer for confirmation. Returns null if no disk is missing, if a missing disk may
- * still return, or if no worker has a ring.
+ * Describes the data that may be lost if the ring configuration is recovered without the missing disks. An
+ * administrator must confirm this loss before recovery continues.
+ *
+ * Returns null if no disk is missing, if a missing disk may still return, or if no worker has a copy of the
+ * ring configuration.
  */
 export function findRingRecoveryDataLoss(
   plan: RingRecoveryPlan,
@@ -56,8 +59,9 @@ function isGone(id: WorkerId, { workers, now, since, replacementDelayMs }: Unsaf
 }
 
 /**
- * Selects the surviving replicas from which a partition is reinitialized, most up-to-date first. Returns null
- * if no replica has any data. Such a partition is left to the normal handling of lost disks.
+ * Selects the new voters of a partition during unsafe recovery: the surviving replicas with the most recent
+ * logs, most recent first. Returns null if no intact replica has any data, in which case this recovery leaves
+ * the partition unchanged.
  */
 function planPartitionRecovery(
   ring: RingRecord,

@@ -81,7 +81,11 @@ function buildSummary(
   return { ...head, ...text, condition, counts: status.partitions };
 }
 
-/** Overrides the status message where the snapshot has more specific information. */
+/**
+ * Returns more specific status text for the status page in two cases: partitions are failing over, or the
+ * controller is waiting for the first heartbeats. Otherwise returns an empty object, so that the general
+ * status text is kept.
+ */
 function overrideMessage(
   partitions: PartitionSnapshot[],
   condition: ClusterHealth,
@@ -156,8 +160,9 @@ function partitionSnapshots(
 }
 
 /**
- * Returns the displayed state of a partition during a handover or voter replacement. The brief write pause is
- * not shown as a failure as long as all voters are up.
+ * Returns the state that the status page shows for a partition whose writes are paused for a planned change
+ * of its primary or voters. The state depends on how many voters are up, so the pause itself does not appear
+ * as a failure.
  */
 function stateWhilePaused(view: PlannerInput, record: PartitionRecord): PartitionSnapshot['state'] {
   const present = liveVoters(view, record).length;

@@ -35,8 +35,8 @@ export interface WorkerStatus extends WorkerOverview {
 
 export interface PartitionCounts extends PartitionStateCounts {
   /**
-   * Number of under-replicated partitions that are merely waiting to be reported in sync after a handover or
-   * voter replacement.
+   * Number of partitions that count as under-replicated only because their primary or voters have just
+   * changed. They have lost no replica, and are expected to report being in sync shortly.
    */
   settling: number;
 }
@@ -147,7 +147,10 @@ export function partitionState(view: PlannerInput, partition: number): Replicati
   return isFull ? 'fullyReplicated' : 'underReplicated';
 }
 
-/** Returns the number of voters that still have the partition, including those that are briefly down. */
+/**
+ * Returns the number of a partition's voters that are not considered permanently lost. A voter that is down
+ * but may still return is counted.
+ */
 function countIntactVoters(view: PlannerInput, record: PartitionRecord): number {
   return record.voters.filter((voter) => voterLossReason(view, voter) === '').length;
 }
@@ -209,7 +212,10 @@ function lossStatus(loss: UnconfirmedDataLoss | null): DataLossStatus | null {
   return { token: loss.code, partitions: numbers(loss.partitions), emptyPartitions, message: lossText(loss) };
 }
 
-/** Adds the option of confirming a data loss to the description of what the controller is waiting for. */
+/**
+ * Extends the status text `waitingFor` with the note that an administrator can unblock the cluster by
+ * confirming the data loss. Returns the text unchanged if `loss` is null.
+ */
 function withLossConfirmation(waitingFor: string | null, loss: DataLossStatus | null): string | null {
   if (loss === null) return waitingFor;
   const confirmation = `an administrator to confirm the data loss: ${loss.message}`;
@@ -290,7 +296,10 @@ export function buildClusterStatus(controllerView: ControllerStatusInput): Clust
   return { ...status, minRollbackVersion: minRollbackVersion(record), ...rejectionsOf(view.workers) };
 }
 
-/** Builds the status when there is no usable ring. */
+/**
+ * Builds the cluster status for a controller that has no usable ring configuration, because it is still
+ * starting or has halted.
+ */
 function statusWithoutRing(controllerView: ControllerStatusInput): ClusterStatus {
   const { topology, record, workers, halted, waitingFor } = controllerView;
   const unconfirmedDataLoss = lossStatus(controllerView.loss);

@@ -11,7 +11,10 @@ import type { WorkerDirectory } from '../workers/worker-directory.js';
 
 export interface ControllerStatusInput {
   now: number;
-  /** Topology of the initial ring, for use until a ring exists. */
+  /**
+   * The configured cluster ID, partition count and replication factor. The status reports these values until
+   * a ring configuration exists.
+   */
   topology: { clusterId: string; partitionCount: number; replicationFactor: number };
   record: RingRecord | null;
   /** Whether the ring store is known to have no ring. */
@@ -22,8 +25,8 @@ export interface ControllerStatusInput {
    */
   life: string;
   /**
-   * Number that increases whenever an administrator confirms a data loss, or 0 if that has never happened.
-   * The log archive uses it to keep the histories before and after a loss apart.
+   * Timeline number of the cluster's data. It starts at 0 and increases whenever an administrator confirms a
+   * data loss. Point-in-time recovery uses it to avoid mixing writes from before and after the loss.
    */
   branch: number;
   /**

@@ -50,7 +50,10 @@ export class OutOfSyncPartitionTracker {
     return now - (this.outOfSyncSince.get(partition) ?? now) < this.settleMs;
   }
 
-  /** Returns whether the primary may simply not have had time to report that it is serving. */
+  /**
+   * Returns whether a partition has lacked a serving primary for less than the grace period. During that
+   * period, a newly elected primary may already be serving although its heartbeat has not arrived yet.
+   */
   isAboutToServe(partition: number, now: number): boolean {
     return now - (this.notServingSince.get(partition) ?? now) < this.settleMs;
   }

@@ -31,7 +31,8 @@ export class PartitionHealthTracker {
   private withoutQuorum = 0;
 
   /**
-   * Updates the health of all partitions. Call it in every planning pass.
+   * Updates which partitions are unavailable, and queues a log event if more partitions lack a quorum than
+   * before. Call it each time the controller plans its next actions.
    *
    * @param absent - The partitions that lack a majority, with the reason.
    */

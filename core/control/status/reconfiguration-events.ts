@@ -28,7 +28,10 @@ export class ReconfigurationEventBatcher {
     group.tookMs = Math.max(group.tookMs, tookMs);
   }
 
-  /** Returns the events since the last call. `tookMs` is the duration of the slowest partition. */
+  /**
+   * Returns and clears the pending log events, one per group of partitions with the same reconfiguration
+   * outcome. An event's `tookMs` field is the longest reconfiguration time in its group, in milliseconds.
+   */
   take(): ReconfigurationEvent[] {
     const events = [...this.groups.values()].map(({ outcome, partitions, tookMs }): ReconfigurationEvent => {
       const { task, done, reason, epoch } = outcome;

@@ -31,8 +31,8 @@ export class ControllerStats {
   suspected = 0;
   lost = 0;
   /**
-   * For each worker, the time at which its connection last closed, and the process (store ID and boot count)
-   * that was connected.
+   * The most recent disconnect of each worker: when the connection closed, and which worker process (store ID
+   * and boot count) was connected.
    */
   private readonly ended = new Map<WorkerId, EndedBoot>();
   /** Time since which each partition that is failing over has had no primary. */

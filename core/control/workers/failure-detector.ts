@@ -76,7 +76,10 @@ export class FailureDetector {
     }
   }
 
-  /** Raises a suspicion and probes the worker, for example after a disconnect or a failed readiness check. */
+  /**
+   * Starts checking whether a worker has failed, by sending it a probe. Call this on a sign of failure, such
+   * as a closed connection or a failed readiness check. Does nothing if the worker is already declared dead.
+   */
   suspect(worker: WorkerRecord, now: number): void {
     if (worker.liveness === 'dead') return;
     let suspicion = this.suspicions.get(worker.id);
@@ -125,7 +128,9 @@ export class FailureDetector {
   }
 
   /**
-   * Probes a dead worker through relays, because it may be reachable by its peers but not by the controller.
+   * Asks other workers to forward a probe to a worker that was declared dead. That worker may still be
+   * running, with only its connection to the controller broken. At most one such attempt is made per
+   * `heartbeatTimeoutMs`.
    */
   private probeDeadWorker(worker: WorkerRecord, now: number): void {
     if (now - (this.requestedAt.get(worker.id) ?? -Infinity) < this.limits.heartbeatTimeoutMs) return;
@@ -140,7 +145,10 @@ export class FailureDetector {
     }
   }
 
-  /** Returns up to `relaysMax` live workers that report a connection to this worker. */
+  /**
+   * Returns the IDs of up to `relaysMax` workers that can forward a probe to `worker`. Each of them is alive
+   * and is connected to both the controller and `worker`.
+   */
   private relays(worker: WorkerRecord): WorkerId[] {
     const live = this.workers.all().filter(({ connected, liveness }) => connected && liveness === 'alive');
     const relays = live.filter(({ id, peers }) => id !== worker.id && peers.get(worker.id) === true);

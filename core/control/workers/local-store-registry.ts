@@ -36,13 +36,14 @@ export class LocalStoreRegistry {
   private stores: WorkerDiskRecord[] = [];
   private homes: string[] = [];
   /**
-   * Whether the list of the cluster's deployment IDs is known to be complete. That is the case once the ring
-   * metadata has been read or written.
+   * Whether `homes`, the list of deployments (Kvorum installations) in which this cluster has run, is
+   * complete. It becomes true once the metadata stored with the ring configuration has been read or written.
    */
   private knowsDeployments = false;
   /**
-   * ID of the cluster incarnation. It changes when the ring configuration is created or recovered, or is
-   * moved to a new deployment. It is '' until the ring metadata is first read or written.
+   * ID of the cluster's current incarnation. A new incarnation begins when the ring configuration is created,
+   * is recovered from the workers, or is moved to another deployment. '' until the persisted ID has been
+   * loaded or a new one assigned.
    */
   life = '';
   /** Confirmed data losses, by partition. */
@@ -59,8 +60,9 @@ export class LocalStoreRegistry {
   ) {}
 
   /**
-   * Merges the metadata that was persisted with the ring configuration into this registry, as if the workers
-   * had reported it.
+   * Loads the metadata that is persisted with the ring configuration into this registry: known worker disks,
+   * deployment IDs and confirmed data losses. If the registry already knows a disk, the more recent state is
+   * kept.
    */
   inherit(metadata: RingMetadata | null): void {
     this.life = metadata?.life ?? this.life;
@@ -103,8 +105,11 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Records a partition's data loss if an administrator has confirmed it. This must happen in the ring update
-   * that confirms the loss, because later updates raise the partition's `attempt` epoch.
+   * Adds a partition to `losses` if its record shows that an administrator has confirmed a data loss. The
+   * entry stores `record.attempt`, the epoch of the latest reconfiguration attempt.
+   *
+   * Call this in the ring update that confirms the loss, because later updates overwrite `record.attempt`
+   * with a higher epoch.
    */
   private recordLoss(partition: number, record: PartitionRecord): void {
     const code = record.primary.storeId;
@@ -113,8 +118,8 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Number that increases with each confirmed data loss. Backups taken under a lower number cannot be rolled
-   * forward to the cluster's current state.
+   * Timeline number of the cluster's data. It increases whenever an administrator confirms a data loss.
+   * Point-in-time recovery cannot replay writes of the current timeline onto a backup from an earlier one.
    */
   get branch(): number {
     return [...this.losses.values()].reduce((sum, { epoch }) => sum + epoch + 1, 0);
@@ -135,8 +140,9 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Records a worker's report about its local store. Returns whether the persisted ring must be reread before
-   * the local store can be verified.
+   * Records a worker's report about its local store (its database files). Returns true if this is the first
+   * report since the worker started and the worker is not yet allowed to vote. The caller must then reread
+   * the persisted ring configuration, so that the files can be checked for a rollback.
    */
   recordReport(worker: WorkerRecord, report: StoreReport, now: number): boolean {
     const before = worker.store;
@@ -191,8 +197,9 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Trusts the local stores that remain after an administrator has confirmed a data loss, even if they looked
-   * stale, and instructs all workers to trust them too.
+   * Clears the suspicion against disks that looked rolled back but that unsafe recovery has chosen as voters.
+   * An administrator has confirmed the data loss, so the current state of these disks is accepted as their
+   * latest. All workers are instructed to accept it too.
    */
   private trustSurvivors({ partitions }: RingRecord): void {
     const named = partitions.filter(isDataLossConfirmed).flatMap(({ voters }) => voters);
@@ -224,9 +231,10 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Returns whether a worker's data is left over from another cluster. That requires a local store that this
-   * cluster does not know. The store must also be older than this cluster, or have a higher ring version than
-   * this cluster.
+   * Returns whether a worker's disk contains data left over from another cluster. That is the case if this
+   * cluster has no record of the disk, and one of the following applies:
+   * - Its replicas were last synced in an epoch from before this cluster was created.
+   * - Its ring version is higher than this cluster's.
    */
   private isLeftOver({ id, storeId, ringVersion, replicas }: WorkerRecord, record: RingRecord): boolean {
     const synced = Math.max(0, ...[...replicas.values()].map(({ syncedEpoch }) => syncedEpoch));
@@ -257,9 +265,9 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Returns whether a worker's reports can be trusted to show that the persisted ring configuration is
-   * outdated. The worker's local store must host a replica of this cluster, and must not have been used by a
-   * clone.
+   * Returns whether the controller may use a worker's reports as proof that the persisted ring configuration
+   * is outdated. The ring configuration must list the worker's disk as hosting a replica. The disk must also
+   * not have been used in a clone of this cluster, whose versions and epochs are unrelated.
    */
   isEvidence({ id, storeId, runId, store }: WorkerRecord, record: RingRecord): boolean {
     if (!hostsAnyReplica(record, { id, storeId })) return false;
@@ -281,9 +289,9 @@ export class LocalStoreRegistry {
 }
 
 /**
- * Returns whether the ring configuration is known to be the latest. That is the case if a quorum of each
- * partition's voters has been checked for newer promised epochs. If a newer configuration existed, one of
- * these voters would have revealed it.
+ * Returns whether the workers' reports prove that no newer ring configuration than `record` exists. For each
+ * partition, a quorum of voters must have had their promised epochs compared with `record`. Any later
+ * reconfiguration would have left a higher promised epoch on at least one voter in that quorum.
  */
 function isConfirmedByVoters(record: RingRecord, workers: WorkerDirectory): boolean {
   return record.partitions.every(({ voters }) => {

@@ -36,8 +36,8 @@ export interface WorkerRecord {
   /** Whether the worker has reported all its replicas since it last started. */
   complete: boolean;
   /**
-   * Whether the epochs that the worker has promised were checked against the ring configuration, to detect an
-   * outdated ring.
+   * Whether the controller has compared this worker's promised epochs with the persisted ring configuration
+   * since the worker started. The comparison detects an outdated ring configuration.
    */
   compared: boolean;
   /** Number of complete replica reports received. */
@@ -53,11 +53,14 @@ export interface WorkerRecord {
    * time of the first such report from the worker's current process.
    */
   store: { report: WorkerReportOf<'store'>; lastSeenAt: number } | null;
-  /** Reason why the store is not trusted and will not get a vote, or '' if there is none. */
+  /**
+   * Reason why this worker's disk is not trusted, such as a suspected rollback, or '' if there is none. The
+   * replicas on an untrusted disk may not vote.
+   */
   distrustReason: string;
   /**
-   * Reason why the worker's local store must be replaced although it can still vote, or '' if no replacement
-   * is needed.
+   * Reason why this worker's database files are scheduled for replacement, or '' if they are not. Unlike
+   * `distrustReason`, it does not stop the worker's replicas from voting in the meantime.
    */
   retirement: string;
   /** Whether the store belongs to a clone of this cluster or to an earlier cluster. */
@@ -70,8 +73,8 @@ export interface WorkerRecord {
   /** Time at which the worker was declared dead, or null if it is not dead. */
   deadAt: number | null;
   /**
-   * True if the worker was declared dead after it had been in contact with this controller. A dead worker
-   * that was never in contact may simply not have started yet.
+   * True if this controller had received messages from the worker before declaring it dead. This
+   * distinguishes a failed worker from a worker that has not started yet.
    */
   missed: boolean;
   /** Evidence on which the worker was declared dead: a refused connection, or probe timeouts. */
@@ -83,7 +86,9 @@ export interface WorkerRecord {
   graceUntil: number;
 }
 
-/** Returns the initial values of the fields that describe one worker process, and are reset on a restart. */
+/**
+ * Returns the initial values of the `WorkerRecord` fields that must be reset whenever the worker restarts.
+ */
 function initialBootState() {
   return {
     runId: '',
@@ -183,7 +188,8 @@ export function isFromCurrentBoot(worker: WorkerRecord, storeId: string, bootCou
 }
 
 /**
- * Records the worker's current store and boot. If they have changed, the state of the old boot is discarded.
+ * Records the disk ID (`storeId`) and boot count that a worker reports. If either has changed, the worker has
+ * restarted, so all state reported by its previous process is reset.
  */
 export function recordWorkerIdentity(worker: WorkerRecord, storeId: string, bootCount: number): void {
   if (worker.storeId === storeId && worker.bootCount === bootCount) return;
@@ -198,7 +204,10 @@ export function recordWorkerContact(worker: WorkerRecord, via: WorkerId | null, 
   worker.deadAt = null;
 }
 
-/** Merges a heartbeat with all replicas or only the changed ones. Returns whether anything has changed. */
+/**
+ * Updates the controller's record of a worker from a heartbeat. A full heartbeat replaces all replica states,
+ * and an incremental one updates only the listed replicas. Returns whether the worker's state has changed.
+ */
 export function mergeHeartbeat(
   worker: WorkerRecord,
   heartbeat: WorkerReportOf<'heartbeat'>,
@@ -234,7 +243,10 @@ function summary(worker: WorkerRecord): string {
   return [worker.runId, worker.ringVersion, worker.leaving, worker.diskFull, worker.complete].join();
 }
 
-/** Returns whether the worker is alive or only suspected, and runs with this trusted local store. */
+/**
+ * Returns whether the replica given by `identity` is up. Its worker must be `alive` or `suspected`, must
+ * still use the disk `identity.storeId`, and that disk must not be distrusted.
+ */
 export function isWorkerUp(worker: WorkerRecord | undefined, identity: ReplicaIdentity): boolean {
   if (worker?.storeId !== identity.storeId || worker.distrustReason !== '') return false;
   return worker.liveness === 'alive' || worker.liveness === 'suspected';

@@ -26,11 +26,14 @@ export interface ChangeFeedReadRequest {
 }
 
 export type ChangeFeedReadOutcome =
-  /** `through` is the position up to which all committed entries have now been returned. */
+  /**
+   * A successful read of a partition's log. The response covers all committed entries up to the log position
+   * `through`, so the next read resumes after that position.
+   */
   | { type: 'found'; entries: readonly Entry[]; through: Version }
   /**
-   * The change feed cannot resume, because the requested log position has been compacted or was reused by
-   * another epoch.
+   * The read cannot resume from the requested log position. Either the entries after it have been compacted,
+   * or the log now has a different entry (from another epoch) at that position.
    */
   | { type: 'gone' }
   | NotAppliedOutcome;

@@ -42,9 +42,15 @@ import {
 export const maxReportedQuarantinedStores = 64;
 const identityFields = { id: identifierCodec, storeId: identifierCodec };
 const identity = struct(identityFields);
-/** Fields that address a request to one boot (process start) of a local store. */
+/**
+ * Message fields that identify the worker process for which a controller command is intended: the ID of its
+ * database files (`storeId`) and the ID of the process start (`runId`).
+ */
 const addressedBoot = { storeId: identifierCodec, runId: identifierCodec };
-/** Fields that identify the local store and the boot from which a report comes. */
+/**
+ * Message fields that identify the worker process that sent a report: the ID of its database files
+ * (`storeId`) and the number of times it has started with them (`bootCount`).
+ */
 const reportingBoot = { storeId: identifierCodec, bootCount: safeIntegerCodec };
 
 /** Codec for the ring configuration. */
@@ -90,11 +96,11 @@ const fence = struct({
 });
 
 /**
- * Controller command that makes a worker the leader of the listed partitions in `epoch`. The leader syncs a
- * majority of `voters` with its log, and serves clients only once the ring lists it as primary.
+ * Controller command that makes a worker the leader of the listed partitions in `epoch`. The leader copies
+ * its log to a majority of `voters`. It serves clients only after the ring configuration lists it as primary.
  *
- * Each item contains the log position for which the controller chose this leader. The worker rejects the item
- * if its log has changed since.
+ * The controller chose this worker based on its log, so each item repeats that log's state (`syncedEpoch` and
+ * `lastSeq`). The worker rejects an item if its log has changed since.
  */
 const lead = struct({
   requestId: safeIntegerCodec,
@@ -108,8 +114,9 @@ const lead = struct({
 });
 
 /**
- * Starts a primary handover: pause writes, wait until `target` has the whole log, stop serving reads, and
- * release the read leases.
+ * Controller command that prepares a primary to transfer its role to the replica `target`. The primary pauses
+ * writes and waits until `target` has the whole log. It then stops serving reads and releases its read
+ * leases.
  */
 const pauseWrites = struct({
   requestId: safeIntegerCodec,
@@ -135,31 +142,37 @@ const compared = struct({
   distrustReason: ascii(256),
   /** True if the local store never belonged to this cluster. It may hold the only copy of its data. */
   isOfAnotherCluster: boolean,
-  /** Partitions that were reset by an unsafe recovery, each with its last epoch before the reset. */
+  /**
+   * The partitions that were reinitialized after an administrator confirmed a data loss. `epoch` is the
+   * partition's last epoch before it was reinitialized.
+   */
   losses: list(struct({ partition: u16, epoch: safeIntegerCodec }), maxRecordedDataLosses),
 });
 /**
- * Commands the worker to quarantine an untrusted local store and to create a new one. Sent only when every
- * partition has an in-sync quorum without it.
+ * Controller command that makes a worker quarantine its untrusted database files (move them aside) and start
+ * over with empty ones. Sent only when every partition has a quorum of in-sync replicas on other workers.
  */
 const quarantine = struct({ ...addressedBoot, reason: ascii(256) });
 /**
- * Controller command to delete a worker's replicas of the listed partitions. It is sent only after the
- * configuration of `epoch` has removed the replica and has an in-sync quorum. The worker ignores an item
- * until it has received that configuration.
+ * Controller command to delete a worker's replicas of the listed partitions. Each item's `epoch` identifies
+ * the partition configuration that removed the replica.
+ *
+ * The controller sends the command only after a quorum of the remaining replicas is in sync. The worker
+ * ignores an item until it has received the configuration with that epoch.
  */
 const remove = struct({ ...addressedBoot, items: partitionListCodec({ epoch: safeIntegerCodec }) });
 
 /**
- * Commands the worker to delete the quarantined files with this number. Sent only when the disk is low on
- * space and every partition has an in-sync quorum on other workers.
+ * Controller command to delete one set of quarantined database files, identified by the `number` in their
+ * file names. Sent only when the worker's disk is low on space and every partition has a quorum of in-sync
+ * replicas on other workers.
  */
 const deleteQuarantined = struct({ ...addressedBoot, number: u32 });
 
 /**
- * Controller command that makes workers trust the listed disks again although they were rolled back. Each
- * item gives the boot (process start) and write position to accept as the disk's latest state. Sent after an
- * administrator has confirmed the data loss.
+ * Controller command that makes a worker trust the listed disks again, although they were rolled back to an
+ * earlier state. Each item describes a disk's current state, which becomes the baseline for future rollback
+ * checks. Sent after an administrator has confirmed the data loss.
  */
 const trustBoots = struct({
   stores: list(struct({ id: identifierCodec, ...bootIdentityFields, position: safeIntegerCodec }), 1_024),
@@ -209,8 +222,8 @@ export const replicaReportCodec = struct({
   /** True if the replica is the serving primary, according to the worker's copy of the ring configuration. */
   serving: boolean,
   /**
-   * If the replica is a leader, the state of its followers and learners. `caughtUp` means that a follower is
-   * synced in the leader's epoch and has only a small lag.
+   * If this replica is the partition's leader, the replication progress of each follower and learner.
+   * `caughtUp` is true if that replica's log matches the leader's and is only slightly behind.
    */
   followers: list(struct({ ...identityFields, caughtUp: boolean, lag: safeIntegerCodec }), 32),
   /** True if a table row or log entry is corrupt and the replica has not been rebuilt yet. */
@@ -248,11 +261,11 @@ const store = struct({
    */
   home: identifierCodec,
   /**
-   * The write position of the local store. It only increases, so a lower value than previously reported
-   * reveals a disk rollback.
+   * A counter that increases as the worker writes to its log file. It never decreases, so a value lower than
+   * an earlier report shows that the disk was rolled back.
    */
   position: safeIntegerCodec,
-  /** The most recent boots, ending with the current one. */
+  /** The worker's most recent process starts, oldest first. The last item is the running process. */
   runs: bootHistoryCodec,
   /** True if a controller has verified the local store. */
   votes: boolean,
@@ -277,7 +290,10 @@ const fenced = struct({
   ...bootIdentityFields,
   /** Why the whole fence was rejected, or '' if it was not. */
   refused: ascii(128),
-  /** The latest boot that this worker has recorded for each local store of each peer. */
+  /**
+   * For each disk of another worker, the latest process start that the sender has seen. The controller uses
+   * this list to detect disks that were rolled back.
+   */
   peerRuns: list(struct({ id: identifierCodec, ...bootIdentityFields }), 4_096),
   items: partitionListCodec({
     /**
@@ -288,7 +304,10 @@ const fenced = struct({
     syncedEpoch: safeIntegerCodec,
     lastSeq: safeIntegerCodec,
     commitSeq: safeIntegerCodec,
-    /** The positions that peers have acknowledged as durable. */
+    /**
+     * For each other replica of the partition, the log position that it has acknowledged to the sender as
+     * written to disk.
+     */
     acks: list(struct({ ...identityFields, epoch: safeIntegerCodec, seq: safeIntegerCodec }), 32),
   }),
 });
@@ -318,8 +337,9 @@ const leading = struct({
 });
 
 /**
- * Confirms that writes are paused, the target is in sync and the read leases are released. On failure,
- * `refused` gives the reason.
+ * A primary's response to `pauseWrites`, during a planned change of primary. It confirms that writes are
+ * paused, that the successor has the whole log, and that the read leases are released. If a partition failed
+ * to reach that state, its `refused` field gives the reason.
  */
 const writesPaused = struct({
   requestId: safeIntegerCodec,

@@ -24,8 +24,9 @@ export interface LogRangeReadRequest {
 
 export type LogRangeReadOutcome =
   /**
-   * `entries` is the first part of the requested range, limited to `bytesMax` bytes. The replica's log covers
-   * the positions in (`baseSeq`, `lastSeq`].
+   * The result of reading a range of log entries. `entries` starts at the beginning of the range, and may end
+   * early because of the request's size limit. The responding replica has the entries after `baseSeq`, up to
+   * and including `lastSeq`.
    */
   { type: 'found'; entries: readonly Entry[]; baseSeq: number; lastSeq: number } | NotAppliedOutcome;
 

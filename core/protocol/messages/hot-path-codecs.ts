@@ -268,7 +268,7 @@ function readVersion(reader: Reader): OptionalVersion {
 
 type Precondition = PeerMessageOf<'forwardWrite'>['precondition'];
 
-/** Encoding of the common case: no precondition and no version list. */
+/** Wire value that marks a forwarded write as unconditional, which is the common case. */
 const noCondition = 0;
 const unconditional: Precondition = { type: 'none', versions: null };
 

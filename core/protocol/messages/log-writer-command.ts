@@ -6,16 +6,25 @@
 import type { LocalStoreId, ReplicaIdentity } from '../../ring/ring-record.js';
 import type { Entry } from '../wire/log-entry.js';
 
-/** The first log position of an epoch. Lists are ordered by epoch, and `firstSeq` never decreases. */
+/**
+ * The log position (`firstSeq`) at which an epoch begins in a partition's log. In a list of these records,
+ * epochs are in ascending order and `firstSeq` never decreases.
+ */
 export interface EpochStart {
   epoch: number;
   firstSeq: number;
 }
 
-/** The latest boot that this worker has seen for one local store of a peer. */
+/**
+ * The latest process start of another worker that this worker has seen, for one of that worker's disks. It is
+ * used to detect a rollback of that disk.
+ */
 export interface PeerBootRecord extends ReplicaIdentity {
   bootCount: number;
-  /** Random ID of the boot. A stale disk shows up as a known boot count with a different ID. */
+  /**
+   * Random ID of the process start. A disk that was rolled back repeats an earlier `bootCount` with a
+   * different `runId`, which reveals the rollback.
+   */
   runId: string;
 }
 
@@ -23,7 +32,7 @@ export interface PeerBootRecord extends ReplicaIdentity {
 export interface BootRecord {
   bootCount: number;
   runId: string;
-  /** The write position of the local store when the process started. See `ReplicationLogStore.position`. */
+  /** Value of the log file's write counter (`ReplicationLogStore.position`) when the process started. */
   startPosition: number;
 }
 
@@ -34,7 +43,10 @@ export interface AcknowledgedPosition extends ReplicaIdentity {
 }
 
 export type LogWriterCommand =
-  /** Promises an epoch, and creates the replica if it does not exist. Rejected below the current promise. */
+  /**
+   * Persists the replica's promise to reject leaders with an epoch lower than `epoch`. Creates the replica if
+   * it does not exist. The command fails if the replica has already promised a higher epoch.
+   */
   | { type: 'promise'; partition: number; epoch: number }
   /**
    * Appends entries to a partition's log. The first entry must directly follow the last stored one. `epoch`
@@ -42,11 +54,15 @@ export type LogWriterCommand =
    */
   | { type: 'append'; partition: number; epoch: number; entries: Entry[] }
   /**
-   * Atomically makes a log match the leader's: truncates it after `cutTo`, appends `entries`, and stores
-   * `epoch` and `epochStarts`. Rejected if a higher epoch was promised.
+   * Atomically makes a replica's log match the leader's. It deletes the entries after `cutTo`, appends
+   * `entries`, and stores `epoch` and `epochStarts`. The command fails if the replica has promised a higher
+   * epoch.
    *
-   * With `snapshot`, the whole log is replaced, and starts after `snapshot.atSeq` (which equals `cutTo`).
-   * Without it, `epoch` must be new to this log, because a log is never truncated within an epoch.
+   * If `snapshot` is set, the whole log is replaced. The new log starts after `snapshot.atSeq`, which equals
+   * `cutTo`.
+   *
+   * If `snapshot` is null, the log must not have been synced in `epoch` before, because a leader's entries
+   * are never truncated during its own epoch.
    */
   | {
       type: 'sync';
@@ -58,15 +74,17 @@ export type LogWriterCommand =
       snapshot: { number: number; atSeq: number } | null;
     }
   /**
-   * Records commit positions and peer acknowledgements. They are not urgent and are written with the next
+   * Persists, for each listed partition, the commit position (`seq`) and the log positions that other
+   * replicas have acknowledged (`acks`). This data is not urgent, so it is written along with the next
    * transaction.
    */
   | { type: 'note'; commits: { partition: number; seq: number; acks: AcknowledgedPosition[] }[] }
   /** Compacts the log up to and including `throughSeq`. */
   | { type: 'trim'; partition: number; throughSeq: number }
   /**
-   * Deletes a replica's log, but keeps its promised epoch. Rejected if that epoch is above `recordEpoch`, the
-   * epoch of the configuration that removed the replica.
+   * Deletes the log of a replica that was removed from its partition. `recordEpoch` is the epoch of the
+   * configuration that removed the replica. The command fails if the replica has since promised a higher
+   * epoch. The promised epoch itself stays on disk.
    */
   | { type: 'delete'; partition: number; recordEpoch: number }
   /**
@@ -77,9 +95,15 @@ export type LogWriterCommand =
   /** Stores the latest ring configuration in its binary encoding. */
   | { type: 'ring'; version: number; bytes: Uint8Array }
   | { type: 'peerRun'; run: PeerBootRecord }
-  /** Records the longest read lease duration ever used. */
+  /**
+   * Persists the longest read lease duration that this worker has used, in milliseconds. After a restart, the
+   * worker uses it to wait until the leases that it granted earlier have expired.
+   */
   | { type: 'lease'; leaseMs: number }
-  /** Records that a controller has verified the local store. `home` is the ID of the current deployment. */
+  /**
+   * Persists that a controller has verified this worker's database files. `home` is the ID of the deployment
+   * (Kvorum installation) in which the worker runs.
+   */
   | { type: 'home'; home: string };
 
 /** The result of a log command. `refused` means that a check inside the transaction failed. */
@@ -101,18 +125,21 @@ export interface RecoveredReplica {
   commitSeq: number;
   /** Position of the last entry applied to the table. */
   appliedSeq: number;
-  /** Log time of the last entry applied to the table, or 0 if it is unknown. */
+  /**
+   * Timestamp of the last log entry that was applied to the key-value table, in milliseconds on the
+   * partition's clock. 0 if it is unknown.
+   */
   appliedLogTime: number;
   /** The entries after `appliedSeq`. */
   tail: Entry[];
   /**
-   * True if the log was discarded because of corruption. The replica responds to no fence until it has been
-   * rebuilt.
+   * True if the replica's log was discarded because it was corrupt. Until the replica has been rebuilt, it
+   * takes no part in leader selection: it does not respond to the controller's fence requests.
    */
   lostLog: boolean;
   /**
-   * If `lostLog` is set, the position of the last log entry that was applied to the table, and thus
-   * committed. Otherwise 0.
+   * If the log was discarded as corrupt (`lostLog`), the position of the last entry that had been applied to
+   * the table. All entries up to that position are known to be committed. 0 if the log is intact.
    */
   leftSeq: number;
   /** Total size of the entries in the log on disk when it was opened. */
@@ -130,7 +157,10 @@ export interface RecoveredLocalStore {
    */
   leaseMs: number;
   ring: Uint8Array | null;
-  /** The deployment ID under which a controller last confirmed the local store, or '' if none has. */
+  /**
+   * ID of the deployment (Kvorum installation) whose controller last verified these database files, or '' if
+   * no controller has verified them.
+   */
   home: string;
   /** The most recent boots, ending with the current one. */
   runs: BootRecord[];

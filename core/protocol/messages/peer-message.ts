@@ -47,7 +47,7 @@ export const epochStartsCodec = list(struct({ epoch: safeIntegerCodec, firstSeq:
  */
 const append = struct({
   ...partitionEpoch,
-  /** The position that precedes the first entry. */
+  /** Sequence number of the log entry that directly precedes the entries in this message. */
   previousSeq: safeIntegerCodec,
   commitSeq: safeIntegerCodec,
   /**
@@ -77,8 +77,8 @@ const ack = struct({
   round: safeIntegerCodec,
   sentAt: timeCodec,
   /**
-   * Duration of the granted read lease in milliseconds, or 0 for none. The grantor starts counting no earlier
-   * than its receipt of the request.
+   * Duration of the read lease that the follower grants to the leader, in milliseconds, or 0 for no lease. On
+   * the follower's clock, the lease starts when the leader's request arrives, or later.
    */
   leaseMs: u32,
   durableSeq: safeIntegerCodec,
@@ -113,8 +113,8 @@ const report = struct({
   /** True if the replica is synced in this epoch but needs a snapshot to replace its corrupt table. */
   wantsSnapshot: boolean,
   /**
-   * A snapshot that the sender has received completely and stored durably, but not installed yet, because it
-   * needs the log entries that follow it.
+   * A snapshot that the sender has already downloaded and stored on disk, if any. The sender cannot install
+   * it until the leader sends the log entries after `atSeq`.
    */
   staged: optional(struct({ number: safeIntegerCodec, atSeq: safeIntegerCodec })),
 });
@@ -138,18 +138,20 @@ const sync = struct({
 
 const releaseLeases = struct(partitionEpoch);
 /**
- * Request from a replica that is about to be deleted. It asks the primary how far their logs match, so that
- * the deletion cannot lose committed entries.
+ * Request that a replica sends to the primary before the replica is deleted. It asks for the last position at
+ * which their two logs match. The replica uses the response to check that it has no committed entry that the
+ * primary lacks.
  */
 const leftOut = struct({ ...partitionEpoch, epochStarts: epochStartsCodec, lastSeq: safeIntegerCodec });
 /**
- * The leader's response to a replica whose log ends at `lastSeq`: both logs are identical up to `throughSeq`.
+ * Message in which the leader tells a replica that their logs are identical up to and including `throughSeq`.
+ * `lastSeq` repeats the end of the log that the replica reported.
  */
 const shared = struct({ ...partitionEpoch, lastSeq: safeIntegerCodec, throughSeq: safeIntegerCodec });
 
 /**
- * Leader to receiver: offers a snapshot of the table at `atSeq`, when the log alone cannot bring the receiver
- * in sync.
+ * Message in which the leader offers a replica a snapshot of the partition's data as of log position `atSeq`.
+ * Sent when the replica cannot catch up from log entries alone.
  */
 const snapshotOffer = struct({ ...snapshotId, atSeq: safeIntegerCodec });
 const snapshotPull = struct({ ...snapshotId, chunk: u32 });
@@ -208,11 +210,15 @@ const readReply = struct({
 });
 
 /**
- * Message that tells a peer the last of its boots (process starts) that the sender knows. If the peer has no
- * record of that boot, its disk was rolled back.
+ * Message that lets the receiver check its own disk for a rollback. It identifies the receiver's latest
+ * process start that the sender has seen. If that start is missing from the history on the receiver's disk,
+ * the disk was rolled back.
  */
 const remembered = struct(bootIdentityFields);
-/** Notifies the receiver that its local store acknowledged `seq` in `epoch` but no longer has that entry. */
+/**
+ * Message in which a leader tells a follower that the follower's disk has lost data. The follower
+ * acknowledged log entry `seq` in `epoch`, but its log no longer contains that entry.
+ */
 const lostEntries = struct({ ...partitionEpoch, seq: safeIntegerCodec });
 
 /** A message relayed to or from a worker that the controller cannot reach directly. */
@@ -274,7 +280,10 @@ const accessVersion = struct({ version: safeIntegerCodec });
 
 /** Keepalive. Sent on an idle connection, so that the absence of messages indicates a failure. */
 const alive = struct({});
-/** The sender's ring version. A receiver with a newer ring responds with it. */
+/**
+ * Message that announces the version of the sender's ring configuration. If the receiver has a newer
+ * configuration, it sends that configuration back.
+ */
 const ringVersion = struct({ version: safeIntegerCodec });
 const ring = struct({ payload: entryBytesCodec });
 
@@ -330,7 +339,10 @@ export const helloCodec = struct({
   ...bootIdentityFields,
   /** Process ID, for diagnostics. 0 if it would be meaningless to other processes. */
   pid: u32,
-  /** The latest boot of the other side that the sender has recorded, if any. */
+  /**
+   * The receiver's latest process start that the sender has seen, if any. The receiver uses it to check
+   * whether its own disk was rolled back.
+   */
   seen: optional(struct(bootIdentityFields)),
 });
 export type HandshakeHello = CodecValue<typeof helloCodec>;

@@ -36,14 +36,17 @@ export interface PartitionRangeRead {
   range: KeyRange;
   wanted: RangeProjection;
   isReverse: boolean;
-  /** Maximum number of keys. For a count, the approximate number of keys to scan. */
+  /**
+   * Maximum number of keys to return. If the read only counts keys, this is the approximate number of keys to
+   * scan.
+   */
   limit: number;
   /** Maximum total size of the values, in bytes. At least one row is returned regardless. */
   bytesMax: number;
   consistency: Consistency;
   /**
-   * All partitions from which the same key range is being read in this event loop iteration. The storage
-   * layer uses this hint to read them with one query.
+   * Optimization hint: the partitions from which the caller is about to read the same key range. The storage
+   * layer can then read all of them with one query.
    */
   together?: readonly number[];
 }
@@ -125,11 +128,17 @@ export const rangeRequestCodec = struct({
   end: optional(boundCodec),
   wanted: stringEnum(['keys', 'values', 'count']),
   isReverse: boolean,
-  /** `limit` and `bytesMax` apply to all partitions together. */
+  /**
+   * Maximum number of rows in the response. Like `bytesMax`, it limits the total across all requested
+   * partitions.
+   */
   limit: u32,
   bytesMax: u32,
   consistency: consistencyCodec,
-  /** The common prefix and the level separator. An empty delimiter requests a flat listing. */
+  /**
+   * The prefix that all listed keys share. Keys that contain `delimiter` after this prefix are grouped into
+   * one row, like a directory. An empty `delimiter` disables grouping.
+   */
   prefix: boundCodec,
   delimiter: bytes(maxDelimiterBytes),
 });

@@ -3,15 +3,18 @@ import type { PeerBootRecord, BootRecord } from '../messages/log-writer-command.
 import { isRuleEnabled } from '../../safety-rules.js';
 
 /**
- * Prefix with which a worker marks its `distrustReason` as non-urgent: its local store must be replaced, but
- * keeps voting until the controller revokes its vote.
+ * Prefix of a `distrustReason` in a worker's report. It means that the worker's database files must be
+ * replaced, but that its replicas may keep voting until the controller removes them.
  *
- * A prefix is used because a released message format cannot gain a field. Controllers of release 0.2.0 give
- * it no special meaning.
+ * This flag is encoded as a prefix because fields cannot be added to a released message format. Controllers
+ * of release 0.2.0 treat the prefix as ordinary text.
  */
 export const retiringStoreReasonPrefix = 'retiring: ';
 
-/** The last known state of a local store: its latest boot and its durable position. */
+/**
+ * The last observed state of a worker's disk, used to detect a rollback. It consists of the worker's latest
+ * process start (`bootCount` and `runId`) and the write counter of its log file (`position`).
+ */
 export interface LastKnownBoot {
   bootCount: number;
   runId: string;
@@ -35,7 +38,9 @@ export function detectStaleDisk(lastKnown: LastKnownBoot, runs: readonly BootRec
 }
 
 /**
- * Returns whether a boot is consistent with a boot history: it is listed, or predates the oldest listed boot.
+ * Checks a previously observed process start, `run`, against `runs`, the history of process starts on a
+ * worker's disk. Returns true if the history contains `run`, or if `run` is too old to still be listed. False
+ * indicates that the disk was rolled back.
  */
 export function isBootInHistory(
   run: Pick<PeerBootRecord, 'bootCount' | 'runId'>,

@@ -24,13 +24,16 @@ import { isRuleEnabled } from '../../safety-rules.js';
 export type Capability = 'cfg' | 'rpo' | 'idem' | 'tx' | `format${number}`;
 
 /**
- * Capabilities that are advertised only for compatibility with release 0.2.0. Every supported release has
- * them, but 0.2.0 still checks them before it sends commands or assigns partitions to a process. Keep them
- * for as long as a rolling upgrade from 0.2.0 is supported.
+ * Feature flags that every process advertises only for compatibility with release 0.2.0. All supported
+ * releases have these features. However, release 0.2.0 sends commands or assigns partitions to a process only
+ * if it advertises the flags. Keep them as long as rolling upgrades from 0.2.0 are supported.
  */
 const baselineCapabilities = ['orders', 'format2', 'ask', 'backup', 'acl'];
 
-/** The capabilities of this release, in addition to the baseline. */
+/**
+ * The optional protocol features that this release advertises to other processes, in addition to
+ * `baselineCapabilities`.
+ */
 export const localCapabilities: readonly Capability[] = ['cfg', 'rpo', 'idem', 'tx'];
 
 const separator = '.';

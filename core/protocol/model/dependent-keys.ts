@@ -44,15 +44,19 @@ export function parseDependentKey(name: Uint8Array, owner: Uint8Array): Uint8Arr
   return name.slice(3 + owner.length);
 }
 
-/** The range of all internal keys that record dependencies between keys. */
+/**
+ * The key range that contains all internal records for cascading deletes. These records list the keys that
+ * are deleted together with each owner key.
+ */
 export const allDependentRecordsRange: KeyRange = {
   start: Uint8Array.of(0, byOwner),
   end: Uint8Array.of(0, byOwner + 1),
 };
 
 /**
- * Returns the additional keys that a transaction must read to make `key` a dependent of `owner`, so that both
- * are deleted together. The result excludes `key` and its expiry record.
+ * Returns the keys that a transaction must read before it makes `key` a dependent of `owner` (so that
+ * deleting `owner` also deletes `key`). The caller must also read `key` and its expiry record, which are not
+ * in the list.
  */
 export function keysToAttachDependent(key: Uint8Array, owner: Uint8Array): Uint8Array[] {
   return [owner, expiryRecordKey(owner), dependentsMarkerKey(owner), dependentsMarkerKey(key)];

@@ -23,7 +23,10 @@ const byDeadline = 0x74;
  * A decoded expiry record, which stores when a key expires. It applies only while the key has this `version`.
  */
 export interface ExpiryRecord {
-  /** Expiry time in log time, in milliseconds. */
+  /**
+   * Time at which the key expires, in milliseconds on the partition's clock (the clock that timestamps its
+   * log entries).
+   */
   at: number;
   ttlMs: number;
   version: Version;
@@ -40,8 +43,8 @@ export function isInternalKey(key: string): boolean {
 }
 
 /**
- * Returns the data key that an internal key belongs to and shares a partition with. A data key is returned
- * unchanged.
+ * Extracts the user's key from an internal bookkeeping key, such as the key of an expiry record. The user's
+ * key determines the partition of both. If `name` is not an internal key, it is returned unchanged.
  */
 export function internalKeyToDataKey(name: Uint8Array): Uint8Array {
   if (name[0] !== 0) return name;
@@ -68,8 +71,9 @@ export function expiryIndexKey(at: number, key: Uint8Array): Uint8Array {
 }
 
 /**
- * An internal key that never exists, so deleting it is a no-op. Every log entry needs at least one change,
- * and an entry that only records the current time uses this deletion.
+ * A dummy key for log entries whose only purpose is to record the current time. Every log entry must contain
+ * at least one change, so such an entry deletes this key. The key never exists, so the deletion has no
+ * effect.
  */
 export const clockTickPlaceholderKey = expiryIndexKey(0, new Uint8Array(0));
 

@@ -18,8 +18,8 @@ export interface JobRecord extends Omit<ExpiryRecord, 'owner'> {
   /** Number of deliveries so far, including the current one. */
   attempts: number;
   /**
-   * The parameters of the job's current claim. Null if the job is not claimed, or was claimed through a
-   * worker of release 0.2.0.
+   * The queue name length and retry policy that were recorded when a consumer claimed the job. Null if the
+   * job is not claimed, or if a worker of release 0.2.0 recorded the claim.
    */
   delivery: JobDelivery | null;
 }
@@ -31,13 +31,17 @@ export interface JobDelivery {
   policy: RetryPolicy;
 }
 
-/** How long the attempt count of an available job is kept if no consumer claims the job: 14 days. */
+/**
+ * How long a job queue keeps the number of delivery attempts of a job that no consumer claims again, in
+ * milliseconds (14 days).
+ */
 export const jobAttemptCountRetentionMs = 14 * 86_400_000;
 const attemptsKind = 0x61;
 
 /**
- * Returns the placeholder key whose expiry record stores the attempt count of an unclaimed job. The
- * placeholder key itself is never written.
+ * Returns the internal key name under which a job queue tracks the delivery attempts of an unclaimed job. No
+ * value is stored under this name. The attempt count is stored in the name's expiry record, so that it
+ * expires like a TTL.
  */
 export function jobAttemptsExpiryName(job: Uint8Array): Uint8Array {
   return buildInternalKey(attemptsKind, '', job);
@@ -58,7 +62,10 @@ export function parseJobRecord(value: Uint8Array): JobRecord {
   return { ...deadline, attempts, delivery: queueBytes === undefined ? null : { queueBytes, policy } };
 }
 
-/** Converts a job record to the expiry record that stores it. */
+/**
+ * Converts a job's claim or attempt count to the format in which it is stored, a TTL expiry record. The
+ * job-specific fields are joined with spaces and put in the record's `owner` field.
+ */
 export function toExpiryRecord({ attempts, delivery, ...deadline }: JobRecord): ExpiryRecord {
   if (delivery === null) return { ...deadline, owner: String(attempts) };
   const { maxAttempts, retryAfterMs, maxRetryAfterMs } = delivery.policy;
@@ -67,8 +74,9 @@ export function toExpiryRecord({ attempts, delivery, ...deadline }: JobRecord): 
 }
 
 /**
- * Returns whether a job's record marks it as delayed, as opposed to claimed by a consumer. Returns false for
- * records of release 0.2.0, which does not distinguish the two.
+ * Returns true if a job is unavailable because it is delayed, and false if a consumer has claimed it. The
+ * argument is the expiry record that makes the job unavailable. Release 0.2.0 stored delays and claims alike,
+ * so its records always give false.
  */
 export function isJobDelayRecord({ owner: extra }: ExpiryRecord): boolean {
   return extra?.includes(' ') === false;

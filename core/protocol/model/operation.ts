@@ -41,17 +41,24 @@ export interface WriteOperation {
   keyText?: string;
   /** The decoded `value` of a transaction. */
   transaction?: Transaction;
-  /** True if the partition may contain dependent keys. Checked when a key is deleted or expires. */
+  /**
+   * If true, the primary checks whether the key has dependent keys (keys that must be deleted together with
+   * it) before it deletes or expires the key. The check is skipped for partitions that are known to have no
+   * dependent keys.
+   */
   mayHaveDependents?: boolean;
   /**
-   * If true, the reads of a transaction return only versions, without values or content types. This keeps the
-   * log entry and the idempotency record small.
+   * If true, the reads in a transaction return only versions, without values or content types. This keeps the
+   * stored result small.
    *
-   * A primary of release 0.2.0 (without the `tx` capability) returns the values anyway. The flag is ignored
-   * when a retry is compared with the original request.
+   * A primary of release 0.2.0 ignores this flag and returns the values. A request that differs from an
+   * earlier one only in this flag still counts as a retry of it.
    */
   headOnly?: boolean;
-  /** A capability that the primary needs for this write. The write is never forwarded to one without it. */
+  /**
+   * A protocol feature that the primary must support to execute this write. The write is not forwarded to a
+   * primary whose release lacks the feature.
+   */
   capability?: Capability;
 }
 
@@ -67,8 +74,9 @@ export interface WriteTimestamps {
 
 export type WriteOutcome =
   /**
-   * The write is durable on a commit quorum. `created` means that the key did not exist before, and
-   * `replayed` that the outcome comes from an idempotency record.
+   * The write succeeded and is stored durably on a quorum of replicas. `created` is true if the key did not
+   * exist before. `replayed` is true if the request was a retry and this is the stored outcome of the
+   * original write.
    */
   | {
       type: 'applied';
@@ -83,13 +91,19 @@ export type WriteOutcome =
        * enabled.
        */
       times?: WriteTimestamps;
-      /** The encoded result of a transaction. On a retry, it is empty if it was too large to store. */
+      /**
+       * The encoded result, if the write is a transaction. An idempotent retry returns the stored result of
+       * the original request, or an empty array if that result was too large to store.
+       */
       result?: Uint8Array;
     }
   | { type: 'preconditionFailed'; current: Version | null }
   /** A delete of a key that does not exist. */
   | { type: 'absent' }
-  /** A transaction that changed nothing. The result contains the reason or the rows that it read. */
+  /**
+   * The outcome of a transaction that wrote nothing, because it was read-only or was rejected. `result` is
+   * the encoded transaction result, with the rows that were read or the reason for the rejection.
+   */
   | { type: 'unchanged'; result: Uint8Array }
   | NotAppliedOutcome
   | { type: 'unknown'; reason: string };
@@ -145,7 +159,10 @@ export interface ReadOperation {
 export type Operation = ReadOperation | WriteOperation;
 
 export type ReadOutcome =
-  /** `valueBytes` is the size of the value, which `row` may omit for a `headOnly` read. */
+  /**
+   * The key exists. `valueBytes` is the size of its value in bytes. It is set even for a `headOnly` read, in
+   * which `row` may omit the value.
+   */
   | { type: 'found'; row: Row; valueBytes: number; partition: number; staleMs: number | null }
   | { type: 'missing'; partition: number; staleMs: number | null }
   | NotAppliedOutcome;

@@ -25,8 +25,9 @@ const jobKeyEnd = /(0\d{15})(?:\.[\da-z-]{1,21})?$/;
  */
 export const maxQueueNameBytes = expiringKeyBytesMax - 2 * (seqDigits + 1);
 /**
- * Maximum duration of a job claim, in seconds. Obsolete claim records remain until they expire, so long
- * claims would let them accumulate.
+ * Maximum time for which a consumer can claim a job, in seconds. The internal record of a claim can stay on
+ * disk until the claim would have expired, even if the job is finished earlier. The limit keeps such records
+ * from accumulating.
  */
 export const claimSecondsMax = 86_400;
 /** The longest delay of a new job: 365 days. */
@@ -36,7 +37,10 @@ const deadLetterSegment = '~dead/';
 const deadLetterSuffix = /~[\da-z]+-[\da-z]+$/;
 const claimKind = 0x63;
 
-/** The `toKeyString` prefix of all claim records. The job's key follows it. */
+/**
+ * Key prefix of the internal records that store consumers' claims on jobs, as a string with one character per
+ * byte. A record's key is this prefix followed by the job's key.
+ */
 export const claimRecordPrefix = toKeyString(jobClaimRecordKey(new Uint8Array(0)));
 
 /** Converts a `toKeyString` string back to bytes. */
@@ -45,8 +49,8 @@ export function keyStringToBytes(text: string): Uint8Array {
 }
 
 /**
- * Returns the placeholder key whose expiry record stores a consumer's claim on a job. The placeholder key
- * itself is never written.
+ * Returns the internal key name under which a job queue tracks a consumer's claim on a job. No value is
+ * stored under this name. The claim is stored in the name's expiry record, so that it expires like a TTL.
  */
 export function jobClaimExpiryName(job: Uint8Array): Uint8Array {
   return buildInternalKey(claimKind, '', job);
@@ -122,8 +126,8 @@ export function belongsToQueue(queue: string, key: string): boolean {
 }
 
 /**
- * Returns the key at which a scan of a queue continues. That is `from`, unless `from` lies among the queue's
- * dead-lettered jobs, which are skipped.
+ * Returns the key at which a scan for jobs in `queue` should continue. If `from` is inside the queue's
+ * dead-letter key range, the result is the end of that range. Otherwise the result is `from`.
  */
 export function skipDeadLetters(queue: string, from: string): string {
   const prefix = queue + deadLetterSegment;
@@ -131,8 +135,9 @@ export function skipDeadLetters(queue: string, from: string): string {
 }
 
 /**
- * Returns the key to which a job is dead-lettered. The suffix is the version of the move, so a job never
- * replaces an earlier one that had the same key.
+ * Returns the key under which a failed job is stored in the dead-letter queue. The key ends with the epoch
+ * and sequence number of the write that moves the job. This suffix keeps the job from overwriting an earlier
+ * dead-lettered job with the same original key.
  */
 export function deadLetterKey(job: Uint8Array, queueBytes: number, { epoch, seq }: Version): Uint8Array {
   const text = toKeyString(job);

@@ -17,5 +17,8 @@ export interface DelimiterGrouping {
 export type RangeQuery = Omit<PartitionRangeRead, 'together'> & DelimiterGrouping;
 
 export type RangeResult =
-  /** If the page is full, `next` is the position at which the next page starts. */
+  /**
+   * The result of a range query: one page of rows, or the reason why the query was not executed. If the page
+   * is full, its `next` field is the key at which the next page starts.
+   */
   ({ type: 'found' } & RangeChunk) | NotAppliedOutcome;

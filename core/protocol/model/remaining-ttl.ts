@@ -6,10 +6,11 @@ import { formatExpiryRecord, parseExpiryRecord } from './expiry.js';
 import type { RangeRow } from '../messages/range-read.js';
 
 /**
- * Returns an expiry record with its expiry time replaced by the remaining TTL, in milliseconds.
- *
- * @param row - The expiry record as stored.
- * @param logTime - Null if this worker no longer leads the partition. The full TTL is then reported.
+ * Returns a copy of a stored expiry record in which the absolute expiry time is replaced by the remaining
+ * TTL, in milliseconds.
+ * @param row - The row that contains the expiry record.
+ * @param logTime - The current time on the partition's clock, or null if this worker no longer leads the
+ *   partition. If null, the key's full TTL is reported.
  */
 export function withRemainingTtl(row: RangeRow, logTime: number | null): RangeRow {
   const deadline = parseExpiryRecord(row.value);

@@ -28,8 +28,10 @@ export function backoffMs({ retryAfterMs, maxRetryAfterMs }: RetryPolicy, attemp
 }
 
 /**
- * Encodes a policy as the value of a `claim` operation. The default policy is the empty value that release
- * 0.2.0 sends, so a retried claim has the same fingerprint whichever worker receives it.
+ * Encodes a job retry policy for the `value` field of a `claim` operation.
+ *
+ * The default policy is encoded as an empty array, which is also what release 0.2.0 sends. A repeated claim
+ * request thus has the same bytes on workers of either release, and is recognized as an idempotent retry.
  */
 export function encodeRetryPolicy(policy: RetryPolicy): Uint8Array {
   const fields = Object.keys(defaultRetryPolicy) as (keyof RetryPolicy)[];

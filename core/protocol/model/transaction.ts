@@ -22,7 +22,7 @@ import {
   type CodecValue,
 } from '../wire/wire.js';
 
-/** The data format that transactions require. */
+/** The minimum data format version that a cluster must have enabled to accept transactions. */
 export const transactionDataFormat = 2;
 /** Maximum number of conditions, of operations and of reads in one transaction. */
 export const transactionItemsMax = 1_000;
@@ -73,7 +73,10 @@ const operation = struct({
   key: keyCodec,
   contentType: shortTextCodec,
   value: entryBytesCodec,
-  /** For an increment, the amount to add. `min` and `max` are inclusive bounds on the result. */
+  /**
+   * The numeric argument of the operation. For an increment, it is the amount to add, and `min` and `max` are
+   * inclusive bounds on the sum. For other operations, see `type`.
+   */
   by: timeCodec,
   min: optional(timeCodec),
   max: optional(timeCodec),
@@ -104,7 +107,10 @@ const row = struct({
 export type TransactionRow = CodecValue<typeof row>;
 
 const resultCodec = struct({
-  /** `done`, or why nothing was applied. */
+  /**
+   * `done` if the transaction succeeded. Any other value is the reason why it was rejected without changing
+   * anything, such as `condition` for a failed precondition.
+   */
   outcome: stringEnum(['done', 'condition', 'notNumber', 'outOfBounds', 'tooLarge', 'noOwner']),
   /**
    * The numeric results of the operations, in their order:
@@ -175,15 +181,18 @@ export function transactionReadSet({ conditions, operations, reads }: Transactio
 }
 
 /**
- * Error code for a transaction that deletes an owner key and also reads a key that would be deleted with that
- * owner. The code is returned in the result's `numbers`, with the outcome `noOwner`, because release 0.2.0
- * could not decode a new outcome.
+ * Error code for a transaction that reads a key which the same transaction would remove by a cascading
+ * delete.
+ *
+ * The result has the outcome `noOwner` and carries this code in `numbers`. The error has no outcome value of
+ * its own, because release 0.2.0 could not decode a new value.
  */
 export const readsDeletedDependentCode = 1;
 
 /**
- * Returns the additional keys that a `release`, `defer` or `redrive` operation reads: the job's attempt
- * count, or the key that a dead-lettered job returns to.
+ * Returns the keys that a job queue operation must read in addition to the job's own key.
+ * - `release` and `defer` read the job's attempt count.
+ * - `redrive` moves a dead-lettered job back to its original key, so it reads that key and its expiry record.
  */
 export function keysReadByJobOperation({ type, key }: TransactionOperation): Uint8Array[] {
   if (type === 'release' || type === 'defer') return [jobAttemptCountKey(key)];
@@ -192,9 +201,9 @@ export function keysReadByJobOperation({ type, key }: TransactionOperation): Uin
 }
 
 /**
- * Returns whether an operation may act on a consumer's claim on a job, in which case the claim record must be
- * read. That applies to `release` and `defer`, and to an `expire` that is the transaction's only operation (a
- * renewal).
+ * Returns whether a transaction operation may modify a consumer's claim on a job, so that the stored claim
+ * must be read first. `release` and `defer` end a claim. `expire` can renew a claim, but only if it is the
+ * transaction's only operation.
  */
 function mayBeClaimed({ type }: TransactionOperation, operations: readonly TransactionOperation[]): boolean {
   return type === 'release' || type === 'defer' || (type === 'expire' && operations.length === 1);

@@ -6,8 +6,8 @@
 const float = new Float64Array(1);
 const floatBytes = new Uint8Array(float.buffer);
 /**
- * The index in `floatBytes` of the most significant byte, and the increment that leads to the next less
- * significant one. Both depend on the byte order of the host.
+ * Constants for visiting the bytes of `floatBytes` in big-endian order on any host. Start at index `top`, and
+ * add `step` (1 or -1) to get to the next byte.
  */
 const [top, step] =
   new Uint8Array(Uint16Array.of(1).buffer)[0] === 1 ? ([7, -1] as const) : ([0, 1] as const);
@@ -44,9 +44,11 @@ export function getFloat64AsInteger(bytes: Uint8Array, at: number): number {
 }
 
 /**
- * Returns the same number in V8's small integer (Smi) representation, if it fits. Values read from a
- * `Float64Array`, and results computed from them, are heap numbers. Storing one in a field changes that
- * field's representation in all objects of the same shape, and deoptimizes the code that uses them.
+ * Returns `value` unchanged numerically, but lets V8 store it as a small integer (Smi) if it fits.
+ *
+ * This is a performance optimization. V8 represents numbers read from a `Float64Array` as doubles, even if
+ * they are integers. Assigning a double to a field that has only held small integers makes V8 deoptimize the
+ * code that uses the field.
  */
 export function toV8SmallInteger(value: number): number {
   const whole = value | 0;

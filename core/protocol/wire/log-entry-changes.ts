@@ -44,8 +44,8 @@ const packed = struct({
 });
 
 /**
- * Encodes the value of a multi-change entry. Each key may occur only once. A result larger than
- * `maxStoredResultBytes` is omitted.
+ * Encodes the key changes and the result of a transaction as the value of one log entry. Each key may occur
+ * only once in `changes`. `result` is omitted if it is larger than `maxStoredResultBytes`.
  */
 export function encodeLogEntryChanges(
   changes: readonly Omit<LogEntryChange, 'version'>[],
@@ -94,7 +94,10 @@ function byKey(entry: Entry): ReadonlyMap<string, LogEntryChange> {
   return changes;
 }
 
-/** Returns an entry's change to `changedKey`. The entry must change that key. */
+/**
+ * Returns the put or delete that a log entry applies to `changedKey`. The caller must already know that the
+ * entry changes this key.
+ */
 export function findKeyChange(entry: Entry, changedKey: string): LogEntryChange {
   const found = isMultiKeyEntry(entry) ? byKey(entry).get(changedKey) : decodeLogEntryChanges(entry)[0];
   assert(found !== undefined, 'the entry must change the requested key');

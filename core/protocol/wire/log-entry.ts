@@ -45,7 +45,10 @@ export const entryKinds = { put: 1, delete: 2, changes: 3 } as const;
 export type EntryKind = keyof typeof entryKinds;
 
 export const entryHeaderBytes = 40;
-/** Data format of single-key entries, which every release can read. It is used whenever an entry fits it. */
+/**
+ * Format version of log entries that change a single key. Every release can read this format, so the newer
+ * format is used only for entries that need it.
+ */
 export const singleKeyEntryFormat = 1;
 /** Data format of multi-change entries. */
 export const multiKeyEntryFormat = 2;
@@ -71,8 +74,9 @@ export interface EntryContent {
   /** The ID of the entry's idempotency record (see `../model/idempotency.ts`); '' if it has none. */
   idempotencyKey: string;
   /**
-   * Checksum of the write request (see `requestDigest`), used to recognize a retry. 0 if the ID of the
-   * idempotency record already contains a hash of the request.
+   * Checksum of the write request (see `requestDigest`). It distinguishes a retry from a different request
+   * that reuses the idempotency key. 0 if `idempotencyKey` already includes a hash of the request, which
+   * serves the same purpose.
    */
   digest: number;
   value: Uint8Array;

@@ -29,13 +29,14 @@ const resyncEveryMs = 2_000;
 /** How long a partition ignores snapshot offers after a transfer ran out of disk space, in milliseconds. */
 const diskFullBackoffMs = 5_000;
 /**
- * Maximum pause between snapshot chunks, in milliseconds: half of the leader's idle timeout for a transfer.
+ * Maximum time that a rate-limited follower waits before it requests the next snapshot chunk, in
+ * milliseconds. It is half the time after which the leader aborts an idle transfer.
  */
 const chunkPauseMsMax = 5_000;
 
 type PartitionEpoch = Pick<PeerMessageOf<'sync'>, 'partition' | 'epoch'>;
 
-/** A replica and its log sync in progress. */
+/** A replica that is catching up with its leader, and the progress of that catch-up. */
 interface ActiveSync {
   replica: Replica;
   receiver: FollowerSyncState;
@@ -67,7 +68,10 @@ export class FollowerCatchUp {
     private readonly applier: LogEntryApplier,
   ) {}
 
-  /** Starts reconciling the log after a message from a leader whose epoch is above the log's synced epoch. */
+  /**
+   * Starts bringing a replica's log in sync with a new leader. Call this when a message arrives from a leader
+   * whose epoch is higher than the epoch in which the log was last synced.
+   */
   startSync(replica: Replica, epoch: number, leader: WorkerId): void {
     const { now, limits } = this.context;
     const known = replica.receiver;
@@ -82,7 +86,10 @@ export class FollowerCatchUp {
     if (replica.durablePromise >= epoch || !isRuleEnabled('promise-first')) this.promised(replica);
   }
 
-  /** Requests a snapshot from the leader to replace a corrupt table, although the log is in sync. */
+  /**
+   * Requests a snapshot from the leader to replace this replica's corrupt key-value table. The replica's log
+   * is already in sync, and only the table needs repair.
+   */
   wantResync(replica: Replica, epoch: number, leader: WorkerId): void {
     const known = replica.receiver;
     const timeoutMs =
@@ -98,7 +105,10 @@ export class FollowerCatchUp {
     return { epoch, leader, reported: false, progressAt, cutTo: 0, buffered: [], bufferedBytes: 0, snapshot };
   }
 
-  /** Reports the log to the leader. Call this when a promise has become durable. */
+  /**
+   * Sends the new leader a description of this replica's log, so that the leader can determine which entries
+   * to send. Call this once the replica's promise of the leader's epoch is on disk.
+   */
   promised(replica: Replica): void {
     const { receiver } = replica;
     if (receiver === null || receiver.reported) return;
@@ -190,8 +200,9 @@ export class FollowerCatchUp {
   }
 
   /**
-   * Returns the log entries that follow a snapshot, for a replica that replaces only its table. Returns null
-   * if the snapshot is so old that these entries are no longer in memory.
+   * Returns the log entries to keep after a snapshot replaces a replica's corrupt table. If the local log
+   * extends beyond the snapshot, these are its own later entries. Otherwise they are the `buffered` entries
+   * from the leader. Returns null if the required local entries are no longer in memory.
    */
   private ownLogAfter(replica: Replica, snapshot: IncomingSnapshot, buffered: Entry[]): Entry[] | null {
     return snapshot.atSeq >= replica.log.lastSeq ? buffered : replica.log.slice(snapshot.atSeq);
@@ -287,8 +298,9 @@ export class FollowerCatchUp {
   }
 
   /**
-   * Starts syncing a follower's log without a change of epoch. This is needed when the leader has already
-   * compacted the entries that the follower lacks. Returns null if the replica is busy or in another epoch.
+   * Starts a catch-up for a follower that is already in the leader's epoch, but has fallen so far behind that
+   * the leader has compacted the missing entries. Returns the new catch-up state, or null if the replica is
+   * busy or is in another epoch.
    */
   private receiverWithin(from: WorkerId, message: PartitionEpoch): ActiveSync | null {
     const replica = this.context.replicas.get(message.partition);
@@ -355,8 +367,8 @@ export class FollowerCatchUp {
   }
 
   /**
-   * Declines a snapshot for lack of disk space. Requesting an out-of-sequence chunk makes the leader abort
-   * the transfer immediately.
+   * Declines a snapshot because this worker lacks disk space. To decline, the replica deliberately requests
+   * the wrong chunk number, which makes the leader abort the transfer immediately.
    */
   private declineSnapshot(replica: Replica, receiver: FollowerSyncState, snapshot: IncomingSnapshot): void {
     replica.snapshotRetryAt = this.context.now + diskFullBackoffMs;

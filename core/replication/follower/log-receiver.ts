@@ -92,7 +92,10 @@ export class LogReceiver {
     if (!replica.stalled && !replica.deleting) this.persistPromise(replica);
   }
 
-  /** Appends the entries that extend the local log. The message must be from the replica's synced epoch. */
+  /**
+   * Appends the new entries in a leader's `append` message to the local log, and acknowledges them once they
+   * are on disk. The log must have been synced with this leader, in the message's epoch.
+   */
   private appendEntries(from: WorkerId, message: Append, replica: Replica): void {
     replica.allSeq = Math.max(replica.allSeq, message.allSeq);
     // Until this epoch's sync is durable it can still fail, and the log would revert to one that diverges
@@ -164,7 +167,10 @@ export class LogReceiver {
     if (wantsLease) recordLeaderCommit(replica, this.context.now);
   }
 
-  /** Acknowledges a message without new entries immediately, with the current durable position. */
+  /**
+   * Acknowledges an `append` message that adds no entries, such as a heartbeat. The acknowledgement is sent
+   * immediately, and contains the position of the last log entry on disk.
+   */
   private acknowledgeInOrder(from: WorkerId, message: Append, replica: Replica): void {
     if (replica.log.durable.syncedEpoch !== message.epoch) return;
     this.acknowledge(from, message, replica, replica.log.durable.lastSeq);

@@ -21,7 +21,8 @@ import type { ReadHandler } from './reads.js';
 type KnownEpochs = Pick<PartitionLog, 'epochStarts' | 'durable' | 'lastSeq'>;
 
 /**
- * Maximum number of concurrent log reads from disk. Replica catch-up also reads from there and has priority.
+ * Maximum number of concurrent disk reads of the replication log for watches and version history. The limit
+ * leaves disk capacity for sending log entries to lagging replicas.
  */
 const diskReadsMax = 32;
 

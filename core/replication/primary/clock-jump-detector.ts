@@ -17,19 +17,24 @@ import { dropReadLeases } from './read-lease.js';
 /** Drops read leases when the local clocks diverge from each other or fall behind a peer's clock. */
 export class ClockJumpDetector {
   /**
-   * The wall clock minus the monotonic clock, in milliseconds, when read leases were last dropped. Null until
-   * the clocks are first compared.
+   * Baseline offset between the wall clock and the monotonic clock, in milliseconds. If the current offset
+   * deviates too far from it, read leases are dropped and the baseline is reset. Null before the first
+   * measurement.
    */
   private gapMs: number | null = null;
   /**
-   * The wall clock minus the monotonic clock, in milliseconds, at the time of the last clock jump that the
-   * metrics counted.
+   * Baseline offset between the wall clock and the monotonic clock for the `clockJumps` metric, in
+   * milliseconds. If the current offset deviates too far from it, a jump is counted and the baseline is
+   * reset.
    */
   private countedGapMs = 0;
 
   constructor(private readonly context: ReplicaContext) {}
 
-  /** Compares the two clocks. Called at the start of each step. */
+  /**
+   * Drops all read leases if the offset between the wall clock and the monotonic clock has changed by more
+   * than half of `readLeaseMarginMs`. Called at the start of each step of the replica state machine.
+   */
   compare(at: ClockReading): void {
     const { readLeaseDurationMs, readLeaseMarginMs } = this.context.limits;
     const gap = at.wall - at.now;
@@ -46,7 +51,11 @@ export class ClockJumpDetector {
     this.context.stats.clockJumps += 1;
   }
 
-  /** Checks for a local pause, given the send time of a peer's message on that peer's clock. */
+  /**
+   * Drops all read leases if a peer's clock has advanced significantly more than the local clock, which
+   * suggests that this host was paused. `sentAt` is the time at which the peer sent a message, on the peer's
+   * clock.
+   */
   observePeerTime(clock: PeerClock, sentAt: number): void {
     const { now, limits } = this.context;
     const behindMs = clock.observe(sentAt, now);

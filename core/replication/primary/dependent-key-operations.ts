@@ -23,9 +23,15 @@ import {
 /** An owner key that could not be deleted or expired, because its dependent keys must be deleted first. */
 export interface OwnerKeyWithDependents {
   key: Uint8Array;
-  /** The version of the key that was to be deleted, or null if the request applies to any version. */
+  /**
+   * The version of the owner key that the blocked request tried to delete, or null if the request deletes any
+   * version.
+   */
   version: Version | null;
-  /** The log time at which the key expired, or null if a client is deleting it. */
+  /**
+   * The owner key's expiry time, in milliseconds on the partition's clock. Null if the key is being deleted
+   * by a client and not by its TTL.
+   */
   dueAt: number | null;
 }
 

@@ -35,8 +35,8 @@ type RecordIdentity = Pick<EntryContent, 'idempotencyKey' | 'digest'>;
 const noRecord: RecordIdentity = { idempotencyKey: '', digest: 0 };
 
 /**
- * Returns the sequence number of the log entry that has this write's idempotency key, or undefined if there
- * is none among the entries not yet applied to the table.
+ * Looks for an earlier write with the same idempotency key among the log entries that are not yet applied to
+ * the table. Returns the sequence number of its log entry, or undefined if there is none.
  */
 export function findUnappliedIdempotencySeq(
   leader: LeaderState,
@@ -61,8 +61,8 @@ export function isRetryOfRecordedWrite(
 }
 
 /**
- * Returns the idempotency fields of a write's log entry. `lookup` is null if the write has no idempotency
- * key.
+ * Returns the `idempotencyKey` and `digest` fields for a write's log entry, which allow a later retry of the
+ * write to be recognized. Pass null as `lookup` if the write has no idempotency key.
  */
 export function buildIdempotencyFields(
   context: ReplicaContext,

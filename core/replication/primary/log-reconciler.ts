@@ -25,8 +25,8 @@ interface SyncJob {
   cutTo: number;
   snapshotNumber: number;
   /**
-   * The last log position that this sync must send. If the replica is entering a new epoch, the position
-   * covers all entries of earlier epochs.
+   * Position of the last log entry that the leader must send to complete this catch-up. If the replica is
+   * joining a new epoch, it must receive at least all entries of earlier epochs.
    */
   throughSeq: number;
   sentSeq: number;
@@ -74,8 +74,8 @@ export class LogReconciler {
   }
 
   /**
-   * Sends a replica the position up to which its log matches the leader's. If the two logs have no epoch in
-   * common, the leader's last position is sent instead.
+   * Compares a replica's log with the leader's, and sends the replica the last position at which they match.
+   * If the logs have no epoch in common, the position of the leader's last entry is sent instead.
    */
   compare(from: WorkerId, message: PeerMessageOf<'report' | 'leftOut'>, { partition, log }: Replica): void {
     const { durable } = log;

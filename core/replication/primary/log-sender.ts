@@ -25,8 +25,8 @@ const probeEntriesBytesMax = 16 * 1024;
 /** Maximum number of unacknowledged entries per follower. Beyond it, sending waits for acknowledgements. */
 const windowEntriesMax = 4_096;
 /**
- * Replication lag after which a follower with a full disk is offered a snapshot, in milliseconds. The offer
- * is repeated every `reofferIntervalMs`.
+ * Time that a follower with a full disk may lag behind before the leader offers it a snapshot, in
+ * milliseconds.
  */
 const leftBehindMs = 10_000;
 const reofferIntervalMs = 30_000;
@@ -41,8 +41,9 @@ export class LogSender {
   ) {}
 
   /**
-   * Submits new entries to the local log and sends them to all followers. Also starts a confirmation round if
-   * a read is waiting for one.
+   * Writes the leader's new entries to its own log and sends them to the followers. If a read is waiting for
+   * a quorum to confirm the leadership, every connected follower is sent a message, even if there are no new
+   * entries.
    */
   flush(replica: Replica, leader: LeaderState): void {
     if (replica.stalled || !leader.ready) return;
@@ -83,10 +84,11 @@ export class LogSender {
   }
 
   /**
-   * Sends the next log entries to a follower. If there are none and `empty` is set, sends a heartbeat.
+   * Sends the next log entries to a follower. If there are none and `empty` is true, sends a heartbeat.
    *
-   * Only entries that were submitted to the local log are sent. A leader that steps down can therefore safely
-   * report all later entries as not applied.
+   * An entry is never sent before it has been submitted to the leader's own log. If the leader steps down,
+   * its unsubmitted entries therefore exist nowhere else, and their writes can safely be reported as not
+   * applied.
    */
   private sendNext(replica: Replica, leader: LeaderState, progress: FollowerProgress, empty: boolean): void {
     const isInSync = progress.state === 'inSync';
@@ -114,7 +116,10 @@ export class LogSender {
     return this.context.peers.get(id)?.share.take(replica, bytes, this.context.now) ?? true;
   }
 
-  /** Sends the entries that were waiting for capacity on a peer connection. */
+  /**
+   * Resumes replication to a peer whose connection was congested, for the partitions that were waiting to
+   * send.
+   */
   resumeSending({ run, share }: PeerState): void {
     for (let next = share.next(this.context.now); next !== null; next = share.next(this.context.now)) {
       const progress = next.leader?.peers.get(run.id);
@@ -145,9 +150,11 @@ export class LogSender {
   }
 
   /**
-   * Returns whether the leader should request read leases from its followers. It does not until the ring
-   * confirms it as primary: it serves no reads before then, and a lease would delay the next leader change if
-   * its reconfiguration fails.
+   * Returns whether the leader should request read leases from its followers. It requests none after it has
+   * released its leases in this epoch.
+   *
+   * It also requests none until the ring configuration confirms it as primary. An unconfirmed leader serves
+   * no reads. If its election failed, the next leader would have to wait for the leases to expire.
    */
   private wantsLease(replica: Replica, leader: LeaderState): boolean {
     if (!leader.active) return false;
@@ -241,8 +248,8 @@ export class LogSender {
   }
 
   /**
-   * Stops sending entries to a follower that has rejected them as busy. The follower receives only heartbeats
-   * until the next read lease renewal.
+   * Pauses sending entries to a follower that has rejected them because it is overloaded or its disk is full.
+   * The pause lasts at most `readLeaseRenewIntervalMs`. Heartbeats are still sent.
    */
   private backOff(progress: FollowerProgress, leader: LeaderState): void {
     const { readLeaseRenewIntervalMs } = this.context.limits;
@@ -274,8 +281,9 @@ export class LogSender {
   }
 
   /**
-   * Returns the sender's replication progress, or null unless the sender is trusted and has the local store
-   * that the configuration lists.
+   * Returns the leader's replication progress for the follower or learner `from`. Returns null if that worker
+   * is not a connected member of the partition, if its disk is distrusted, or if its disk is not the one in
+   * the partition's configuration.
    */
   progressOf(from: WorkerId, leader: LeaderState): FollowerProgress | null {
     const progress = leader.peers.get(from);

@@ -14,8 +14,8 @@ import {
 } from '../../protocol/messages/range-read.js';
 
 /**
- * Two of the log entries of one key that are committed but not yet applied to the table: the latest and the
- * oldest.
+ * The newest and the oldest of the log entries that change one key and are committed but not yet applied to
+ * the table.
  */
 export interface UnappliedKeyEntries {
   newest: Entry;
@@ -35,9 +35,9 @@ export function createKeyRangePredicate({ start, end }: KeyRange): (key: string)
 }
 
 /**
- * Merges table rows with unapplied entries.
- *
- * @param recent - The unapplied entries by `toKeyString`. All keys must be in the requested range.
+ * Brings the result of a range read up to date. It combines the rows from the on-disk table with the
+ * committed log entries that are not yet applied to the table.
+ * @param recent - The unapplied entries, indexed by key string. All keys must be in the requested range.
  */
 export function mergeRowsWithUnapplied(
   table: TableRangeResult,
@@ -60,8 +60,8 @@ export function mergeRowsWithUnapplied(
 }
 
 /**
- * Returns a predicate that tests whether the table read got as far as a key. Keys beyond that point are left
- * to the next page.
+ * Returns a predicate that tests whether a key is in the part of the range that the current page of table
+ * rows covers. Keys outside that part belong to the next page.
  */
 function isReadPart({ next }: TableRangeResult, { isReverse }: PartitionRangeRead): (key: string) => boolean {
   if (next === null) return () => true;

@@ -9,8 +9,9 @@
 import type { WorkerId } from '../../ring/ring-record.js';
 
 /**
- * Length of an observation window, in milliseconds. Only the current and previous windows count, so that slow
- * drift is not mistaken for a pause.
+ * Length of the time window over which the offset of a peer's clock is tracked, in milliseconds. A sudden
+ * rise of that offset indicates that the local clock has paused. Only the current and previous windows are
+ * compared, so that slow clock drift is not mistaken for a pause.
  */
 const windowMs = 10_000;
 const clocksMax = 1_000;

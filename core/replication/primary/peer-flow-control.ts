@@ -9,9 +9,11 @@ import type { Replica } from '../state/replica.js';
 /** Send queue size at which large batches must wait, in bytes. */
 const shareBytes = 1024 * 1024;
 /**
- * Send queue sizes, in bytes, at which a log sync must wait: `first` for its first message, and `next` for
- * the later ones. Both exceed the limit for normal replication, because a replica cannot vote until its sync
- * has finished.
+ * Flow control limits for a log sync, which brings a follower's log in line with the leader's. The sync waits
+ * while the peer's send queue holds this many bytes or more. `first` applies to the first message of the
+ * sync, and `next` to later messages.
+ *
+ * Both limits are higher than for normal replication, because the follower cannot vote until the sync ends.
  */
 const syncBytes = { first: 4 * 1024 * 1024, next: 8 * 1024 * 1024 };
 
@@ -20,7 +22,8 @@ export class PeerFlowControl {
   private readonly waiting = new Set<Replica>();
   private turnOf: Replica | null = null;
   /**
-   * Bytes that were admitted in the current step of the state machine. They are not in the send queue yet.
+   * Bytes of log data that were approved for sending while handling the current event. They are counted
+   * separately because they have not reached the peer's send queue yet.
    */
   private admittedBytes = 0;
   private admittedAt = -Infinity;
@@ -39,7 +42,10 @@ export class PeerFlowControl {
     return true;
   }
 
-  /** Reserves capacity for a sync segment. Returns false if there is none. */
+  /**
+   * Reserves `bytes` in the peer's send queue for one message of a log sync, which brings a follower's log in
+   * line with the leader's. Returns false if the queue is too full.
+   */
   takeSync(bytes: number, isFirst: boolean, now: number): boolean {
     if (this.busyBytes(now) >= (isFirst ? syncBytes.first : syncBytes.next)) return false;
     this.admittedBytes += bytes;

@@ -47,8 +47,8 @@ import {
 export interface JobChanges {
   changes: Change[];
   /**
-   * The job's row, returned for operations in which the server chooses the key: appending, claiming or moving
-   * a job.
+   * The job to return to the client. Set when a job is enqueued, claimed or moved, because the client does
+   * not know the job's key in those cases.
    */
   row?: TransactionRow;
   /** For a claim, the number of times that the job has been delivered, including this time. */
@@ -78,12 +78,15 @@ type Progress = Pick<JobRecord, 'attempts' | 'delivery'>;
 const undelivered: Progress = { attempts: 0, delivery: null };
 
 /**
- * Maximum total size of the jobs that one log entry may release back to their queues, in bytes. A single job
- * may exceed it.
+ * Size limit, in bytes, for a log entry that returns several jobs to their queues. It applies to the total
+ * size of the values written. An entry with only one job may be larger.
  */
 const freedBytesMax = 1024 * 1024;
 
-/** Adds a job under the generated key `job`. It is delayed by `by` milliseconds. */
+/**
+ * Returns the changes that add a job to a queue, under the key `job`. If `operation.by` is positive, the job
+ * is hidden from consumers for that many milliseconds.
+ */
 export function enqueueJob(operation: TransactionOperation, job: Uint8Array, state: JobState): JobChanges {
   const { contentType, value, by } = operation;
   const { evaluation } = state;
@@ -125,11 +128,14 @@ export function renewClaim(job: Uint8Array, ttlMs: number, state: KeyState): Cha
 }
 
 /**
- * Makes a claimed or delayed job available again, or dead-letters it if it has no attempts left.
+ * Returns the changes that make a claimed or delayed job available to consumers again. A job that has used
+ * all of its delivery attempts is moved to the dead-letter queue instead.
  *
- * The operation's `by` is 0 to release the job immediately. Otherwise it is the expiry time of the claim or
- * delay, and the job is released only if that time is unchanged and has passed. A non-empty `value` means
- * that the delivery does not count as an attempt.
+ * The fields of the operation mean:
+ *
+ * - `by`: 0 to release the job immediately. Otherwise, the expected expiry time of the claim or delay. The
+ *   job is then released only if that expiry time is still current and has passed.
+ * - `value`: if not empty, the current delivery does not count as an attempt.
  */
 export function releaseJob({ key: job, by: at, value }: TransactionOperation, state: JobState): JobChanges {
   const stored = state.of(jobClaimRecordKey(job));
@@ -148,9 +154,14 @@ export function releaseJob({ key: job, by: at, value }: TransactionOperation, st
 }
 
 /**
- * Ends a consumer's claim on a job and postpones the next delivery by the operation's `by` milliseconds. If
- * the operation's `value` is not empty, the backoff of the retry policy is used instead. The job's attempt
- * count is raised to at least `min`.
+ * Returns the changes that end a consumer's claim on a job and delay the job's next delivery. A job that has
+ * used all of its delivery attempts is moved to the dead-letter queue instead.
+ *
+ * The fields of the operation mean:
+ *
+ * - `by`: the delay in milliseconds.
+ * - `value`: if not empty, the delay is the backoff of the retry policy, and `by` is ignored.
+ * - `min`: a lower bound for the job's count of delivery attempts.
  */
 export function deferJob({ key: job, by, value, min }: TransactionOperation, state: JobState): JobChanges {
   const current = state.of(job);
@@ -177,7 +188,11 @@ export function redriveJob(job: Uint8Array, state: JobState): JobChanges | null 
 }
 
 /**
- * Returns whether adding the changes in `more`, which release one more job, would make a log entry too large.
+ * Returns whether a log entry that releases queue jobs would exceed its size limit if one more job were
+ * added. The first job always fits.
+ *
+ * @param before - The changes that are already in the entry.
+ * @param more - The changes for the additional job.
  */
 export function exceedsEntrySize(before: readonly Change[], more: readonly Change[]): boolean {
   if (before.length === 0) return false;
@@ -200,9 +215,12 @@ function deadLetterIfExhausted(target: Target, held: JobRecord | null): JobChang
 }
 
 /**
- * Returns the changes that move a job and its expiry time to `key`, which must not exist. Returns null if
- * `key` is too long. Also returns null if the job has dependent keys or is one, because those relations refer
- * to the job's current key.
+ * Returns the changes that rename a queue job to `key`, preserving its TTL. `key` must not exist yet.
+ *
+ * Returns null if the job cannot be renamed:
+ *
+ * - `key` is too long, or another operation of the transaction uses it.
+ * - The job is linked to other keys for cascading deletes. Those links refer to its current key.
  */
 function move({ job, current, state }: Target, key: Uint8Array): Change[] | null {
   const expiry = getCurrentExpiryRecord(job, state);
@@ -226,8 +244,9 @@ function delay(target: Target, delayMs: number, attempts: number): JobChanges {
 }
 
 /**
- * Returns the changes that hide a job from consumers for `ttlMs`, by writing a claim record. That record
- * includes the attempt count, so the job's separate attempt count record is deleted.
+ * Returns the changes that hide a queue job from consumers for `ttlMs` milliseconds. They write the job's
+ * claim record, an internal row that also stores the number of delivery attempts. Any separate row with that
+ * number is therefore deleted.
  */
 function hold({ job, state }: Target, ttlMs: number, progress: Progress, version: Version): Change[] {
   const evaluation = { ...state.evaluation, version };
@@ -253,8 +272,8 @@ function makeAvailable(target: Target, attempts: number): JobChanges {
 }
 
 /**
- * Returns the changes that write a job's value again as a new version. The job keeps its TTL, or its owner if
- * it is a dependent key.
+ * Returns the changes that give a queue job a new version without changing its value. The job's TTL is
+ * preserved. If the job is set to be deleted together with another key, that link is preserved too.
  */
 function rewrite({ job, current, state }: Target): Change[] {
   const { contentType, value } = current;
@@ -269,8 +288,11 @@ function attemptsOf({ job, current, state }: Target): number {
 }
 
 /**
- * Parses the stored claim record or attempt count of a job. Returns null if there is none, or if it was
- * written for another version of the job than `current`.
+ * Parses an internal row that stores the claim or the delivery count of a queue job. Returns null if the row
+ * is missing or belongs to a different version of the job.
+ *
+ * @param current - The current row of the job itself.
+ * @param stored - The internal row to parse.
  */
 function recordFor(current: Row | null, stored: Row | null): JobRecord | null {
   const record = stored === null ? null : parseJobRecord(stored.value);

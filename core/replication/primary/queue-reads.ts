@@ -1,5 +1,6 @@
 /**
- * Finds unclaimed jobs when the primary has none cached, by combining the table with the unapplied entries.
+ * Job queue reads on the primary. When no unclaimed job is cached, finds more by merging the rows on disk
+ * with the log entries that have not been applied to those rows yet.
  */
 import { findKeyChange } from '../../protocol/wire/log-entry-changes.js';
 import { toKeyString } from '../../protocol/wire/log-entry.js';
@@ -63,9 +64,10 @@ export class QueueReader {
   }
 
   /**
-   * Ensures that the primary has the last job number of each queue, before it evaluates appends to them.
+   * Loads the highest job number of each of `queues` into the primary's cache. Call this before enqueuing
+   * jobs, so that the new jobs get higher numbers.
    *
-   * @param lastKeys - Returns the last keys of a range of the table. Called only for uncached queues.
+   * @param lastKeys - Reads the last keys of a key range from the table. Called only for uncached queues.
    */
   loadTails(partition: number, queues: readonly Uint8Array[], lastKeys: (range: KeyRange) => string[]): void {
     const replica = this.context.replicas.get(partition);
@@ -90,8 +92,8 @@ export class QueueReader {
 }
 
 /**
- * Returns the job key up to which both the jobs and their claims have been read from the table. Returns null
- * if both reads reached the end of the queue.
+ * Returns the job key at which a partial read of a queue ends, or null if the whole queue was read. Jobs and
+ * their claims are read in two separate scans, so this is where the shorter scan stopped.
  */
 function endOf({ jobs, claims }: StoredJobRows): string | null {
   const ends = [

@@ -58,7 +58,10 @@ export class RangeReader {
   }
 }
 
-/** Returns the committed but unapplied entries in a range, using the primary's index by key. */
+/**
+ * Returns the committed log entries for keys in `range` that have not been applied to the table yet, grouped
+ * by key. Works only on the primary, which indexes such entries by key.
+ */
 function unappliedIn(
   replica: Replica,
   leader: LeaderState,

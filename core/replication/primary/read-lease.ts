@@ -18,8 +18,9 @@ export const readModes = ['lease', 'quorum'] as const;
 export type ReadMode = (typeof readModes)[number];
 
 /**
- * Returns whether a replica may serve clients: the ring lists it as primary, it is synced in that epoch, and
- * it has promised no higher one.
+ * Returns whether a replica is the active primary of its partition and may serve clients. The ring
+ * configuration must list it as primary, its log must be up to date for that epoch, and it must not have been
+ * fenced by a higher epoch.
  */
 export function isServingPrimary(replica: Replica): boolean {
   const leader = replica.leader;
@@ -69,8 +70,9 @@ export function dropReadLeases(context: ReplicaContext): void {
 }
 
 /**
- * Returns the number of the first replication round that can confirm leadership for a read that arrives now.
- * Only messages sent after the read arrived count.
+ * Returns the sequence number (round) of the next `append` message that the leader will send. A read that
+ * arrives now must wait until a quorum acknowledges this round. Acknowledgements of earlier rounds do not
+ * prove that the leader was still in charge when the read arrived.
  */
 export function nextLeadershipCheckRound(leader: LeaderState): number {
   return isRuleEnabled('fresh-confirmation') ? leader.round + 1 : Math.min(leader.round, 1);

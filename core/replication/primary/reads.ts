@@ -44,8 +44,10 @@ export class ReadHandler {
   constructor(private readonly context: ReplicaContext) {}
 
   /**
-   * Returns the cached state of a key, or undefined if the table must be read. Unapplied entries take
-   * precedence over the cache; the read and write paths look those up themselves.
+   * Looks up the key of an operation in the primary's memory, to avoid a table read.
+   *
+   * @returns The cached row, or undefined if the table must be read. If the key's latest value is still in
+   *   the in-memory log, returns the sentinel `isUnapplied`.
    */
   known(replica: Replica, operation: Operation, isRead: boolean): CachedRow | undefined {
     const { leader } = replica;
@@ -71,8 +73,9 @@ export class ReadHandler {
   }
 
   /**
-   * Serves an eventually consistent read, or a read with a minimum version that this replica has, from
-   * locally committed state. Returns false if this replica cannot serve the read.
+   * Serves a single-key read from this replica's committed data, without contacting the primary. This is
+   * allowed if the read is eventually consistent, or if it specifies a `minVersion` that this replica has
+   * reached. Returns false if the read was not served.
    */
   readAsReplica(replica: Replica, operation: ReadOperation, row: Row | null, done: ReadCallback): boolean {
     const { minVersion, consistency } = operation;
@@ -114,9 +117,13 @@ export class ReadHandler {
   }
 
   /**
-   * Passes `outcome` to `done` once that is linearizable: the log is committed through `needSeq`, and a read
-   * lease or a quorum confirms that this replica still leads. If confirmation fails, `done` receives
-   * `refused`, which defaults to a `noQuorum` error.
+   * Delays a response until it is safe to return as a linearizable read, then calls `done(outcome)`. Two
+   * conditions must be met:
+   *
+   * - The log is committed up to position `needSeq`.
+   * - A read lease or a quorum confirms that this replica is still the leader.
+   *
+   * On failure, `done` receives `refused`, or a `noQuorum` error if `refused` is null.
    */
   confirm<T>(
     replica: Replica,

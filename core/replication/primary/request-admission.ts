@@ -63,8 +63,8 @@ export function checkWriteAdmission(
 type OperationType = TransactionOperation['type'];
 
 /**
- * Operations accepted on a full disk: those that free space, or that renew or expire a TTL. Locks must keep
- * working regardless of free space.
+ * Transaction operations that are accepted even when the disk is nearly full. They include deletes, which
+ * free space, and TTL renewal and expiry, which locks need in order to keep working.
  */
 const allowedWhenFull = new Set<OperationType>(['delete', 'end', 'endTied', 'close', 'expire', 'left']);
 

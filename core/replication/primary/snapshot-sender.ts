@@ -1,7 +1,7 @@
 /**
- * Leader side of a snapshot transfer. The snapshot is a consistent read of the table at one log position,
- * which the receiver pulls chunk by chunk. The entries after that position follow as a sync, and are retained
- * for the duration of the transfer.
+ * Sends a snapshot of a partition's data from the leader to another replica. The snapshot reflects one log
+ * position, and the receiver requests it chunk by chunk. The leader retains the log entries after that
+ * position during the transfer, and sends them afterwards.
  */
 import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import type { ReplicaContext } from '../state/replica-context.js';
@@ -24,8 +24,11 @@ export class SnapshotSender {
   constructor(private readonly context: ReplicaContext) {}
 
   /**
-   * Offers a snapshot to a replica. Set `tableOnly` for a follower whose log is in sync and that only needs
-   * its table replaced.
+   * Starts a snapshot transfer by offering the partition's data to a follower or learner. Repeats the offer
+   * if a transfer has already started.
+   *
+   * @param tableOnly - True if the receiver's log is up to date and only its table of keys and values must be
+   *   replaced.
    */
   offer(replica: Replica, leader: LeaderState, progress: FollowerProgress, tableOnly = false): void {
     if (progress.snapshot !== null) {

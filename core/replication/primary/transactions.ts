@@ -64,8 +64,9 @@ export interface EvaluatedTransaction {
   changes: Change[];
   result: Uint8Array;
   /**
-   * A reduced copy of `result` that is stored for idempotent retries. It omits job values, and possibly all
-   * rows. Absent if the full result is stored.
+   * A smaller version of `result` to store with the idempotency key and return if the client retries. It
+   * omits the values of queue jobs. If it is still too large, it omits rows too. Absent if the full result is
+   * stored.
    */
   kept?: Uint8Array;
   /**
@@ -74,7 +75,8 @@ export interface EvaluatedTransaction {
    */
   needSeq: number;
   /**
-   * If set, the transaction changes nothing, because the dependent keys of these keys must be deleted first.
+   * Keys that the transaction cannot delete yet, because a cascading delete must first remove the keys that
+   * depend on them. If this field is set, the transaction makes no changes.
    */
   owners?: readonly OwnerKeyWithDependents[];
   /** Number of jobs that the changes move to a dead-letter queue. */
@@ -258,7 +260,10 @@ function limit({ key, by }: TransactionOperation, state: CurrentState): Change[]
   return buildTtlChanges(key, by, state.evaluation.version, state);
 }
 
-/** Makes a key depend on an owner, which an earlier operation of the transaction may have written. */
+/**
+ * Returns the changes that link a key to an owner key, so that it is deleted when the owner is deleted. The
+ * owner may have been written earlier in the same transaction. Returns `noOwner` if there is no valid owner.
+ */
 function attachToOwner(operation: TransactionOperation, state: CurrentState): Performed | 'noOwner' {
   const { evaluation } = state;
   const latest = (name: Uint8Array): Row | null => {
@@ -356,7 +361,10 @@ class CurrentState {
     return first === undefined ? null : keyStringToBytes(first);
   }
 
-  /** Returns the key for a new job, which sorts behind the queue's other jobs and earlier appends. */
+  /**
+   * Generates the key for a new job at the end of a queue. The key sorts after all existing jobs, including
+   * those added earlier in this transaction.
+   */
   nextJobKey(queue: Uint8Array): Uint8Array {
     const { version } = this.evaluation;
     const name = toKeyString(queue);

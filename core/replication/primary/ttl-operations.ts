@@ -15,7 +15,10 @@ export type Change = Omit<LogEntryChange, 'version'>;
 
 export const emptyValueBytes = new Uint8Array(0);
 
-/** The log time at which a transaction is evaluated, and the version that it will have. */
+/**
+ * The timestamp and version that apply to all changes of a transaction. `logTime` is read from the
+ * partition's clock, in milliseconds. `version` is the version that the written keys will have.
+ */
 export interface TransactionContext {
   logTime: number;
   version: Version;
@@ -52,9 +55,11 @@ export function getStoredExpiryRecord(name: Uint8Array, state: KeyState): Expiry
 }
 
 /**
- * Returns the expiry record of the key's current version, or null if it has none.
+ * Returns the internal record that stores when a key expires. Returns null if there is no record, or if it
+ * belongs to an older version of the key.
  *
- * @param name - The name under which the record is stored, if that is not the key, as for a job's claim.
+ * @param name - The name under which the record is stored. Defaults to the key. The claim on a queue job uses
+ *   a different name.
  */
 export function getCurrentExpiryRecord(key: Uint8Array, state: KeyState, name = key): ExpiryRecord | null {
   const current = state.of(key);
@@ -62,7 +67,10 @@ export function getCurrentExpiryRecord(key: Uint8Array, state: KeyState, name = 
   return expiry !== null && isSameVersion(current?.version, expiry.version) ? expiry : null;
 }
 
-/** Returns the changes that replace a key's expiry record, `before`, and its entry in the expiry index. */
+/**
+ * Returns the changes that set a key's expiry time. They replace its expiry record `before` with `next`, and
+ * update the index that orders keys by expiry time.
+ */
 export function replaceExpiry(key: Uint8Array, before: ExpiryRecord | null, next: ExpiryRecord): Change[] {
   const own = buildPutChange(expiryRecordKey(key), formatExpiryRecord(next), before === null);
   if (before?.at === next.at) return [own];
@@ -106,9 +114,10 @@ export function remainingTtlMsFromChanges(
 }
 
 /**
- * Returns the changes that expire a key: its expiry record and index entry are deleted, and so is the key
- * unless it has since been overwritten without a TTL. If the TTL was renewed, only the obsolete index entry
- * is deleted.
+ * Returns the changes that delete a key whose TTL has run out, together with its TTL metadata. If the key has
+ * since been renewed or overwritten, only the obsolete metadata is deleted.
+ *
+ * @param at - The expiry time that was found in the expiry index, in milliseconds on the partition's clock.
  */
 export function expireKeyIfDue(key: Uint8Array, at: number, state: KeyState): Change[] {
   const expiry = getStoredExpiryRecord(key, state);

@@ -1,12 +1,14 @@
 /**
- * Worker side of a consistent cut (`core/backup/consistent-cut.ts`). Briefly pauses new writes on all partitions that
- * this worker leads, so that its log positions and those of all other workers describe one point in time.
- * Paused writes resume automatically, and reads are not paused.
+ * Briefly pauses writes on a worker, so that a backup can record log positions that describe the same point
+ * in time in all partitions (a consistent cut, see `core/backup/consistent-cut.ts`). Reads continue.
  *
- * When the controller releases the pause, the worker confirms the reported positions, provided that the pause
- * was still in effect. It confirms them like a linearizable read, because a deposed primary does not know
- * what its successor has acknowledged. Each position must also be committed in the same epoch; otherwise
- * other entries could replace it.
+ * 1. The worker pauses new writes on the partitions that it leads, and reports their log positions.
+ * 2. The controller ends the pause. If it does not, the pause times out and the positions are not confirmed.
+ * 3. The worker confirms each position as it would a linearizable read. This is needed because a primary may
+ * have been replaced without knowing it, and would then miss newer writes.
+ *
+ * Each position must also be committed in the epoch in which it was reported. Otherwise a new leader could
+ * overwrite the entries.
  */
 import {
   writePauseExpiredReason,
@@ -35,8 +37,9 @@ interface PauseRequest {
 }
 
 /**
- * The pending confirmation of the log positions that were reported for a consistent cut. Its result is sent
- * to the controller on the tick after it completes.
+ * Tracks the check that follows a write pause for a backup. The worker verifies that each log position it
+ * reported is committed, and that it still leads the partition. The result is sent to the controller on the
+ * next timer tick after the check completes.
  */
 interface Confirmation {
   pause: PauseRequest;

@@ -14,8 +14,8 @@ const bytesMin = 1024 * 1024;
 const bytesAtFirst = 2 * 1024 * 1024;
 const bytesMax = 32 * 1024 * 1024;
 /**
- * Growth of the congestion window per timely commit, as a fraction of the committed value's size. `first`
- * applies until a commit has been late, and `later` afterwards.
+ * Bytes by which the congestion window grows for each byte that is committed within the target latency. The
+ * factor is `first` until the window has shrunk once, and `later` from then on.
  */
 const growth = { first: 1, later: 1 / 4 };
 /**

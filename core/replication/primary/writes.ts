@@ -149,8 +149,10 @@ export class WriteHandler {
   }
 
   /**
-   * Responds to a retry with the outcome of the first attempt, regardless of its precondition, and rejects a
-   * different request that reuses the idempotency key. Returns false if there is no record of the key.
+   * Handles a write whose idempotency key has been used before. A retry of the same request receives the
+   * original outcome, and its precondition is not checked again. A different request is rejected.
+   *
+   * @returns False if the idempotency key is new, in which case the caller must perform the write.
    */
   private answerRetry(
     replica: Replica,

@@ -1,8 +1,10 @@
 /**
- * Worker side of fencing. Before a controller changes a partition's leader, the replica promises a new epoch
- * and rejects lower epochs from then on. The promise goes through the log writer, so the response reflects
- * all entries submitted before it. The response is delayed until the read leases that this replica granted
- * have expired or been released.
+ * Handles fence requests, with which a controller stops a partition's old leader before it selects a new one.
+ * The replica durably promises to reject all epochs below the new one.
+ *
+ * The promise is queued behind pending log writes, so the response covers every entry that the replica
+ * accepted earlier. The response also waits until the read leases that this replica granted have expired or
+ * been released, so that the old leader can no longer serve reads.
  */
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/messages/control-message.js';
 import { isRuleEnabled } from '../../safety-rules.js';
@@ -102,8 +104,9 @@ export class Fencing {
 }
 
 /**
- * Returns whether a replica is barred from leader selection, because its corrupt log was discarded and has
- * not been rebuilt yet. Partitions in epoch 0 are exempt, because they have no committed data to lose.
+ * Returns whether a replica must be left out when a new leader is selected. That is the case if its log was
+ * discarded as corrupt and has not been rebuilt yet. It does not apply to a partition that is being
+ * initialized (epoch 0), because there is no committed data to lose.
  */
 export function isReplicaSuspended({ ring }: ReplicaContext, { lostLog, partition }: Replica): boolean {
   return lostLog && ring?.partitions[partition]?.epoch !== 0 && isRuleEnabled('discarded-log-has-no-vote');

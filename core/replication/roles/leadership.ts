@@ -1,6 +1,7 @@
 /**
- * Starts and ends the leadership of a replica. A controller's `lead` command makes it a leader, and the ring
- * confirms it as primary. It steps down on a higher promise, a newer configuration or a failed local write.
+ * Starts and ends the leadership of a replica. A replica becomes leader on a controller's `lead` command, and
+ * serves clients once the ring configuration lists it as primary. It steps down if it is fenced by a higher
+ * epoch, a newer configuration replaces it, or a write to its own log fails.
  */
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/messages/control-message.js';
 import { keysChangedByEntry } from '../../protocol/wire/log-entry-changes.js';
@@ -153,8 +154,8 @@ export class Leadership {
   }
 
   /**
-   * Starts serving after the ring has confirmed this configuration. All entries from earlier epochs are now
-   * committed.
+   * Lets a new leader start serving clients, once the ring configuration lists it as primary. Also marks all
+   * of its log entries from earlier epochs as committed.
    */
   activate(replica: Replica, leader: LeaderState, record: PartitionRecord): void {
     leader.active = true;
@@ -183,10 +184,12 @@ export class Leadership {
   }
 
   /**
-   * Returns whether the replica may serve as primary. All of the following are required:
-   * - The ring lists this worker, with its current disk and process, as the primary.
-   * - The log is synced in the partition's epoch, and no append has failed in that epoch.
-   * - The replica has promised no higher epoch.
+   * Returns whether a replica may serve as the primary of its partition. All of the following are required:
+   *
+   * - `record` names this worker as primary, and the worker has not restarted or changed disks since.
+   * - The replica's log on disk is up to date for the epoch of `record`.
+   * - No write to the log has failed in that epoch.
+   * - The replica has not been fenced by a higher epoch.
    */
   isListedPrimary(replica: Replica, record: PartitionRecord): boolean {
     const { self } = this.context;
@@ -211,8 +214,9 @@ export class Leadership {
   }
 
   /**
-   * Ends the replica's leadership. Writes that were already submitted to the log remain unresolved until a
-   * later configuration determines their outcome.
+   * Ends the replica's leadership and rejects its waiting reads. Uncommitted writes that have already reached
+   * the log may still be committed by the next leader, so their responses are deferred until the outcome is
+   * known. Other pending writes are rejected.
    */
   stepDown(replica: Replica, reason: string): void {
     const { leader } = replica;
@@ -257,7 +261,11 @@ export class Leadership {
   }
 }
 
-/** Returns the outcome of a write from an earlier epoch, once the log matches that of the new primary. */
+/**
+ * Returns the outcome of a write that was still uncommitted when this replica stepped down as leader. The
+ * write succeeded if its entry is still in the log. Call this only after the log has been reconciled with the
+ * new primary's.
+ */
 function settledOutcome(replica: Replica, write: UnresolvedWrite, record: PartitionRecord): WriteOutcome {
   const { epoch, seq, created, result } = write;
   if (!replica.log.hasDurable(epoch, seq))

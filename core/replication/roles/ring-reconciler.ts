@@ -1,6 +1,7 @@
 /**
- * Reconciles the replicas with a newer ring, the only source of valid configurations. A replica may start
- * serving, update its voters and learners, step down, or be deleted.
+ * Updates this worker's replicas when a newer ring configuration arrives. The ring configuration assigns the
+ * primary, voters and learners of each partition. As a result, a replica may start serving as primary, change
+ * its list of followers, step down or be deleted.
  */
 import type { ControlRequestOf } from '../../protocol/messages/control-message.js';
 import { WireError } from '../../protocol/wire/wire.js';
@@ -107,9 +108,9 @@ export class RingReconciler {
   }
 
   /**
-   * Deletes replicas on the controller's command, which is sent once a quorum of the other replicas is in
-   * sync. Being absent from the ring configuration is not enough for deletion, because the replica might be
-   * the last copy.
+   * Handles the controller's command to delete replicas that are no longer assigned to this worker. The
+   * controller sends it once a quorum of the remaining replicas is up to date. The worker waits for this
+   * command because, until then, an unassigned replica might be the last copy of the data.
    */
   deleteOrdered(items: ControlRequestOf<'remove'>['items']): void {
     for (const { partition, epoch } of items) {

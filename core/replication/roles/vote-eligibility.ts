@@ -1,12 +1,16 @@
 /**
- * Decides whether this worker's local store may vote, that is, acknowledge entries, grant read leases,
- * respond to fences and lead.
+ * Decides whether this worker may vote, that is, acknowledge log entries, grant read leases, take part in
+ * leader selection and lead.
  *
- * A disk may have been rolled back to an earlier state, which cannot be detected from its content. A newly
- * opened local store therefore cannot vote until it has been verified, either by a controller that has read
- * the ring since, or, for a single partition, by all other voters of that partition. A local store that is
- * stale or comes from a clone of the cluster remains ineligible until the controller decides what to do with
- * it.
+ * The worker's database files (its local store) may have been rolled back, for example to a disk snapshot,
+ * and their content does not reveal this. After a start, the worker therefore votes only once other processes
+ * have checked the files against their own records:
+ *
+ * - A controller that has read the ring configuration since that start can approve all partitions.
+ * - The other voters of a partition can together approve that partition.
+ *
+ * If the files are outdated or come from a clone of the cluster, the worker does not vote until the
+ * controller decides what to do with them.
  */
 import {
   maxReportedQuarantinedStores,
@@ -29,14 +33,17 @@ import type { Replica } from '../state/replica.js';
 /** Tracks the vote eligibility of the local store. */
 export class VoteEligibility {
   private runs: readonly BootRecord[] = [];
-  /** The deployment ID under which a controller last confirmed the local store. */
+  /**
+   * ID of the deployment (installation of the cluster) in which a controller last approved this worker's
+   * database files. A different ID reveals that the files were copied from another deployment.
+   */
   private home = '';
   private isVerified = false;
   /** Why the local store is distrusted, or '' if it is not. */
   distrustReason = '';
   /**
-   * Description of a defect, such as a corrupt table file, for which the local store must be replaced. It may
-   * still vote meanwhile. '' if there is no defect.
+   * Description of damage to this worker's database files, such as a corrupt table file, or '' if there is
+   * none. Damaged files must be replaced, but the worker may keep voting until then.
    */
   private defect = '';
   /**
@@ -54,7 +61,10 @@ export class VoteEligibility {
 
   constructor(
     private readonly context: ReplicaContext,
-    /** Returns the durable position of the local store. */
+    /**
+     * Returns a counter that grows with every durable change to this worker's log file. Other processes use
+     * it to detect a disk that was rolled back.
+     */
     private readonly position: () => number,
   ) {}
 
@@ -112,8 +122,9 @@ export class VoteEligibility {
   }
 
   /**
-   * Accepts the listed boots (process starts) as the latest state of their local stores, after an unsafe
-   * recovery. The list may include a boot of this worker.
+   * Handles the controller's command to trust the current disks of the listed workers, after an administrator
+   * has confirmed a data loss. For each peer, the listed process start is recorded as its latest, so its disk
+   * no longer appears to be rolled back. If this worker is listed, it may vote again.
    */
   trustBoots(stores: ControlRequestOf<'trustBoots'>['stores']): void {
     const { context } = this;
@@ -142,8 +153,8 @@ export class VoteEligibility {
   }
 
   /**
-   * Handles a peer's message about the latest boot (process start) that it has seen of this local store. If
-   * the store has no record of that boot, its disk was rolled back and it loses its vote.
+   * Checks whether this worker's disk was rolled back. `run` is the latest start of this worker that `peer`
+   * has seen. If the disk has no record of that start, the disk is outdated and the worker stops voting.
    */
   remembered(peer: WorkerId, run: Omit<PeerBootRecord, 'id'>): void {
     if (run.storeId !== this.context.self.storeId || !isRuleEnabled('boot-count-not-reused')) return;
@@ -157,8 +168,8 @@ export class VoteEligibility {
   }
 
   /**
-   * Records a defect that no snapshot can repair. The local store stays in use, because it may be needed,
-   * until the other workers have all its data and the controller orders its quarantine.
+   * Records damage to this worker's database files that a snapshot transfer cannot repair. The files stay in
+   * use until other workers have all of their data. The controller then orders the worker to quarantine them.
    */
   recordDefect(defect: string): void {
     if (this.defect !== '') return;
@@ -167,13 +178,13 @@ export class VoteEligibility {
   }
 
   /**
-   * Returns whether adopting the leader's log would delete committed entries from this replica.
+   * Returns whether truncating this replica's log to match the leader's would delete committed entries.
    *
-   * If so, the local store is marked for replacement, so that the entries are kept for manual review. The
-   * store keeps voting until the controller revokes its vote, because other partitions may need it for their
+   * If so, this also requests that the worker's database files be replaced and kept for manual review. The
+   * worker keeps voting until the controller revokes its vote, because other partitions may need it for their
    * quorum.
    *
-   * @param keptThrough - The last position that the leader's log shares with this replica.
+   * @param keptThrough - The last log position at which the two logs match.
    */
   wouldLose(replica: Replica, keptThrough: number): boolean {
     const known = this.predatesRecovery(replica) ? replica.log.durable.lastSeq : replica.log.durableCommitSeq;
@@ -196,9 +207,9 @@ export class VoteEligibility {
   }
 
   /**
-   * Returns whether the replica's log dates from before its partition was reset after a confirmed data loss.
-   * Callers must treat such a log as fully committed, because a restarted replica does not know its exact
-   * commit position.
+   * Returns whether the replica's log is left over from before a data loss, after which its partition was
+   * reinitialized. Callers must assume that every entry of such a log was committed, because a replica does
+   * not know its exact commit position after a restart.
    */
   private predatesRecovery({ partition, log }: Replica): boolean {
     const isConfigured = (this.context.ring?.partitions[partition]?.epoch ?? 0) > 0;

@@ -1,7 +1,7 @@
 /**
- * Positions of the readers that copy a replica's log into a backup or the log archive. They poll about once
- * per second, so compaction waits for them: otherwise a small history limit or a burst of large values would
- * leave gaps in the archive.
+ * Tracks how far backups and log archiving have read each replication log, so that log compaction does not
+ * remove entries that they still need. These readers poll only about once per second. Without this
+ * protection, a burst of writes could cause entries to be compacted between two polls.
  */
 import type { Replica } from './replica.js';
 

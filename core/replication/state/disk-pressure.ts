@@ -36,8 +36,8 @@ type Level = 'enough' | 'little' | 'none';
 /** Maximum fraction of a disk that is reserved. It limits the reserve on small disks. */
 const reserveShareMax = 0.05;
 /**
- * Free space for the log below which even deletes are rejected, as a fraction of the reserved disk space.
- * `fileSystemReserveShare` is the same threshold for the free space on the file system.
+ * Fraction of the disk reserve (the free space that a worker tries to keep) that the replication log needs.
+ * If less space than that is available to the log, even deletes are rejected.
  */
 const logReserveShare = 0.5;
 const fileSystemReserveShare = 0.25;
@@ -47,11 +47,12 @@ const fileSystemReserveShare = 0.25;
  */
 const hysteresis = 1.5;
 /**
- * Thresholds on the log's free space, as fractions of the reserved disk space. New values are rejected below
- * `reject`, and accepted again from `accept`.
+ * Thresholds on the disk space available to the replication log, as fractions of the disk reserve (the free
+ * space that a worker tries to keep). Puts are rejected when the space falls below `reject`, and accepted
+ * again when it reaches `accept`.
  *
- * Both are below 1 because the table file never shrinks. Once it has filled the disk, the reserve is all that
- * the log can use.
+ * Both are below 1 because the table file never shrinks. Once that file has grown to its limit, the log can
+ * never have more space than the reserve.
  */
 const logShare = { reject: 0.75, accept: 0.85 };
 /**
@@ -59,12 +60,12 @@ const logShare = { reject: 0.75, accept: 0.85 };
  * table without delay, because unapplied entries count against free space.
  */
 const scarce = 2;
-/** Estimated bytes of disk space that one byte of a log entry uses in the log file, and in the table file. */
+/** Estimated disk usage in the log file per byte of a log entry, in bytes, including storage overhead. */
 const logBytesPerEntryByte = 1.25;
 const tableBytesPerEntryByte = 1.5;
 /**
- * Maximum fraction of the disk that the log may retain for unavailable workers. Beyond it, they receive
- * snapshots.
+ * Maximum fraction of the disk used for log entries that are kept so that unavailable workers can catch up.
+ * Above this limit, the entries are compacted, and those workers must catch up from a snapshot.
  */
 const logShareMax = 0.125;
 /**
@@ -73,8 +74,8 @@ const logShareMax = 0.125;
  */
 const quorumWaitMs = 300;
 /**
- * Fraction of the free disk space that one table transaction may write to the WAL. At least
- * `transactionBytesLeast` are always allowed.
+ * Size limit for one SQLite transaction on the table file, as a fraction of the free disk space. The limit
+ * applies to the bytes written to the WAL, and is never lower than `transactionBytesLeast`.
  */
 const transactionShare = 0.25;
 const transactionBytesLeast = 1024 * 1024;
@@ -117,8 +118,8 @@ export class DiskPressure {
   private freeBytes = Infinity;
   private reserveBytes = 0;
   /**
-   * Free space inside the log file and the table file, minus the estimated size of pending writes. A negative
-   * value means that the file will grow.
+   * Estimated reusable space inside the log file, in bytes: its free pages minus the size of pending writes.
+   * A negative value is the amount by which the file will grow.
    */
   private emptyInLogBytes = 0;
   private emptyInTableBytes = 0;
@@ -163,7 +164,10 @@ export class DiskPressure {
     return this.freeBytes + this.emptyInLogBytes;
   }
 
-  /** Space available to the table after the log's pending growth. */
+  /**
+   * Disk space available to the table file, in bytes: the free space on the file system and inside the file,
+   * minus the amount by which the log file is expected to grow.
+   */
   private get tableFreeBytes(): number {
     return this.freeBytes + Math.min(0, this.emptyInLogBytes) + this.emptyInTableBytes;
   }
@@ -279,8 +283,9 @@ export class DiskPressure {
   }
 
   /**
-   * Returns whether entries may be sent to a peer. A peer that is low on space receives them only if the
-   * quorum needs it.
+   * Returns whether the leader may send log entries to a peer, given the peer's free disk space. A peer that
+   * is low on space receives entries only if a quorum is impossible without it, or if a write has already
+   * waited `quorumWaitMs`.
    */
   mayFill(leader: LeaderState, peer: WorkerId): boolean {
     if (this.shortPeers.size === 0 || !this.isShort(peer)) return true;

@@ -1,7 +1,9 @@
 /**
- * Divides the history budget among a worker's logs. Fully replicated entries are retained for watchers, and
- * for the log archive when another worker takes over a partition. Space that small logs do not use goes to
- * the large ones (max-min fairness).
+ * Divides a worker's disk budget for old log entries among its partitions. Space that small logs do not use
+ * goes to the large ones (max-min fairness).
+ *
+ * These entries are no longer needed for replication. They are kept so that watchers can read past changes,
+ * and so that log archiving can continue without a gap on another worker.
  */
 
 /**

@@ -66,15 +66,16 @@ export interface FollowerProgress {
    */
   synced: boolean;
   /**
-   * The log position that the follower had acknowledged in this epoch before it asked to be synced again. The
-   * new sync must restore its log at least up to this position.
+   * The highest log position that the follower had acknowledged in this epoch before it requested a new log
+   * sync. The leader may have counted that acknowledgement toward a commit, so the sync must reach at least
+   * this position.
    */
   mustHoldSeq: number;
   /** The next entry to send. Earlier entries are in flight or acknowledged. */
   nextSeq: number;
   /**
-   * The replication round at which the leader last started resending entries. The follower's rejections of
-   * earlier messages are ignored.
+   * Sequence number (round) of the last `append` message before the leader started resending entries to this
+   * follower. Rejections of messages up to this number are outdated and are ignored.
    */
   rewoundAtRound: number;
   /** After a `busy` rejection, no entries are sent before this time. */
@@ -101,14 +102,20 @@ export interface FollowerProgress {
   ackedSentAt: number;
   /** True if log entries are being read from disk to be sent to the follower. */
   reading: boolean;
-  /** Identifies the sync in progress. A new report starts a new sync. */
+  /**
+   * Counter that identifies the current attempt to sync the follower's log with the leader's. It is
+   * incremented for each new attempt, so that callbacks of earlier attempts are ignored.
+   */
   syncNumber: number;
-  /** Sends the next segment of a throttled sync on the next tick. Null if none is pending. */
+  /**
+   * Callback that sends the follower the next batch of entries of a throttled log sync. It is called on the
+   * next timer tick. Null if no batch is waiting.
+   */
   nextPart: (() => void) | null;
   snapshot: OutgoingSnapshot | null;
   /**
-   * The highest number of chunks that any snapshot transfer to the follower has reached. A restarted transfer
-   * counts as making progress only beyond this number.
+   * The largest number of snapshot chunks sent to this follower in any one transfer. If a transfer restarts,
+   * the chunks up to this number are repeats and are not reported as progress.
    */
   sentChunks: number;
   /** Earliest time at which another snapshot is offered to the follower while its disk is full. */
@@ -176,18 +183,20 @@ export interface WritePause {
   requestId: number;
   target: ReplicaIdentity;
   giveUpAt: number;
-  /** True once the leases are released and the controller was notified that the target has all entries. */
+  /**
+   * True once the primary has released its read leases and notified the controller that the next primary has
+   * all log entries.
+   */
   reported: boolean;
 }
 
 export interface LeaderState {
   readonly epoch: number;
   /**
-   * The first log position of the leader's epoch. It may change until the leader has durably recorded the
-   * start of the epoch.
+   * Position of the first log entry in this leader's epoch. The value is provisional until `ready` is true.
    */
   startSeq: number;
-  /** True once the leader's own log is durably synced in the epoch. */
+  /** True once the new leader has recorded the start of its epoch in its own log on disk. */
   ready: boolean;
   /** True once the ring lists this leader as the primary of its epoch. Only then does it serve clients. */
   active: boolean;
@@ -205,7 +214,10 @@ export interface LeaderState {
   reads: PendingRead[];
   /** Index of the unapplied entries: the latest one for each key. */
   unapplied: Map<string, UnappliedEntry>;
-  /** This leader's part of the {@link RowCache}. A new leader starts with an empty one. */
+  /**
+   * The rows that this leader has cached in the worker's shared {@link RowCache}. Each new leader starts with
+   * no cached rows, because those of an earlier leader may be stale.
+   */
   readonly generation: RowCacheGeneration;
   /**
    * Index for detecting retries of writes that are not yet applied to the table. It maps the lookup key of
@@ -217,11 +229,17 @@ export interface LeaderState {
   /** Time of the last read. Read leases are renewed only while there are reads. */
   readAt: number;
   pause: WritePause | null;
-  /** True if reads are waiting for a quorum, so that the next flush must send a message to every follower. */
+  /**
+   * True if reads are waiting for a quorum to confirm this leader. The leader must then send a message to
+   * every follower at the end of this event loop iteration, even if there are no new entries.
+   */
   wantsRound: boolean;
   /** The `lead` command that started this leadership. Progress is reported to its controller. */
   origin: { controller: string; requestId: number };
-  /** Number of log segments and snapshot chunks sent. The controller extends its timeout while it grows. */
+  /**
+   * Number of log batches and snapshot chunks that this leader has sent to bring followers up to date. The
+   * controller keeps waiting for a reconfiguration as long as this number increases.
+   */
   progress: number;
 }
 

@@ -1,13 +1,14 @@
 /**
- * Log time: the per-partition clock by which idempotency records and TTLs expire. The first entry takes it
- * from the wall clock. After that, it advances from the latest entry by monotonic clocks only: a primary
- * counts from its own last entry, a follower from its receipt of the latest entry, and a restarted worker
- * from its start. Between two entries, log time therefore never advances by more than the real elapsed time,
- * regardless of which workers wrote them and of their wall clocks.
+ * The per-partition clock, called log time, by which TTLs and idempotency keys expire.
  *
- * Time during which the process was paused does not count, because retries that arrived meanwhile are still
- * unread when it resumes. Skipped time is never made up, so log time falls behind the wall clock by that
- * amount.
+ * The first log entry takes its timestamp from the wall clock. From then on, log time is the timestamp of the
+ * latest entry plus the time elapsed on the local monotonic clock. A primary measures from when it wrote that
+ * entry, a follower from when it received the entry, and a restarted worker from its start. Log time
+ * therefore never runs faster than real time, even if the workers' wall clocks differ.
+ *
+ * Log time stops while the process is paused. Otherwise an idempotency key could expire while a retry is
+ * still waiting unread on a socket. The lost time is never made up, so log time can lag behind the wall
+ * clock.
  */
 import { readEntryTimestamp, type Entry } from '../../protocol/wire/log-entry.js';
 import type { Limits } from '../../limits.js';
@@ -37,7 +38,10 @@ export function advanceUptime(context: ReplicaContext, now: number): void {
   context.awakeMs += isRuleEnabled('log-time-excludes-pauses') ? awakeMs : passedMs;
 }
 
-/** Resets the log time from the latest entry. Call this after receiving or recovering entries. */
+/**
+ * Sets the partition's clock to the timestamp of `newest`, its latest log entry. Call this after receiving
+ * entries from the leader or loading them from disk.
+ */
 export function resetLogTimeFromEntry(context: ReplicaContext, replica: Replica, newest?: Entry): void {
   if (newest === undefined || !isRuleEnabled('log-time-is-monotonic')) return;
   replica.logTimeAtZero = readEntryTimestamp(newest) - context.awakeMs;

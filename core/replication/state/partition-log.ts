@@ -44,8 +44,8 @@ type Recovered = Pick<
 
 export class PartitionLog {
   /**
-   * The epoch of the latest leader with which this log was reconciled. The two logs match at least up to the
-   * start of that epoch.
+   * The epoch of the last leader from which this replica synced its log. This log is identical to that
+   * leader's log at least up to the position at which the epoch began.
    */
   syncedEpoch: number;
   epochStarts: EpochStart[];
@@ -57,8 +57,8 @@ export class PartitionLog {
   /** The last position that is visible to readers of the table. */
   appliedSeq: number;
   /**
-   * The last position that the table is guaranteed to contain after a crash. 0 while a snapshot is being
-   * installed.
+   * Position of the last log entry whose changes are durably stored in the table, and thus survive a crash.
+   * It is 0 while a snapshot is replacing the table.
    */
   checkpointedSeq: number;
   /** The in-memory entries start after this position. */
@@ -68,7 +68,10 @@ export class PartitionLog {
   private readonly disk: DurableLogState;
   private entries: Entry[];
   private beforeSync: { entries: Entry[]; tailBase: number } | null = null;
-  /** Index of the latest entry for each key. Null until a follower serves a read. */
+  /**
+   * Maps keys to their latest in-memory log entries, so that a follower can serve reads. Built on demand, and
+   * null until a read needs it.
+   */
   private recent: RecentEntries | null = null;
 
   constructor({ syncedEpoch, epochStarts, lastSeq, baseSeq, commitSeq, appliedSeq, ...found }: Recovered) {
@@ -99,8 +102,8 @@ export class PartitionLog {
   }
 
   /**
-   * The last position that is both committed and durable locally. Entries up to it may be applied, and served
-   * by any replica.
+   * The highest log position that is both committed and stored on this worker's disk. Entries up to this
+   * position may be applied to the table and returned to readers.
    */
   get durableCommitSeq(): number {
     const { disk, lastSeq } = this;
@@ -134,8 +137,9 @@ export class PartitionLog {
   }
 
   /**
-   * Returns the position of the latest in-memory entry for `key` up to `throughSeq`, or null if the table has
-   * its current state. `throughSeq` must not decrease between calls.
+   * Returns the position of the latest in-memory log entry that changes `key`, ignoring entries after
+   * `throughSeq`. Returns null if there is none, in which case the key must be read from the table.
+   * `throughSeq` must not decrease between calls.
    */
   newestSeqOf(key: string, throughSeq: number): number | null {
     this.recent ??= new RecentEntries();
@@ -187,8 +191,9 @@ export class PartitionLog {
   }
 
   /**
-   * Lowers the commit position so that it precedes the new epoch. This has an effect only after a confirmed
-   * data loss, when the new epoch can reuse the positions of committed entries.
+   * Lowers the commit position, if necessary, to just before the first entry of the latest epoch. This is
+   * needed only after a data loss, when a new leader may write different entries at positions that this
+   * replica considered committed.
    */
   private limitCommits(epochStarts: readonly EpochStart[]): void {
     const firstSeq = epochStarts.at(-1)?.firstSeq ?? Infinity;
@@ -304,8 +309,9 @@ class RecentEntries {
   private through = 0;
 
   /**
-   * Returns the position of the latest in-memory entry for `key` up to `throughSeq`, or null if the table has
-   * its current state. `throughSeq` must not decrease between calls.
+   * Returns the position of the latest in-memory log entry that changes `key`, ignoring entries after
+   * `throughSeq`. Returns null if there is none, in which case the key must be read from the table.
+   * `throughSeq` must not decrease between calls.
    */
   newestSeq(log: PartitionLog, key: string, throughSeq: number): number | null {
     for (let seq = Math.max(this.through, log.tailBase) + 1; seq <= throughSeq; seq += 1) {

@@ -1,6 +1,7 @@
 /**
- * A worker's record of the latest boot of each peer's local store. A worker whose disk was replaced has a new
- * local store, but the old one remains on record because the old disk may return.
+ * Records the latest process start (boot) that this worker has seen of each peer, in order to detect a peer
+ * whose disk was rolled back. There is one record per disk. When a peer's disk is replaced, the record of the
+ * old disk is kept, because that disk may be attached again.
  */
 import type { PeerBootRecord } from '../../protocol/messages/log-writer-command.js';
 import type { LastKnownBoot } from '../../protocol/model/boot-history.js';

@@ -39,15 +39,19 @@ export interface ClockReading {
 export interface PeerState {
   run: PeerBootRecord;
   /**
-   * True if this worker has persisted the peer's current boot (process start). That happens only once the
-   * peer takes part in replication, so a boot from a rolled-back disk is never recorded.
+   * True if this worker has recorded the peer's current process start on disk, for detecting disk rollbacks
+   * later. It does so only once the peer takes part in replication. A peer that started from a rolled-back
+   * disk never gets that far, so its start is not recorded.
    */
   isRemembered: boolean;
   /** True if this worker has checked the peer's disk for a rollback and has sent the peer the result. */
   isCompared: boolean;
   /** True if the peer has checked this worker's disk for a rollback and found none. */
   hasCompared: boolean;
-  /** The position of this worker's store that was last sent to the peer; -1 if none was. */
+  /**
+   * The value of this worker's disk write counter that was last sent to the peer, or -1 if none was sent. The
+   * peer uses the counter to detect a rollback of this worker's disk.
+   */
   sentPosition: number;
   /** True if the peer reported an implausibly high boot count, in which case its messages are ignored. */
   distrusted: boolean;
@@ -67,9 +71,15 @@ export interface ControllerConnectionState {
    */
   reported: Map<number, number>;
   full: boolean;
-  /** Summary of the last local store report sent, or '' if there was none. */
+  /**
+   * Summary of the last report about this worker's disk that was sent to the controller, or '' before the
+   * first one. It is used to avoid resending an unchanged report.
+   */
   lastStoreReport: string;
-  /** True if the controller accepts reports of rejected configuration. */
+  /**
+   * True if the controller supports the `configuration` message, with which a worker reports that it has
+   * rejected an access policy or a TLS certificate.
+   */
   takesConfiguration: boolean;
   /**
    * The kinds of rejected configuration that were last reported to the controller, joined by commas. Null
@@ -86,7 +96,10 @@ export interface LocalIdentity extends PrimaryIdentity {
 const logThrottleMs = 60_000;
 
 export class ReplicaContext {
-  /** Returns the kinds of configuration that this worker rejects; null if it reports none. */
+  /**
+   * Callback that lists the reloadable settings (access policy, TLS certificate) whose latest version this
+   * worker has rejected. Null if the worker does not report them.
+   */
   rejectedConfiguration: (() => ConfigurationKind[]) | null = null;
   now = 0;
   wall = 0;
@@ -104,8 +117,11 @@ export class ReplicaContext {
   readonly peers = new Map<WorkerId, PeerState>();
   readonly peerBoots = new PeerBootHistory();
   /**
-   * Whether new idempotency records are stored per data key, which all workers must support. Cached by
-   * `buildIdempotencyFields`, and reset to null when the ring changes or a peer connects.
+   * Whether idempotency keys are stored in the newer format, which scopes each one to the data key that was
+   * written. That format is used only if all workers support it.
+   *
+   * This caches a result of `buildIdempotencyFields`. It is reset to null when the ring configuration changes
+   * or a peer connects.
    */
   writesScopedRecords: boolean | null = null;
   readonly peerClocks = new PeerClocks();
@@ -113,7 +129,10 @@ export class ReplicaContext {
   readonly deleted = new Set<number>();
   /** True if the table lags so far behind the log that new entries are rejected. Updated on ticks. */
   lagging = false;
-  /** Bytes of entries added to memory since the lag was last measured. Infinity forces a full recount. */
+  /**
+   * Bytes of log entries added to memory since their total size was last measured. Setting it to Infinity
+   * forces the next measurement to count all entries again.
+   */
   unmeasuredBytes = Infinity;
   leaving = false;
   /** Callbacks waiting for writes to resume, or null if writes are not paused. See `write-barrier.ts`. */
@@ -124,8 +143,9 @@ export class ReplicaContext {
   /** Returns the size of a peer's send queue, in bytes. */
   queuedTo: (peer: WorkerId) => number = () => 0;
   /**
-   * True if the addresses in the ring are known to belong to this cluster. In a clone, they point to the
-   * original cluster until the clone's controller has sent a ring.
+   * True if the worker may connect to the peer addresses in its ring configuration. If its disk was cloned
+   * from another cluster, the stored addresses still point to that cluster. They are then not used until the
+   * controller has sent a ring configuration.
    */
   addressesKnown = false;
   /**
@@ -133,7 +153,10 @@ export class ReplicaContext {
    * before its restart may still be valid.
    */
   quietUntil = 0;
-  /** Time of the last clock anomaly. Only leases requested after it are valid. */
+  /**
+   * Monotonic time at which a clock jump or pause was last detected, in milliseconds. Read leases that were
+   * requested up to this time are ignored.
+   */
   leasesFrom = -Infinity;
   transferCounter = 0;
   /** Number of snapshot transfers that this worker is sending, across all partitions. */
@@ -201,7 +224,12 @@ export class ReplicaContext {
     this.diskPressure.recordEntry(entry.bytes.length);
   }
 
-  /** Stops the machine and requests the quarantine of the local store. */
+  /**
+   * Stops the replica state machine, and instructs the worker to quarantine its database files and exit.
+   *
+   * @param isRetained - True if the files may hold the only copy of some data, and must not be deleted
+   *   automatically.
+   */
   stop(reason: string, isRetained: boolean): void {
     this.stopped = true;
     this.effects.push({ type: 'stop', reason, isRetained });
@@ -257,8 +285,9 @@ export class ReplicaContext {
   }
 
   /**
-   * Submits a replica's command to the log writer. On failure, the replica stalls until its pending commands
-   * complete, and its in-memory state is then reset to the durable state.
+   * Submits a change to a replica's log on disk, and calls `after.done` once it is durable. If the write
+   * fails, the replica may submit no more changes until its pending writes have finished. Its in-memory state
+   * is then reset to the state on disk.
    */
   persist(
     replica: Replica,
@@ -324,8 +353,9 @@ export class ReplicaContext {
 }
 
 /**
- * Returns the name of the setting that a command persists for the next boot. A later command with the same
- * name supersedes an earlier one. Returns '' if the next boot does not depend on the command.
+ * Returns a key for deduplicating log writer commands that must be retried after a failed disk write.
+ * Commands with the same key overwrite the same stored value, so only the latest is retried. Returns '' for
+ * commands that are not retried.
  */
 function settingKey(command: LogWriterCommand): string {
   const { type } = command;

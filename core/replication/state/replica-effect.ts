@@ -34,7 +34,10 @@ export type ReplicaEffect =
   | {
       type: 'apply';
       batches: { partition: number; entries: readonly Entry[] }[];
-      /** The highest data format that the ring allows in the table. */
+      /**
+       * The highest storage format version that may be written to the table, as set in the ring
+       * configuration.
+       */
       dataFormat: number;
       done: (outcome: 'applied' | 'full') => void;
     }
@@ -52,7 +55,10 @@ export type ReplicaEffect =
       stage: ReceivedSnapshotChunk;
       done: (outcome: 'staged' | 'full' | 'malformed') => void;
     }
-  /** Installs a staged snapshot. `logTime` is the log time of its latest entry, or 0 if unknown. */
+  /**
+   * Replaces a partition's table rows with a snapshot that has been fully received. `done` receives the
+   * timestamp of the last log entry that the snapshot includes, or 0 if it is unknown.
+   */
   | { type: 'installSnapshot'; partition: number; number: number; done: (logTime: number) => void }
   | { type: 'drop'; partition: number; done: () => void }
   | { type: 'send'; peer: WorkerId; message: PeerMessage }
@@ -62,7 +68,10 @@ export type ReplicaEffect =
   /** Requests a call to `flush` at the end of this event loop iteration. */
   | { type: 'flush' }
   | { type: 'note'; message: string; fields: LogFields }
-  /** Persists an access policy, in effect order. A policy that does not match its hash is ignored. */
+  /**
+   * Saves an access control policy to disk. Policies are saved in the order in which they were requested. A
+   * policy whose content does not match its hash is not saved.
+   */
   | { type: 'keepAccess'; policy: SerializedPolicy; done: (isValid: boolean) => void }
   /** Starts enforcing an access policy. */
   | { type: 'adoptAccess'; policy: SerializedPolicy }

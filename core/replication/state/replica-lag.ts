@@ -1,6 +1,6 @@
 /**
- * Measures how far a voter lags behind the commit position. The lag in entries is computed directly. The lag
- * in time is the age of a sampled commit position, which grows until the voter reaches that position.
+ * Measures the replication lag of followers, in log entries and in milliseconds. To measure time, the leader
+ * notes its current commit position and counts how long the follower takes to reach it.
  */
 import type { LeaderState, FollowerProgress } from './leader.js';
 import type { Replica } from './replica.js';

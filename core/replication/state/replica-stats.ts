@@ -37,8 +37,8 @@ export class ReplicaStats {
   /** If true, write outcomes include their phase timestamps, for tracing. */
   keepsTimes = false;
   /**
-   * Number of writes that were committed in this event loop iteration and await their response.
-   * `answeringSince` is the time at which the first of them was committed.
+   * Number of writes that were committed in this event loop iteration and whose responses have not been sent
+   * yet.
    */
   private answering = 0;
   private answeringSince = 0;

@@ -29,7 +29,10 @@ export interface GrantedLeases {
   olderUntil: number;
 }
 
-/** A write that was in flight when its leader stepped down. A later configuration determines its outcome. */
+/**
+ * A write that was in the log but not yet committed when this replica stepped down as leader. Whether it
+ * succeeded is known only after the replica has synced its log with the next primary.
+ */
 export interface UnresolvedWrite {
   epoch: number;
   seq: number;
@@ -44,10 +47,16 @@ export interface UnresolvedWrite {
 export interface FollowerSyncState {
   epoch: number;
   leader: WorkerId;
-  /** True once the promise is durable and the log has been reported to the leader. */
+  /**
+   * True once this replica has stored the leader's epoch on disk and has sent the leader a description of its
+   * own log.
+   */
   reported: boolean;
   progressAt: number;
-  /** When the sync completes, the local log is truncated after this position and `buffered` is appended. */
+  /**
+   * The last position of the local log to keep. When the sync with the leader completes, all later entries
+   * are replaced by the entries in `buffered`.
+   */
   cutTo: number;
   buffered: Entry[];
   bufferedBytes: number;
@@ -93,8 +102,9 @@ export interface Replica {
   allSeq: number;
   grants: GrantedLeases;
   /**
-   * The latest epoch in which a local append failed, after the entries may have reached other replicas. In
-   * this boot, the replica may lead only in higher epochs.
+   * The latest epoch in which this replica, as leader, failed to write entries to its own log. Followers may
+   * already have those entries, so their positions must not be reused. The replica may therefore lead again
+   * only in a higher epoch.
    */
   failedAppendEpoch: number;
   /**
@@ -109,7 +119,10 @@ export interface Replica {
    * applies no entries.
    */
   tableBusy: boolean;
-  /** True if snapshot rows have been staged since the table was last emptied. */
+  /**
+   * True if a snapshot transfer has written rows to disk since this replica's table was last emptied. These
+   * rows must be cleaned up even if the replica has no other data.
+   */
   stagedRows: boolean;
   /** After a snapshot ran out of disk space, no other is accepted before this time. */
   snapshotRetryAt: number;
@@ -127,14 +140,21 @@ export interface Replica {
   /** If `lostLog` is set, the position of the last log entry that was applied to the retained table. */
   leftSeq: number;
   /**
-   * Result of the latest comparison of this log with the primary's: the two match up to `throughSeq`. `epoch`
-   * and `lastSeq` are the epoch and the end of this log at the time of the comparison.
+   * Result of the last comparison of this replica's log with the primary's log. The logs match up to position
+   * `throughSeq`. `epoch` is the partition's epoch at the time of the comparison, and `lastSeq` is where this
+   * replica's log ended.
    */
   shared: { epoch: number; lastSeq: number; throughSeq: number };
   unresolved: UnresolvedWrite[];
-  /** The positions that peers acknowledged while this replica was leader, by worker and local store. */
+  /**
+   * The highest log position that each follower acknowledged while this replica was leader. Keyed by
+   * `localStoreKey`, which combines the follower's worker ID and disk ID.
+   */
   acks: Map<string, AcknowledgedPosition>;
-  /** Monotonic time at which the replica was last known to have all committed entries, or null if unknown. */
+  /**
+   * The last time at which this replica is known to have had all committed entries, in monotonic
+   * milliseconds, or null if unknown. It is used to report how stale a read from this replica may be.
+   */
   freshAt: number | null;
   /**
    * A commit position that the leader has announced but this replica has not reached yet, or 0 if there is
@@ -226,7 +246,10 @@ export function recordLeaderCommit(replica: Replica, now: number): void {
   }
 }
 
-/** Updates the staleness bound. Call this after more of the log has become durable. */
+/**
+ * Advances `freshAt`, the time at which the replica was last up to date, if the replica has now reached the
+ * commit position that the leader announced. Call this after writing log entries to disk.
+ */
 export function updateStalenessBound(replica: Replica): void {
   if (replica.awaitedSeq === 0 || replica.log.durableCommitSeq < replica.awaitedSeq) return;
   replica.freshAt = replica.awaitedAt;
@@ -253,7 +276,10 @@ export function sumEntryBytesUpToSeq(seq: number, entries: readonly Entry[]): nu
   return bytes;
 }
 
-/** Releases applied entries from memory, except those that must follow an incoming snapshot. */
+/**
+ * Frees the in-memory log entries that have been applied to the table. While a snapshot is being received,
+ * entries newer than the snapshot are kept, because they must be applied again on top of it.
+ */
 export function releaseAppliedEntries({ receiver, log }: Replica): void {
   const snapshot = receiver?.epoch === log.syncedEpoch ? receiver.snapshot : null;
   log.release(snapshot?.atSeq);

@@ -1,14 +1,14 @@
 /**
- * The row cache of a worker's primaries: versions of recently written keys, and rows of recently read keys. A
- * table lookup costs more than all other work that a primary does for a write.
+ * In-memory cache that saves a primary from reading the table, which is the most expensive part of a write.
+ * It holds the versions of recently written keys and the full rows of recently read keys.
  *
- * The cache is never older than the table. Newer entries are found first in the leader's index of unapplied
- * entries, and an entry updates the cache when it is applied and leaves that index. Each leader starts a new,
- * empty generation; entries of earlier generations are unreachable and age out.
+ * The cache is updated whenever a log entry is applied to the table, so it is never stale relative to the
+ * table. Callers must check the unapplied log entries first. Each new leader starts with an empty section of
+ * the cache, called a generation.
  *
- * Rows are inserted into a young map. When it is full, it replaces the old map. This avoids evicting the
- * oldest key of a single `Map`, which has to skip all previously deleted slots. Versions are far more
- * numerous and are stored in typed arrays ({@link VersionCache}).
+ * Rows are kept in two maps. New rows go into the young map. When that is full, it becomes the old map and
+ * the previous old map is dropped. This is faster than evicting keys one by one from a single `Map`. Versions
+ * are far more numerous, so they are stored in typed arrays ({@link VersionCache}).
  */
 import type { Row, Version } from '../../protocol/model/operation.js';
 import { VersionCache } from './version-cache.js';
@@ -24,7 +24,10 @@ export interface CachedRow {
 
 /** Approximate memory overhead per cached row, in bytes. */
 const bytesPerRow = 500;
-/** Memory per character of a content type. A string built by concatenation may be stored as a rope. */
+/**
+ * Estimated memory use per character of a cached row's content type, in bytes. The estimate is high because
+ * V8 may store a concatenated string as a tree of small objects.
+ */
 const bytesPerTextCharacter = 32;
 /**
  * Largest value that is cached. Reading a larger one from the table costs little compared with sending it.
@@ -78,7 +81,10 @@ export class RowCache {
   }
 
   /**
-   * Records a change that was applied to the table. `row` is called only if the key's row is already cached.
+   * Updates the cache after a write to `key` was applied to the table.
+   *
+   * @param version - The key's new version, or null if the key was deleted.
+   * @param row - Builds the new row. Called only if the cache already holds a row for the key.
    */
   applied(generation: RowCacheGeneration, key: string, version: Version | null, row: () => Row): void {
     // Update the version even if the row is cached, so that evicting the row cannot expose an older version.

@@ -1,7 +1,9 @@
 /**
- * The primary's cache of unclaimed jobs, as of the latest log entry. It finds the oldest unclaimed job
- * without scanning the claimed jobs before it or the jobs after it. Only the front of a queue is cached, and
- * more is read when that is exhausted. A new leader starts with an empty cache.
+ * The primary's cache of queue jobs that no consumer has claimed. It lets the primary find the next job to
+ * deliver without scanning the queue. The cache reflects all log entries, including uncommitted ones.
+ *
+ * Only the oldest unclaimed jobs of each queue are cached. More are read from the table when those run out. A
+ * new leader starts with an empty cache.
  */
 import {
   claimRecordPrefix,
@@ -21,8 +23,10 @@ export class UnclaimedJobs {
   private free: string[] = [];
 
   /**
-   * @param unread - The first key of the part of the queue that is not cached, or null if the whole queue is
-   *   cached.
+   * Creates an empty cache of the unclaimed jobs in `queue`.
+   *
+   * @param unread - The key at which the uncached part of the queue begins, or null if the whole queue is
+   *   cached. Defaults to the start of the queue.
    */
   constructor(
     private readonly queue: string,
@@ -42,8 +46,10 @@ export class UnclaimedJobs {
   }
 
   /**
-   * Caches the result of a table read that started at {@link readFrom} and stopped at `unread`. `jobs` lists
-   * all unclaimed jobs in that range, in key order.
+   * Refills the cache with jobs that were read from the table, starting at {@link readFrom}.
+   *
+   * @param jobs - The keys of all unclaimed jobs that were found, in order.
+   * @param unread - The key at which the read stopped, or null if it reached the end of the queue.
    */
   found(jobs: string[], unread: string | null): void {
     this.free = jobs;
@@ -125,23 +131,29 @@ class QueueTails {
     return this.numbers.get(queue);
   }
 
-  /** Empties the cache if it is full. Call this before loading a request's queues, so that they all stay. */
+  /**
+   * Empties the cache if it holds `maxQueues` queues or more. Call this before loading the queues for a
+   * request, so that none of them is evicted while the request needs it.
+   */
   evictIfFull(): void {
     if (this.numbers.size >= maxQueues) this.numbers.clear();
   }
 
   /**
-   * Caches the highest job number of each of `queues`.
+   * Caches the highest job number of each of `queues`, as found in `keys`.
    *
-   * @param keys - Job keys of these queues. It must include every job whose number may exceed the current log
-   *   position, which is the default number of a new job.
+   * @param keys - Job keys of these queues. Jobs whose number does not exceed the last log position may be
+   *   omitted, because a new job's number is always above that position.
    */
   load(queues: readonly string[], keys: Iterable<string>): void {
     for (const queue of queues) this.numbers.set(queue, 0);
     for (const key of keys) this.observe(key);
   }
 
-  /** If `key` is a job of a cached queue and has a higher number than the cached one, caches that number. */
+  /**
+   * Raises the cached highest job number of a queue if `key` is a job with a higher number. Ignores keys that
+   * are not jobs, and queues that are not cached.
+   */
   observe(key: string): void {
     const job = this.numbers.size === 0 ? null : parseJobKey(key);
     if (job !== null && job.number > (this.numbers.get(job.queue) ?? Infinity))

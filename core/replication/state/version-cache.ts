@@ -18,9 +18,15 @@ const epochAt = 2;
 const seqAt = 10;
 const headBytes = 18;
 const bucketSlots = 8;
-/** Words per index slot: the hash, and the record's offset plus 1 (0 for an empty slot). */
+/**
+ * Number of 32-bit integers per slot of the hash index. The first is the key's hash. The second is the byte
+ * offset of the key's record plus 1, so that 0 marks an empty slot.
+ */
 const slotWords = 2;
-/** Memory per bucket, including the index. With 24-byte keys, about half of the slots are used. */
+/**
+ * Bytes of cache memory per hash bucket, covering both its index slots and the records that they point to.
+ * With 24-byte keys, the record space is full when about half of the slots are used.
+ */
 const bytesPerBucket = 256;
 
 export class VersionCache {
@@ -87,8 +93,8 @@ class Half {
   }
 
   /**
-   * Adds a key that this half does not contain. Returns false if there is no space; a key larger than the
-   * half is never cached.
+   * Adds a key and its version to this half of the cache. The key must not be present yet. Returns false if
+   * the remaining space is too small.
    */
   add(hash: number, key: string, version: Version | null): boolean {
     const at = this.end;
@@ -151,8 +157,9 @@ class Half {
 }
 
 /**
- * Hashes a key within a generation. Every step is invertible, so two generations never have the same hash for
- * one key. Deliberate bucket collisions can only cause evictions.
+ * Returns the 32-bit hash of a key, seeded with `generation`, the number of the leader that caches it. The
+ * same key never has the same hash in two generations, so a leader cannot find an earlier leader's versions.
+ * The hash need not resist attacks, because collisions only cause evictions.
  */
 function hashOf(generation: number, key: string): number {
   let hash = Math.imul(generation, 0x85ebca6b);

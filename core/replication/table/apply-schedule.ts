@@ -1,8 +1,10 @@
 /**
- * Staggers the times at which workers apply log entries to their tables, because applying is expensive and
- * not urgent. With three voters, a write needs only one follower, so it stays fast as long as the workers are
- * not slow at the same time. Each worker has a time slot, and the slots are spread evenly over `applyDelayMs`
- * by wall clock. Clock skew can make slots coincide, which affects only latency.
+ * Staggers the times at which workers apply log entries to their tables. Applying slows a worker down. With
+ * three replicas, a write needs only one of the two followers, so it stays fast if they apply at different
+ * times.
+ *
+ * Each worker gets its own time slot within a period of `applyDelayMs`, based on the wall clock. Clock skew
+ * can make slots overlap, which affects only latency.
  */
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 

@@ -20,23 +20,26 @@ import { LogApplySchedule } from './apply-schedule.js';
 
 const batchEntriesMax = 40_000;
 const batchBytesMax = 32 * 1024 * 1024;
-/** Estimated size of the table and index pages that one entry modifies, excluding its value. */
+/**
+ * Estimated bytes of SQLite pages that are written to the WAL when one log entry is applied to the table, not
+ * counting the entry's value.
+ */
 const pageBytesPerEntry = 12 * 1024;
 /**
- * Minimum ratio of free disk space to the estimated size of the unapplied log entries. Below this ratio,
- * their size is counted exactly instead of being estimated.
+ * Safety factor for using an estimate of the size of the unapplied log entries. The estimate is used only if
+ * the free disk space is at least this many times larger. Otherwise the exact size is computed.
  */
 const estimateSafetyFactor = 8;
 /** Delay before a transaction that ran out of disk space is retried at half the size, in milliseconds. */
 const fullRetryMs = 200;
 /**
- * Fractions of `maxApplyLagEntries` and `maxApplyLagBytes` at which entries are applied to the table
- * immediately, without the batching delay.
+ * Backlog of log entries at which they are applied to the table immediately, instead of waiting for a larger
+ * batch. `entries` is a fraction of `maxApplyLagEntries`, and `bytes` is a fraction of `maxApplyLagBytes`.
  */
 const immediateApplyShare = { entries: 1 / 3, bytes: 1 / 4 };
 /**
- * Fraction of `maxApplyLagEntries` that is released from memory at a time, after a batch was applied to the
- * table. Releasing a whole batch would block the event loop for tens of milliseconds.
+ * Maximum number of applied log entries to free from memory in one step, as a fraction of
+ * `maxApplyLagEntries`. Freeing a whole batch at once would block the event loop for tens of milliseconds.
  */
 const releaseShare = 1 / 120;
 /**
@@ -62,7 +65,8 @@ export class LogEntryApplier {
   private readonly waiting = new Set<Replica>();
   private waitingSince = 0;
   /**
-   * Maximum estimated WAL usage of one transaction. It is reduced after a transaction runs out of disk space.
+   * Limit on the estimated bytes that one batch of log entries may write to the table's SQLite WAL. It is
+   * lowered when a batch runs out of disk space.
    */
   private walBytesMax = Infinity;
   private retryAt = -Infinity;
@@ -122,8 +126,8 @@ export class LogEntryApplier {
   }
 
   /**
-   * True if a large value may be admitted. Half of the byte limit is reserved for small values. Bytes are
-   * recounted only near that threshold, and at most once per tick.
+   * True if there is enough memory to accept a write with a large value. The log entries in memory must use
+   * less than half of `maxApplyLagBytes`. The other half is reserved for small values.
    */
   get canAdmitLargeValue(): boolean {
     const { context } = this;
@@ -253,8 +257,8 @@ export class LogEntryApplier {
   }
 
   /**
-   * Releases part of the applied batch from memory. The rest follows at the end of this and later event loop
-   * iterations.
+   * Frees a limited number of log entries from memory after they were applied to the table. If more remain,
+   * schedules another call, so that the event loop is not blocked for long.
    */
   private finishSome(): void {
     let left = Math.ceil(this.context.limits.maxApplyLagEntries * releaseShare);
@@ -280,8 +284,9 @@ export class LogEntryApplier {
   }
 
   /**
-   * Handles a table checkpoint. The table now contains these positions even after a crash, so earlier entries
-   * can be compacted once they are no longer needed.
+   * Compacts the logs after the table has been flushed to disk (a checkpoint).
+   *
+   * @param positions - For each partition, the last log position whose changes are now durable in the table.
    */
   checkpointed(positions: { partition: number; seq: number }[]): void {
     this.shareHistory();
@@ -329,7 +334,11 @@ export class LogEntryApplier {
     return durable.lastSeq - Math.floor((held * share) / bytes);
   }
 
-  /** Returns the position after which entries are retained because an archiver has yet to read them. */
+  /**
+   * Returns the highest position up to which the log can be compacted without removing entries that a backup
+   * or log archiver has not read yet. Returns Infinity (no restriction) if there is no such reader, or if
+   * disk space is too short to wait for it.
+   */
   private archiveSeq(replica: Replica): number {
     const { isScarce, isLogTooLarge } = this.context.diskPressure;
     const hasSpace = !isScarce && !isLogTooLarge && this.allLogsBytes <= archiveRetentionBytesMax;
@@ -357,7 +366,10 @@ export class LogEntryApplier {
   }
 }
 
-/** Returns the positions that peers acknowledged to this replica, as the current or a former leader. */
+/**
+ * Returns the highest log position that each follower has acknowledged to this replica, during its current or
+ * any earlier term as leader. The result is limited to the `acksMax` latest acknowledgements.
+ */
 export function acknowledgedPositions(replica: Replica): AcknowledgedPosition[] {
   const acks = new Map(replica.acks);
   const epoch = replica.leader?.epoch ?? 0;
@@ -390,8 +402,8 @@ function connectedPeersSeq(replica: Replica, connected: ReadonlyMap<WorkerId, un
 }
 
 /**
- * Returns the position after which log entries must never be compacted. That is the position of the last
- * table checkpoint or, if lower, of the oldest snapshot that is being sent.
+ * Returns the highest position up to which the log may ever be compacted. Later entries are still needed,
+ * because they are not yet durable in the table or are newer than a snapshot that is being sent.
  */
 function pinnedSeq(replica: Replica): number {
   let least = replica.log.checkpointedSeq;

@@ -15,7 +15,10 @@ export type LogArchiverCommand =
   | { type: 'seal' }
   | { type: 'mark'; command: LogArchiveCommandOf<'mark' | 'checkedMark'> }
   | { type: 'findLatest' }
-  /** The child must store all entries that it has received, then report `gathered`. */
+  /**
+   * Instructs the child process to upload all log entries that it has received, and then to reply with
+   * `gathered`. Sent when a new controller takes over log archiving.
+   */
   | { type: 'gather' };
 
 export type LogArchiverReport =

@@ -17,8 +17,8 @@ import type { BackupChildProcess } from '../child-process-starter.js';
 type PartitionPosition = LogArchiveCommandOf<'seal'>['items'][number];
 
 /**
- * Number of recent "file uploaded" reports that are kept so that they can be resent to a controller. It
- * exceeds the number of files that are uploaded between two restore points.
+ * Number of recent upload notifications to keep, so that they can be resent to a controller that missed them.
+ * It is more than the number of log archive files that are uploaded between two restore points.
  */
 const maxStoredReports = 128;
 
@@ -71,10 +71,10 @@ export class LogArchiveSession {
   }
 
   /**
-   * Transfers this log archiving session to a new controller. The session stops reading log entries, and
-   * resends its list of uploaded files.
+   * Hands the results of this log archiving session to a new controller. The session stops reading new log
+   * entries, uploads those that it has already read, and reports its uploaded files again.
    *
-   * @param run - The ID that the new controller uses for this session.
+   * @param run - The session ID to use in reports to the new controller.
    * @param report - Sends a report to the new controller.
    */
   gather(run: string, report: (report: LogArchiveReport) => void): void {
@@ -146,7 +146,10 @@ export class LogArchiveSession {
     if (this.stored.length > maxStoredReports) this.stored.shift();
   }
 
-  /** Sends newly committed entries to the child. Call it periodically. */
+  /**
+   * Polls the replication logs and sends newly committed entries to the child process that archives them.
+   * Call this periodically.
+   */
   feed(): void {
     if (this.isEnded) return;
     const hosted = new Set(this.replicas.inspect().map(({ partition }) => partition));

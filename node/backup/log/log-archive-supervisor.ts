@@ -1,10 +1,10 @@
 /**
- * Supervises the log archiving sessions that controllers have started on this worker. Each has a child
- * process.
+ * Manages log archiving on this worker, which uploads committed log entries for point-in-time recovery. A
+ * controller starts an archiving session, and each session has its own child process.
  *
- * A session keeps running for a while after its controller disconnects, so that the next controller can take
- * over the files that it uploaded. Otherwise, entries compacted in the meantime would be missing from the
- * archive.
+ * When the controller disconnects, its session keeps running for a while. The next controller can then take
+ * over the files that the session has uploaded. Without those files the archive could have a gap, because log
+ * compaction may have removed the entries in the meantime.
  */
 import type {
   LogArchiveCommand,
@@ -46,7 +46,10 @@ interface SessionEntry {
 
 const pollIntervalMs = 1_000;
 const maxOrphanedPolls = 600;
-/** Maximum number of sessions: one for a controller that is being replaced, and one for its successor. */
+/**
+ * Maximum number of concurrent log archiving sessions on a worker. Two are needed during a controller
+ * failover: one for the old controller and one for the new controller.
+ */
 const maxSessions = 2;
 const startArchiver = createChildProcessStarter<LogArchiverReport>('log-archive');
 

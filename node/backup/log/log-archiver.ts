@@ -1,9 +1,10 @@
 /**
- * Writes the committed entries of one worker's partitions to the log archive, in a child process. A file is
- * uploaded when it is full or when the controller needs it for a restore point.
+ * Uploads a worker's committed log entries to the backup target, for point-in-time recovery. Runs in a child
+ * process. Entries are collected in a file, which is uploaded when it is full or when the controller creates
+ * a restore point.
  *
- * Uploads are retried indefinitely while the target is unreachable. Meanwhile one more file is filled, after
- * which no more entries are accepted.
+ * A failed upload is retried indefinitely. In the meantime, the archiver fills one more file and then stops
+ * accepting entries.
  */
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -40,7 +41,10 @@ export interface LogArchiverOptions {
    * same file.
    */
   attempt: string;
-  /** Size at which a file is closed and the next one is started. Defaults to 16 MiB. */
+  /**
+   * Size in bytes at which a file of archived log entries is uploaded and a new file is started. Defaults to
+   * 16 MiB.
+   */
   fileBytes?: number;
   /** Delay between upload attempts. Defaults to 5 seconds. */
   retryDelayMs?: number;
@@ -72,7 +76,10 @@ export class LogArchiver {
   private readonly fileBytes: number;
   private tail: LogTailFileBuilder;
   private fileCount = 0;
-  /** Name of the last restore point that this process wrote. */
+  /**
+   * File name of the last restore point that this process wrote to the backup target, or '' if it has written
+   * none.
+   */
   private lastRestorePoint = '';
   /** Promise chain that processes messages sequentially, in order of arrival. */
   private queue: Promise<void> = Promise.resolve();
@@ -170,10 +177,10 @@ export class LogArchiver {
   }
 
   /**
-   * Checks that the backup target still has the files on which a new restore point depends.
+   * Checks that the backup target still has the files that a new restore point builds on: the previous
+   * restore point and the full backup. An unusable full backup is only reported to the controller.
    *
-   * @returns False if the new restore point continues a previous one that is missing. If the full backup on
-   *   which it is based is unusable, that is reported to the controller but does not affect the result.
+   * @returns False if the previous restore point is required but missing.
    */
   private async checkDependencies(command: LogArchiveCommandOf<'checkedMark'>): Promise<boolean> {
     const { number, continues, base } = command;

@@ -15,7 +15,10 @@ export type BackupKeyReaderResponse =
   | { type: 'found'; found: SelectedBackupInfo }
   | { type: 'part'; batch: RestoredRowBatch }
   | { type: 'over' }
-  /** Reading the backup failed. If `isTransient` is true, a retry may succeed. */
+  /**
+   * Reports that the child process failed to read the backup. `isTransient` is true if the error is
+   * temporary, so that a retry may succeed.
+   */
   | { type: 'failed'; reason: string; isTransient?: boolean };
 
 const startReader = createChildProcessStarter<BackupKeyReaderResponse>('key-reader');
@@ -58,7 +61,10 @@ export class BackupKeyReader {
     return response.batch;
   }
 
-  /** Stops the child, which deletes its temporary files. A pending request fails. */
+  /**
+   * Stops the child process that reads keys from the backup. The process deletes its temporary files as it
+   * exits. A request that is still waiting for its response fails.
+   */
   end(): void {
     this.child.end();
     this.onExit('stopped by the worker');

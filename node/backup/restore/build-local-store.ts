@@ -1,7 +1,9 @@
 /**
- * Builds a worker's local store from its part of a backup. The log and table files end up in the same state
- * as after a snapshot transfer of each partition. Startup therefore needs no special handling, and an
- * interrupted restore can resume.
+ * Builds a worker's database files (`log.db` and `table.db`) from a backup.
+ *
+ * Each partition is written in the same way as a snapshot received from another replica. The worker can
+ * therefore open the files like any others. An interrupted restore skips the partitions that are already
+ * complete.
  */
 import { statSync } from 'node:fs';
 import path from 'node:path';
@@ -44,18 +46,26 @@ export interface RestoredStorePlan {
   restoreCommand: Pick<RestoreCommand, 'epoch' | 'partitions'>;
 }
 
-/** Amount of data that is buffered and written in one transaction. */
+/**
+ * Number of bytes of restored data that are buffered in memory before they are written to the database in one
+ * transaction.
+ */
 const chunkBytes = 1024 * 1024;
-/** Approximate size of a record excluding its content, in bytes. */
+/**
+ * Estimated overhead of one restored row, in bytes. It is added to the size of the row's value to decide when
+ * the write buffer is full.
+ */
 const recordBytes = 200;
 /**
- * Snapshot number assigned to restored data, which is installed as if it were a snapshot from another
- * replica. Real snapshot transfers use much higher numbers, so they always supersede it.
+ * Snapshot ID under which data from a backup is written. A restore reuses the code that installs a snapshot
+ * from another replica, and that code requires an ID. Real snapshots have much higher IDs, so they always
+ * count as newer.
  */
 const snapshotNumber = 1;
 
 /**
- * Creates the local store in `directory`, or resumes creating it, and returns its ID.
+ * Restores partitions from a backup into a worker's database files in `directory`. Partitions that an earlier
+ * attempt has completed are skipped. Returns the store ID, which uniquely identifies this set of files.
  *
  * @throws `StorageError` if the data cannot be stored.
  */
@@ -90,8 +100,9 @@ export async function buildLocalStore(
 }
 
 /**
- * Throws if a WAL file is not empty, which happens if the disk is full or a reader is active. Data left in it
- * would be lost, because only the main files are used.
+ * Throws if either restored SQLite database still has data in its write-ahead log (WAL) file. That happens if
+ * the disk is full or another process is reading the database. The data would be lost, because the restore
+ * installs only the main database files.
  */
 function assertWalsEmpty(directory: string): void {
   for (const name of ['table.db-wal', 'log.db-wal']) {
@@ -107,9 +118,12 @@ function isLoaded(log: LogFile, table: TableFile, partition: number, epoch: numb
 }
 
 /**
- * Writes one restored partition to the log and table files. The steps are the same as for a snapshot from
- * another replica: write the rows to a staging area, reset the log to the snapshot's position, and make the
- * staged rows current.
+ * Writes one partition from a backup to the worker's database files. The steps are the same as for a snapshot
+ * from another replica:
+ *
+ * 1. Write the rows to a staging area.
+ * 2. Reset the replication log to the position at which the backup was taken.
+ * 3. Make the staged rows the partition's current data.
  */
 function load(log: LogFile, table: TableFile, source: RestoredPartition, epoch: number): void {
   const { partition, seq } = source;
@@ -160,7 +174,8 @@ function* toSnapshotRecords(source: RestoredPartition, epoch: number): Generator
 }
 
 /**
- * Replaces the replication epoch of the versions in a stored transaction result, which is encoded as a
+ * Rewrites a transaction result from a backup so that all key versions in it have the given `epoch`. (A key
+ * version consists of an epoch and a sequence number.) The result is binary data, passed and returned as a
  * Latin-1 string.
  */
 function rewriteResult(result: string, epoch: number): string {

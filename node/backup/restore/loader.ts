@@ -28,8 +28,8 @@ export interface RestoreLoaderTask {
   /** A `RestoreSpec` as JSON. */
   specJson: string;
   /**
-   * The controller's command that lists the partitions to load. If null, the loader only selects the backup
-   * and reports it.
+   * The controller's restore command, which lists the partitions to load from the backup. If null, no data is
+   * loaded: the child process only chooses which backup to restore and reports its choice.
    */
   command: RestoreCommand | null;
   dataDir: string;
@@ -47,7 +47,10 @@ export type RestoreLoaderReport =
 
 type Send = (report: RestoreLoaderReport) => void;
 
-/** Returns the message handler of the `loader` child process. The worker terminates it after the result. */
+/**
+ * Returns the IPC message handler of the child process that loads a backup. The handler runs one task and
+ * sends the result to the parent process, which then terminates the child.
+ */
 export function createMessageHandler(send: Send) {
   return async (task: RestoreLoaderTask): Promise<void> => {
     try {
@@ -108,7 +111,8 @@ async function load(target: BackupTarget, command: RestoreCommand, task: Restore
 }
 
 /**
- * Opens one partition of the backup. If the backup is partial and lacks that partition, returns an empty one.
+ * Opens one partition of a backup for reading. Returns an empty partition if the backup is incomplete and
+ * does not contain that partition.
  */
 async function readPartition(source: PointInTimeReader, partition: number): Promise<RestoredPartition> {
   const { manifest } = source;

@@ -59,8 +59,9 @@ export class RestoreStagingDirectory {
   }
 
   /**
-   * Prepares the staging directory for a restore. Does nothing if the same restore is already in progress.
-   * Incomplete files of an earlier restore are deleted, and complete ones are moved to another directory.
+   * Prepares the staging directory, into which a backup is restored. Does nothing if the same restore is
+   * already in progress. If the directory contains an earlier restore, those files are deleted if unfinished,
+   * or moved to another directory if finished.
    */
   begin(started: StartedRestore): void {
     const before = this.readStarted();
@@ -77,8 +78,8 @@ export class RestoreStagingDirectory {
   }
 
   /**
-   * Marks the restored database files with this store ID, so that they replace the current files at the
-   * worker's next start. `storeId` must be one of `completeStoreIds`.
+   * Selects a set of database files restored from a backup to replace the worker's current files at the next
+   * start. `storeId` identifies the set, and must be one of `completeStoreIds`.
    */
   markForInstall(storeId: string): void {
     const directory = this.listDirectories().find((one) => readStoreId(one) === storeId);
@@ -89,18 +90,19 @@ export class RestoreStagingDirectory {
     return this.listDirectories().length > 0;
   }
 
-  /** Deletes all restored local stores. */
+  /** Deletes all database files that were restored from a backup into staging directories. */
   deleteAll(): void {
     for (const directory of this.listDirectories()) rmSync(directory, { recursive: true, force: true });
   }
 
   /**
-   * At startup, moves the restored database files selected by `markForInstall` into the data directory, and
-   * quarantines the empty ones that were there. If this is interrupted, the next startup completes it.
+   * Installs database files that were restored from a backup, if `markForInstall` has selected any. Called at
+   * startup. The worker's existing, empty files are set aside, and the restored files are moved into the data
+   * directory. If this is interrupted, the next startup completes it.
    *
-   * @returns Whether a restored local store had been marked.
-   * @throws `DataDirectoryLockedError` or `StoreIdentityMismatchError` if the data directory is in use or belongs to
-   *   another worker.
+   * @returns False if no files were selected.
+   * @throws `DataDirectoryLockedError` if the data directory is in use.
+   * @throws `StoreIdentityMismatchError` if the data directory belongs to another worker.
    */
   installMarked(clusterId: string, worker: string): boolean {
     const directory = this.listDirectories().find((one) => existsSync(path.join(one, 'take')));

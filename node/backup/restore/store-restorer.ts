@@ -1,7 +1,7 @@
 /**
- * Restores a worker's local store (its database files) from a backup. Starts the loader process and tracks
- * its progress. Once the ring configuration assigns replicas to the restored store, restarts the worker to
- * use it.
+ * Restores a worker's database files from a backup. A child process builds the new files, and this module
+ * tracks its progress. Once the cluster assigns replicas to the new files, the worker restarts in order to
+ * open them.
  */
 import { sanitizeFailureReason } from '../../../core/backup/backup-message.js';
 import {
@@ -110,9 +110,12 @@ export class LocalStoreRestorer implements BackupRestorer {
   }
 
   /**
-   * Decides from a new ring configuration whether the database files restored from a backup are needed. If
-   * the ring assigns replicas to them, and none to the current files, restarts the worker to switch to them.
-   * Otherwise deletes them.
+   * Switches to the database files restored from a backup, or deletes them, when a new ring configuration
+   * arrives.
+   *
+   * The ring assigns each replica to a specific set of database files. If it assigns replicas to the restored
+   * files and none to the current files, the worker restarts with the restored files. Otherwise the restored
+   * files are deleted.
    *
    * @param storeId - The ID of the database files that the worker is currently using.
    */

@@ -8,8 +8,8 @@ export type BackupWriterCommand =
   | { type: 'begin'; location: BackupLocation; worker: string; tablePath: string }
   | { type: 'archive'; partitions: number[] }
   /**
-   * Announces that the worker will send the partition's entries after `afterSeq`. `readId` identifies this
-   * attempt to back up the partition.
+   * Tells the backup child process that the worker will now send it the partition's log entries with sequence
+   * numbers above `afterSeq`. `readId` identifies this attempt to back up the partition.
    */
   | { type: 'following'; partition: number; readId: number; epoch: number; afterSeq: number }
   /** Committed entries, encoded by `packEntryGroups`. */
@@ -17,8 +17,9 @@ export type BackupWriterCommand =
   /** The child must discard its state for the partition. */
   | { type: 'drop'; partition: number }
   /**
-   * Tells the child process to upload its remaining log entries. All entries up to the positions in `items`
-   * have been sent to it.
+   * Tells the backup child process to upload the log entries that it still has buffered. `items` has, for
+   * each partition, the log position at which the backup ends. The worker has already sent all entries up to
+   * there.
    */
   | { type: 'finish'; round: number; items: { partition: number; epoch: number; seq: number }[] }
   | { type: 'publish'; manifest: Uint8Array }
@@ -33,8 +34,8 @@ export type BackupWriterReport =
   /** Acknowledges that `bytes` of entries have been processed. */
   | { type: 'taken'; bytes: number }
   /**
-   * A report to forward to the controller. `readId` identifies the attempt to back up a partition that the
-   * report is about, or is 0 if it is about none.
+   * A backup status report that the worker must forward to the controller. If the report concerns one attempt
+   * to back up a partition, `readId` is the ID of that attempt. Otherwise `readId` is 0.
    */
   | { type: 'report'; readId: number; report: BackupReport }
   /** A row does not match its checksum. */

@@ -1,8 +1,9 @@
 /**
- * The part of a backup session that runs on the worker's main thread. It sends the committed entries of the
- * assigned partitions to the child process, and forwards the child's reports to the controller. If a log is
- * compacted before its entries were sent, it reports that partition as failed, and the controller backs it up
- * again.
+ * Runs one backup on the worker's main thread, while a child process writes the backup files.
+ *
+ * The session sends newly committed log entries to the child process, and forwards the child's reports to the
+ * controller. If log compaction removes entries before they were sent, the session reports their partition as
+ * failed. The controller then backs up that partition again.
  */
 import {
   sanitizeFailureReason,
@@ -33,8 +34,9 @@ export class BackupSession {
   private readonly committedFeed: CommittedEntryFeed;
   private pendingFinish: BackupCommandOf<'finish'> | null = null;
   /**
-   * Type of the report that the child process still owes for a `publish`, `survey` or `prune` command, or
-   * null if it owes none.
+   * Type of the response that is still expected from the backup child process, or null if none is expected.
+   * It is `published` after a command to write the backup's manifest, and `surveyed` after a command to list
+   * or prune backups.
    */
   private owedReport: 'published' | 'surveyed' | null = null;
   private isEnded = false;
@@ -78,8 +80,9 @@ export class BackupSession {
   }
 
   /**
-   * Returns the log position at which a partition's backup ends: `seq` from the controller's command, or the
-   * replica's current commit position if `seq` is 0. The end must be fixed because clients may keep writing.
+   * Returns the sequence number of the last log entry to include in a partition's backup. This is the `seq`
+   * that the controller requested or, if `seq` is 0, that of the replica's latest committed entry. Without a
+   * fixed end, continuing client writes would keep the backup from finishing.
    */
   private resolveEndSeq({ partition, seq }: BackupCommandOf<'finish'>['items'][number]) {
     return { partition, seq: seq === 0 ? (this.replica(partition)?.log.durableCommitSeq ?? 0) : seq };
@@ -121,8 +124,9 @@ export class BackupSession {
   }
 
   /**
-   * Starts sending a partition's log entries to the child process, beginning after the last applied entry.
-   * The child reads the rows afterwards, so rows and entries together have no gap.
+   * Starts sending a partition's log entries to the backup child process, beginning with the first entry that
+   * has not been applied to the table. The child copies the table's rows only after this call. Every write is
+   * therefore in the copied rows, in the entries sent, or in both.
    */
   private follow(partition: number): void {
     const log = this.replica(partition)?.log;
@@ -158,9 +162,9 @@ export class BackupSession {
   }
 
   /**
-   * Forwards the controller's `finish` command, which specifies the log positions at which the backup ends,
-   * to the child process. Does nothing until all log entries up to those positions have been sent to the
-   * child.
+   * Tells the child process to finish the backup, if the controller has requested that. The request specifies
+   * the last log entry to include for each partition. Until all those entries have been sent to the child,
+   * this method does nothing.
    */
   private finish(): void {
     const { pendingFinish } = this;

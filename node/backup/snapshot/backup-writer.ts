@@ -45,7 +45,7 @@ interface PartitionRead {
   epoch: number;
   /** Log position after which the worker sends this partition's committed entries. */
   afterSeq: number;
-  /** Log position up to which committed entries have been written to the backup's tail files. */
+  /** Sequence number of the partition's last log entry that has been added to the backup. */
   through: number;
   onFollowing: () => void;
 }

@@ -1,13 +1,18 @@
 /**
- * Throttles background work under CPU contention.
+ * Slows down background work, such as a backup, while other processes need the CPU.
  *
- * Low process priority is not enough: foreground work mostly waits for disk and network, and background work
- * would fill each gap and delay it when it resumes. So a step that had to wait for a CPU is followed by a
- * sleep of several times its CPU time.
+ * The work runs in short steps. If a step had to wait for a CPU, a sleep of several times its CPU time
+ * follows.
+ *
+ * A low process priority is not enough. Client requests often wait for disk or network. Background work would
+ * take the CPU during each such wait, and delay the request when it is ready to continue.
  */
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 
-/** Ratio of CPU time to elapsed time below which the CPU is considered contended. */
+/**
+ * Threshold for detecting CPU contention. If a step of background work was on a CPU for less than this
+ * fraction of its elapsed time, other processes are assumed to be competing for the CPU.
+ */
 const uncontendedCpuRatio = 0.8;
 const sleepFactor = 6;
 const maxSleepMs = 500;

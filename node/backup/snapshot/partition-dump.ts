@@ -1,13 +1,12 @@
 /**
- * Copies one partition from the table of a running worker into backup files.
+ * Copies the rows of one partition from a running worker's SQLite database into backup files.
  *
- * Each file uses its own read transaction, because a longer one would prevent the table's WAL from being
- * reset. The files of one partition can therefore reflect different log positions. The backup also contains
- * every log entry committed since the first file was read, and replaying those entries resolves the
- * differences.
+ * Each file is read in a separate transaction, because one long transaction would make SQLite's write-ahead
+ * log grow. Clients keep writing meanwhile, so the files can reflect different points in time. The backup
+ * therefore also contains every log entry committed since the copy began. A restore replays those entries to
+ * reach a consistent state.
  *
- * Rows are read in key order, so each file covers a contiguous key range, even if rows are deleted or
- * replaced by a snapshot transfer between two transactions.
+ * Rows are read in key order, so each file covers a contiguous key range.
  */
 import Database from 'better-sqlite3';
 import { StorageError, toStorageError } from '../../storage/storage-error.js';
@@ -27,11 +26,11 @@ export class CorruptPartitionError extends Error {
 
 export interface DumpedPartition {
   partition: number;
-  /** Replication epoch in which this replica last synchronized its log with the leader. */
+  /** The epoch (leadership term) of the last leader with which this replica synchronized its log. */
   epoch: number;
   /**
-   * Log position that had been applied to the table when the partition's backup started. The rows read must
-   * be at least this recent.
+   * Sequence number of the last log entry that had been applied to the table when the partition's backup
+   * started. The backup of the partition fails if the table is later found to be behind this entry.
    */
   afterSeq: number;
 }
@@ -86,7 +85,10 @@ export class PartitionDumper {
     }
   }
 
-  /** Fills one file with the rows that follow `after`. `lastKey` is null if no rows remain. */
+  /**
+   * Copies a partition's rows into one new backup file, starting after the key `after`. The returned
+   * `lastKey` is the key after which the next file starts, or null if all rows have been copied.
+   */
   private async readPart(
     { partition, epoch, afterSeq }: DumpedPartition,
     part: number,

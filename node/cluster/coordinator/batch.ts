@@ -2,8 +2,8 @@
 import { thresholds } from '../../../core/performance-thresholds.js';
 
 /**
- * Weight of a read against a batch's concurrency limit, where a write counts as 1. Reads weigh more because
- * they return a value of unknown size.
+ * Number of concurrency slots that one read in a batch request occupies. A write occupies one slot. A read
+ * takes more because the size of its value is not known in advance and may be large.
  */
 export const readConcurrencyWeight = 8;
 
@@ -43,7 +43,10 @@ export class KeyOrderedBatchExecutor<Item> {
     this.dispatch();
   }
 
-  /** Starts items up to the concurrency limit. It does not recurse when an item completes synchronously. */
+  /**
+   * Starts the next operations of the batch until the concurrency limit is reached. A nested call, caused by
+   * an operation that completes synchronously, returns immediately so that the stack does not grow.
+   */
   private dispatch(): void {
     if (this.isDispatching) return;
     this.isDispatching = true;

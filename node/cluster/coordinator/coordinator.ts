@@ -1,14 +1,16 @@
 /**
- * The coordinator accepts a client request on any worker, routes it to a replica that can serve it, and
- * retries until it has a response or its deadline passes. Clients see failovers and handovers only as
- * latency: a request that was definitely not applied is retried when a newer ring arrives, when a peer
- * connects, or after a short backoff.
+ * The coordinator runs on every worker and routes each client request to a replica that can serve it.
  *
- * A write that was sent to a replica and got no response is reported as *unknown*, never as *not applied*. It
- * is retried only if it has an idempotency key, which makes the retry safe. After that, the only definite
- * outcomes are *applied* and an idempotency key conflict.
+ * A request that was definitely not applied is retried until its deadline, so clients notice a change of
+ * primary only as latency. A retry is triggered by a new ring configuration, a new connection to another
+ * worker, or a short backoff.
  *
- * The coordinator owns no clock, socket or timer. The caller must invoke `tick` every `limits.tickIntervalMs`.
+ * A write that was sent to a replica and got no response may have been applied. It is retried only if it has
+ * an idempotency key. Unless a retry succeeds or reports an idempotency key conflict, the outcome is reported
+ * as *unknown*, never as *not applied*.
+ *
+ * The coordinator has no clock, socket or timer of its own. The caller must invoke `tick` every
+ * `limits.tickIntervalMs`.
  */
 import { assert } from '../../../core/assert.js';
 import { partitionOf } from '../../../core/ring/hash.js';
@@ -94,8 +96,8 @@ export class Coordinator {
   }
 
   /**
-   * Executes a read and calls `done` exactly once. The returned value may share memory with a network buffer,
-   * so use it in the current event loop iteration or copy it.
+   * Reads one key and calls `done` exactly once with the result. The value passed to `done` may point into a
+   * network buffer. Copy the value if you need it after the current event loop iteration.
    */
   read(operation: ReadOperation, done: ReadCallback): void {
     this.begin(createReadRequest(operation, this.deadline(), done));
@@ -228,8 +230,9 @@ export class Coordinator {
   }
 
   /**
-   * Forwards a large write to a peer once the connection's send queue has room. If the write times out while
-   * waiting, it can be reported as definitely not applied.
+   * Forwards a large write to another worker as soon as the connection's send queue has room. Until then the
+   * write has not left this worker, so after a timeout the client can be told that it was definitely not
+   * applied.
    */
   private forwardWhenWritable(request: Request, peer: WorkerId, record: PartitionRecord): void {
     if (this.options.whenWritable === undefined) return this.forward(request, peer, record);
@@ -291,8 +294,8 @@ export class Coordinator {
   }
 
   /**
-   * Sends a read again without waiting for the response to its previous attempt. Only reads can be resent
-   * like this, because a write could be applied twice.
+   * Retries a forwarded read whose previous attempt has not been answered yet. Writes must not be retried
+   * this way, because both attempts could be applied.
    */
   private resendRead(request: ReadRequest): void {
     this.outbound.supersede(request);

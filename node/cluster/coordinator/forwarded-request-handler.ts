@@ -1,14 +1,13 @@
 /**
- * Serves the requests that other workers forward to this worker. Each request is submitted to the local
- * replica once and is never forwarded again. It therefore takes at most one hop, even if the two workers have
- * different ring configurations.
+ * Serves the client requests that other workers forward to this worker. A request is submitted to the local
+ * replica and is never forwarded a second time.
  *
- * A duplicated message must not be written twice. Connections deliver in order and a sender's request IDs
- * increase, so an ID that is not above the highest one seen on the connection is a duplicate.
+ * Duplicate messages are dropped, so that no write is applied twice. A sender's request IDs increase and
+ * arrive in order. A message is therefore a duplicate if its ID is not above the highest ID received so far.
  *
- * The highest ID is tracked separately for each start of the sending process, so that a delayed message from
- * before a restart does not make new IDs look like duplicates. IDs from different starts are far apart. The
- * newer ones may be lower, because the sender's clock may have been set back.
+ * When a sender restarts, its IDs begin at a distant value derived from its clock. That value can be lower
+ * than before if the clock was set back. The highest ID is therefore tracked separately for each run of the
+ * sending process.
  */
 import { partitionOf } from '../../../core/ring/hash.js';
 import { keyBytesUpperBound, largeValueThresholdBytes } from '../../../core/limits.js';
@@ -28,17 +27,23 @@ import { notAppliedOutcome } from '../../../core/replication/primary/request-adm
 import type { CoordinatorOptions } from './coordinator-options.js';
 
 /**
- * Minimum distance between two request IDs that indicates that the sending worker restarted between them. A
- * worker's first request ID is its start time in milliseconds times 1,000, so this distance corresponds to
- * one second.
+ * Threshold for detecting that a worker which forwards requests has restarted. Two of its request IDs that
+ * differ by at least this much are assumed to come from different runs of its process.
+ *
+ * A process numbers its requests starting at its start time in microseconds. The first IDs of two runs that
+ * start one second apart therefore differ by this amount.
  */
 const minBootDistance = 1_000_000;
 const maxTrackedBoots = 4;
-/** Size of the low-priority queue to one peer above which large read responses are rejected, in bytes. */
+/**
+ * Limit on the large responses waiting to be sent to one other worker, in bytes. While it is exceeded, that
+ * worker's reads of large values are rejected as overloaded.
+ */
 const bulkBytesMax = 32 * 1024 * 1024;
 /**
- * Size of the send queue to one peer above which large transaction results are dropped, in bytes. It is
- * higher than the limit for reads, because a transaction is more expensive to repeat.
+ * Limit on the large responses waiting to be sent to one other worker, in bytes. While it is exceeded, that
+ * worker receives an error instead of a large transaction result. The limit is twice that for reads, because
+ * a transaction is more expensive to retry.
  */
 const transactionBulkBytesMax = 2 * bulkBytesMax;
 
@@ -48,10 +53,7 @@ export interface ForwardedRequestHandlerOptions extends Pick<
 > {
   /** Returns the size of the large read responses that are queued for a peer, in bytes. */
   bulkBytesTo: (peer: WorkerId) => number;
-  /**
-   * Maximum number of forwarded requests in progress. `maxRequestBytes` limits the total size of their
-   * values.
-   */
+  /** Maximum number of requests forwarded by other workers that may be in progress at the same time. */
   maxRequests: number;
   maxRequestBytes: number;
   largeWrites: LargeWriteLimiter;
@@ -59,18 +61,24 @@ export interface ForwardedRequestHandlerOptions extends Pick<
 
 export class ForwardedRequestHandler {
   /**
-   * For each peer, the highest request ID received on the current connection, used to detect duplicates.
-   * There is one ID per start of the peer's process.
+   * The highest request IDs received from each connected worker, used to detect duplicate messages. A
+   * worker's IDs jump when it restarts, so its array has one element for each recent run of its process.
    */
   private readonly highestIds = new Map<WorkerId, number[]>();
-  /** The trace context of each peer's next write. */
+  /**
+   * The distributed tracing context last received from each worker. A worker sends the context in a separate
+   * message, just before the forwarded write to which it belongs.
+   */
   private readonly traces = new Map<WorkerId, PeerMessageOf<'trace'>>();
   private inFlight = 0;
   private bytesInFlight = 0;
 
   constructor(private readonly options: ForwardedRequestHandlerOptions) {}
 
-  /** Discards the state of a peer, whose request IDs may restart on its next connection. */
+  /**
+   * Discards the request IDs and tracing context recorded for a worker that has disconnected. Duplicate
+   * detection starts afresh on its next connection.
+   */
   peerDisconnected(peer: WorkerId): void {
     this.highestIds.delete(peer);
     this.traces.delete(peer);

@@ -113,8 +113,9 @@ export class Gateway implements KvBackend {
   }
 
   /**
-   * Appends a log entry with the current time to each partition that has keys with a TTL. Called just before
-   * a backup chooses the log positions at which it ends, so that restored keys have accurate remaining TTLs.
+   * Writes the current time to the replication log of each partition that this worker leads and that has keys
+   * with a TTL. Called just before a backup fixes its end point. A restore computes the remaining TTLs from
+   * the last time recorded in the log, so that time must be recent.
    */
   checkpointClocks(): void {
     this.expiry.clockCheckpoints.writeAll();

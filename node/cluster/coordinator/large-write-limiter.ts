@@ -16,9 +16,9 @@ import { notAppliedOutcome } from '../../../core/replication/primary/request-adm
  */
 const targetShare = 1 / 20;
 /**
- * Bounds on the time that a large write must have left before its deadline in order to leave the admission
- * queue, as fractions of the request timeout. Within these bounds, the required time follows the recent
- * commit latency.
+ * Lower and upper limit on the time that is reserved for committing a large write, as fractions of the
+ * request timeout. The reserved time is estimated from the latest commit latency and clamped to these limits.
+ * A queued write is rejected if its deadline is closer than the reserved time.
  */
 const commitShare = { min: 1 / 2, max: 9 / 10 };
 /** Safety factor applied to the latest commit latency, because the next commit may be slower. */
@@ -26,13 +26,14 @@ const commitSlack = 1.5;
 /** How long the latest commit latency is used as an estimate, in milliseconds. */
 const estimateTtlMs = 10_000;
 /**
- * Time after which an uncommitted large write is considered stuck, as a fraction of the request timeout.
- * Stuck writes do not count against the concurrency limit, so that a partition without a quorum cannot block
- * writes to other partitions.
+ * Fraction of the request timeout after which an uncommitted large write is considered stuck. A stuck write
+ * no longer counts against the concurrency limit. Otherwise writes to a partition without a quorum could use
+ * up the limit and block all other partitions.
  */
 const stuckShare = 1 / 4;
 /**
- * Fraction of the limit on bytes in flight that large values may use. The rest is reserved for small values.
+ * Fraction of the memory budget for in-flight requests that writes of large values may fill. The rest is
+ * reserved for small values.
  */
 const bytesShare = 3 / 4;
 
@@ -50,7 +51,11 @@ interface InFlightWrite {
   startedAt: number;
 }
 
-/** Returns the in-flight byte limit that applies to a new value of this size. */
+/**
+ * Returns the limit on the total bytes of in-flight requests that decides whether a new write is accepted.
+ * The limit is `bytesMax` if the write's value (`valueBytes`) is small. It is lower for a large value, so
+ * that room remains for small writes.
+ */
 export function inFlightByteLimit(valueBytes: number, bytesMax: number): number {
   return valueBytes < largeValueThresholdBytes ? bytesMax : bytesMax * bytesShare;
 }
@@ -94,8 +99,9 @@ export class LargeWriteLimiter {
   }
 
   /**
-   * Returns whether a large write has less time left before its deadline than any primary requires of a
-   * queued large write.
+   * Returns whether a large write is too close to its deadline to be worth forwarding to the primary. That is
+   * the case if less than half of the request timeout is left, because a primary rejects such a write if it
+   * has to queue it.
    */
   isTooLate(timeLeftMs: number): boolean {
     return timeLeftMs < this.options.limits.requestDeadlineMs * commitShare.min;

@@ -12,16 +12,17 @@ const resendAfterMs = 1_000;
 
 export class RequestForwarder {
   /**
-   * Forwarded requests that await a response, keyed by request ID minus `firstId`. The full IDs are too large
-   * to be fast map keys.
+   * The requests that were forwarded to other workers and have no response yet. The map key is the request ID
+   * minus `firstId`, because a `Map` is faster with small integers as keys.
    */
   private readonly pending = new Map<number, Request>();
   /**
-   * Earlier attempts of forwarded reads that were resent for lack of a response. The map has the same keys as
-   * `pending`.
+   * Unanswered attempts of forwarded reads that have since been retried. The map key is the attempt's request
+   * ID minus `firstId`.
    *
-   * A late response to an earlier attempt is still accepted, because it was served while the client was
-   * waiting. Otherwise no read would complete if the primary always took longer than the retry timeout.
+   * The attempts are kept so that a late response can still complete the read. That is safe, because the
+   * value was read while the client was waiting. Without this, no read would complete if the primary always
+   * responded more slowly than the retry timeout.
    */
   private readonly superseded = new Map<number, { request: ReadRequest; peer: WorkerId }>();
   /**
@@ -66,8 +67,9 @@ export class RequestForwarder {
   }
 
   /**
-   * Looks up a late response among the reads that have since been sent again. Returns the read that it
-   * responds to, or null if there is none. A second response with the same ID is not matched.
+   * Matches a late response to a forwarded read that has since been retried. Returns the read whose earlier
+   * attempt was sent to the worker `from` with this `id`, or null if there is none. The attempt is removed,
+   * so it matches only once.
    */
   takeSuperseded(from: WorkerId, id: number): ReadRequest | null {
     const number = id - this.firstId;
@@ -78,8 +80,8 @@ export class RequestForwarder {
   }
 
   /**
-   * Yields the requests that were forwarded to `peer`, and stops tracking them. Called when that peer
-   * disconnects. Each request is checked just before it is yielded, because handling one can change others.
+   * Removes and yields the unanswered requests that were forwarded to `peer`. Called when that worker
+   * disconnects. A request is skipped if it completes or is rerouted while the caller handles an earlier one.
    */
   *takeAllOf(peer: WorkerId): Generator<Request> {
     for (const request of [...this.pending.values()]) {

@@ -118,8 +118,8 @@ export function requestValueSizeBytes(request: Request): number {
 }
 
 /**
- * Returns whether a request is waiting for capacity on the connection to `peer`, or on any connection if
- * `peer` is omitted.
+ * Returns whether a request is waiting to be forwarded because the send queue to another worker is full. If
+ * `peer` is given, only the queue to that worker counts.
  */
 export function isWaitingForCapacity({ stage }: Request, peer?: WorkerId): boolean {
   if (stage.type !== 'waiting' || stage.blockedOnPeer === undefined) return false;

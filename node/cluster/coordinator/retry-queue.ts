@@ -1,6 +1,6 @@
 /**
- * The requests that are waiting for a retry. Each waits for a backoff delay, a newer ring, a peer connection,
- * or capacity on a connection.
+ * Queue of the client requests that are waiting to be retried. A request is retried when its backoff delay
+ * ends, a newer ring configuration arrives, another worker connects, or a full send queue has room again.
  */
 import type { NotAppliedReason } from '../../../core/protocol/model/operation.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
@@ -21,8 +21,10 @@ export class RetryQueue {
   constructor(private readonly options: CoordinatorOptions) {}
 
   /**
-   * Queues a request for a retry, which happens when its backoff elapses or a peer connects. If `ringVersion`
-   * is newer than this worker's ring configuration, the arrival of that version also triggers the retry.
+   * Queues a failed request to be retried after a backoff delay, or sooner if another worker connects.
+   *
+   * @param ringVersion - A version of the ring configuration to wait for. If this worker does not have that
+   *   version yet, the request is also retried as soon as it arrives.
    */
   pause(request: Request, reason: NotAppliedReason, detail: string, ringVersion = 0): void {
     const { clock, local } = this.options;
@@ -70,8 +72,9 @@ export class RetryQueue {
   }
 
   /**
-   * Yields the waiting requests that a new ring configuration may unblock: those that were waiting for its
-   * version, and those whose partition has a new replication epoch.
+   * Yields the waiting requests that should be retried because the ring configuration `ring` has arrived. A
+   * request qualifies if it was waiting for this ring version or an earlier one. It also qualifies if its
+   * partition's epoch has changed since the last attempt, as happens when the primary changes.
    */
   forRing(ring: RingRecord): Iterable<Request> {
     return this.matching(({ stage, partition, epochTried }) => {

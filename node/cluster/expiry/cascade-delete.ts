@@ -1,9 +1,12 @@
 /**
- * Cascading delete: removes dependent keys before their owner.
+ * Implements cascading deletes. A key can be written with another key as its owner, and must then be deleted
+ * together with that owner. Such a key is called a dependent.
  *
- * The primary rejects the deletion of a key that has dependents and identifies that owner. This module then
- * deletes the dependents in batches and retries the request, so a new primary can resume the cascade. In a
- * partition without dependent keys, the overhead per delete is one in-memory lookup.
+ * The primary rejects the deletion of an owner that still has dependents. This module then deletes the
+ * dependents in batches and retries the request. The owner is deleted last, so a new primary can finish an
+ * interrupted cascade.
+ *
+ * In a partition without dependents, the only overhead is one in-memory lookup per delete.
  */
 import type {
   NotAppliedOutcome,
@@ -35,8 +38,12 @@ import type { WriteCallback } from '../../../core/replication/state/replica-effe
 import type { RangeReadCallback } from '../../../core/replication/primary/range-reads.js';
 
 /**
- * Receives the result of deleting one batch of dependent keys. After `done`, the blocked request can be
- * retried immediately. After `later`, it must wait a tick for in-flight writes to commit.
+ * Receives the result of one step of a cascading delete, which deletes a batch of the keys that belong to an
+ * owner key.
+ *
+ * - `'done'`: the deletion of the owner key can be retried immediately.
+ * - `'later'`: it must be retried on the next timer tick, so that in-flight writes can commit first.
+ * - Any other value: the step failed with this outcome.
  */
 type BatchCallback = (progress: Progress) => void;
 type Progress = 'done' | 'later' | Extract<WriteOutcome, { type: 'notApplied' | 'unknown' }>;
@@ -48,7 +55,10 @@ interface Cascade {
   operation: WriteOperation;
   done: WriteCallback;
   deadline: number;
-  /** Whether some dependent keys may already have been deleted for this request. */
+  /**
+   * Whether this cascading delete may already have removed some of the keys that belong to the key being
+   * deleted. If so, a failure must be reported as `unknown` rather than as not applied.
+   */
   mayHaveDeleted: boolean;
 }
 
@@ -64,7 +74,10 @@ export class CascadeDeleter {
   /** Partitions known to have no dependent keys. */
   private readonly withoutDependents = new Set<number>();
   private dependentWrites = 0;
-  /** Number of in-flight writes that create dependent keys, by partition. Reads do not see them yet. */
+  /**
+   * For each partition, the number of uncommitted writes that attach a key to an owner key for cascading
+   * deletion. They are counted because a scan for such keys cannot see them yet.
+   */
   private readonly inFlight = new Map<number, number>();
   /** Retries to run on the next tick. */
   private waiting: (() => void)[] = [];
@@ -80,8 +93,9 @@ export class CascadeDeleter {
   }
 
   /**
-   * Checks whether a partition has any dependent keys (keys that are deleted together with their owner key),
-   * and caches a negative result. Called once after this worker becomes the partition's primary.
+   * Checks whether a partition has any dependent keys, which are keys that are deleted together with an owner
+   * key. If it has none, that fact is cached so that deletes can skip the search for them. Called once after
+   * this worker becomes the partition's primary.
    */
   checkForDependents(partition: number, epoch: number): void {
     if (this.inFlight.has(partition)) return;
@@ -155,14 +169,13 @@ export class CascadeDeleter {
   }
 
   /**
-   * Deletes one batch of dependent keys, and submits the client's request to delete their owner key
-   * immediately afterwards.
+   * Submits two consecutive writes of a cascading delete: `batch`, which deletes keys that belong to an owner
+   * key, and then the client's request to delete that owner. No other write can come between the two.
    *
-   * The batch is a transaction that repeats the conditions of the client's request, and no other write can
-   * come between the two. If those conditions fail, no dependent keys are deleted.
+   * The conditions of the client's request are added to `batch`. If they are not met, nothing is deleted.
    *
-   * @param onBatch - Receives the result of the batch if the client's request was not applied. Otherwise the
-   *   outcome of the request is reported to the client.
+   * @param onBatch - Called with the result of `batch` if the client's request was not applied. Otherwise it
+   *   is not called, and the client receives the outcome of its request.
    */
   private submitWithRequest(cascade: Cascade, batch: Transaction, onBatch: BatchCallback): void {
     const { partition, epoch, operation } = cascade;
@@ -194,7 +207,10 @@ export class CascadeDeleter {
     else this.inFlight.delete(partition);
   }
 
-  /** Builds the transaction that deletes the next batch of the dependents of `owners`. */
+  /**
+   * Builds the transaction for the next step of a cascading delete, and passes it to `done`. The transaction
+   * deletes a limited number of the keys that belong to the keys in `owners`.
+   */
   private readBatch(
     { partition, epoch }: Cascade,
     owners: readonly OwnerKeyWithDependents[],
@@ -225,7 +241,10 @@ export class CascadeDeleter {
   }
 }
 
-/** Returns the write that executes an internal transaction. */
+/**
+ * Wraps `operations` and `conditions` in a transaction that can be submitted as a write. Used for writes that
+ * the worker itself initiates, such as deleting expired keys.
+ */
 export function toInternalTransaction(
   operations: TransactionOperation[],
   conditions: Transaction['conditions'] = [],
@@ -255,9 +274,11 @@ function addsDependents(operation: WriteOperation): boolean {
 }
 
 /**
- * Extends the transaction `batch` so that it deletes keys that depend on `owner`, that is, keys that must be
- * deleted together with it. Added conditions make the transaction fail if `owner` has changed or has gained
- * dependent keys in the meantime. The caller then retries.
+ * Adds operations to the transaction `batch` that delete the keys listed in `chunk`. These keys belong to the
+ * key `owner` and must be deleted together with it.
+ *
+ * Also adds conditions that make the transaction fail if `owner` was modified, or more keys were attached to
+ * it, in the meantime. The caller then retries.
  */
 function addDependentDeletes(batch: Transaction, owner: OwnerKeyWithDependents, chunk: RangeChunk): void {
   const { conditions, operations } = batch;

@@ -1,21 +1,25 @@
 /**
- * Persists the log time of partitions that contain TTLs or job claims.
+ * Periodically writes the current time to the replication log of each partition in which something can expire
+ * (a key's TTL or a consumer's claim on a job).
  *
- * Expiry times are expressed in log time (`core/replication/state/partition-clock.ts`), which is stored only in log
- * entries. A replica that restarts, receives a snapshot or is restored from a backup resumes the clock at the
- * latest entry. Without checkpoints, that would extend every TTL by the partition's idle time.
+ * Expiry is measured by a per-partition clock (`core/replication/state/partition-clock.ts`), which is
+ * persisted only as the timestamps of log entries. After a restart, snapshot transfer or restore, that clock
+ * continues from the timestamp of the last entry. Without periodic writes, the time since the last client
+ * write would be lost, and all keys would expire that much later.
  */
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { Clock } from '../../ports.js';
 
 /**
- * Interval at which a partition's clock is written to its log, in milliseconds. It limits how much TTLs are
- * extended when all replicas of the partition restart.
+ * Interval at which the current time is written to the log of a partition that has TTLs, in milliseconds. If
+ * all replicas restart, the partition's TTL clock continues from the last time written, so keys expire later
+ * by up to this interval, plus the downtime.
  */
 const intervalMs = 5_000;
 /**
- * Minimum time between two writes of a partition's clock, in milliseconds. It limits the writes that a burst
- * of ring configuration changes triggers.
+ * Minimum time between two writes of the current time to a partition's log, in milliseconds. A change of the
+ * ring configuration triggers an early write, and this limit keeps a burst of changes from causing a burst of
+ * writes.
  */
 const minIntervalMs = 500;
 
@@ -26,9 +30,11 @@ export class ClockCheckpoints {
   private nextAt: number;
 
   /**
-   * Creates a scheduler that periodically persists each partition's clock.
+   * Creates a scheduler that periodically records the current time in the logs of partitions, so that TTLs
+   * stay accurate after a restart.
    *
-   * @param write - Appends an entry with the current time to a partition's log. Failures need no retry.
+   * @param write - Appends an entry with the current time to a partition's log. A failed write need not be
+   *   retried.
    */
   constructor(
     private readonly clock: Clock,
@@ -44,14 +50,18 @@ export class ClockCheckpoints {
   }
 
   /**
-   * Schedules the next write of the partition clocks as soon as possible, so that a new or restarted replica
-   * learns the current time before it can become primary.
+   * Schedules the next periodic write of the current time to the partitions' logs as early as allowed. A new
+   * or restarted replica learns the time for TTL expiry from the log, and should know it before becoming
+   * primary.
    */
   expedite(): void {
     this.nextAt = Math.min(this.nextAt, this.lastAt + minIntervalMs);
   }
 
-  /** Writes the checkpoints if they are due. */
+  /**
+   * Writes the current time to the log of each registered partition, if the next such write is due. Call it
+   * periodically.
+   */
   tick(): void {
     if (this.partitions.size > 0 && this.clock.now() >= this.nextAt) this.writeAll();
   }

@@ -40,11 +40,15 @@ export class ExpirySweeper {
   private readonly scanAt = new Map<number, number>();
   /** Current epoch of each partition that this worker leads. */
   private readonly ledEpochs = new Map<number, number>();
-  /** Partitions that have been checked for dependent keys in the current epoch. */
+  /**
+   * The partitions that this worker has already checked, in their current epoch, for keys that need a
+   * cascading delete (keys that are deleted together with an owner key).
+   */
   private readonly checkedForDependents = new Set<number>();
   /**
-   * A wrapper around the local replicas that other components must write through. It schedules scans for new
-   * TTLs and cascades deletes to dependent keys.
+   * This worker's replicas, wrapped so that the TTL sweeper sees every write. Other components must write
+   * through this wrapper. When a write sets a TTL, the wrapper schedules a scan for expired keys. When a
+   * write deletes a key, it first deletes the keys that have that key as their owner.
    */
   readonly replicas: LocalReplicas;
   readonly clockCheckpoints: ClockCheckpoints;
@@ -176,8 +180,9 @@ export class ExpirySweeper {
 }
 
 /**
- * Returns the minimum time, in milliseconds, until a TTL, job claim or job delay set by this operation
- * expires. Returns null if it sets none.
+ * Returns in how many milliseconds the earliest timer set by a transaction operation can expire, or null if
+ * the operation sets no timer. A timer is a key's TTL, the timeout of a claim on a queued job, or a job's
+ * delivery delay.
  */
 function earliestDeadlineMs({ type, by }: TransactionOperation): number | null {
   if (type === 'expire' || type === 'limit' || type === 'claim') return by;

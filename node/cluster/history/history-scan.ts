@@ -120,8 +120,9 @@ class BackwardScan {
 }
 
 /**
- * Returns the version of `key` that a log entry wrote, or an empty array if it wrote none. If the entry
- * changed the key several times, only the last change is returned.
+ * Extracts the change that a log entry made to `key`, for the key's version history. Returns an array with
+ * one element, or an empty array if the entry did not change the key or is not from `epoch`. If the entry
+ * changed the key several times, the last change is returned.
  */
 function changesIn(entry: Entry, { key, hasValues }: HistoryRequest, epoch: number): HistoricalVersion[] {
   const text = toKeyString(key);

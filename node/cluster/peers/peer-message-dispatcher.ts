@@ -31,8 +31,9 @@ export class PeerMessageDispatcher implements WorkerNetworkHandlers {
     private readonly worker: WorkerNetworkHandlers,
     private readonly gateway: Pick<Gateway, 'peerConnected' | 'peerDisconnected' | 'peerMessage'>,
     /**
-     * Callback that makes the worker's periodic tick run soon. Called when a controller has sent a request or
-     * must be notified of a change.
+     * Callback that makes the worker run its periodic tasks soon, even if it is idle. Called after a request
+     * from a controller, and after an event that controllers must learn about, such as a lost connection to
+     * another worker.
      */
     private readonly wake: () => void,
   ) {}

@@ -41,8 +41,8 @@ export interface PeerSendQueueStats {
 
 export interface TcpPeerConnectionsOptions extends DialerOptions {
   /**
-   * Returns what this worker has recorded about the most recent process start of a peer, to be sent in the
-   * handshake.
+   * Returns this worker's record of the last time that `peer` started. The record is sent to `peer` in the
+   * connection handshake.
    */
   seen: (peer: WorkerId) => HandshakeHello['seen'];
 }
@@ -107,7 +107,10 @@ export class TcpPeerConnections implements WorkerPeerConnections {
     return this.streams.get(peer)?.pid ?? null;
   }
 
-  /** Returns the ID of the peer's current process start, or '' if the peer is not connected. */
+  /**
+   * Returns the unique ID that the worker `peer` generated when its process started, or '' if it is not
+   * connected.
+   */
   runIdOf(peer: WorkerId): string {
     return this.streams.get(peer)?.boot.runId ?? '';
   }

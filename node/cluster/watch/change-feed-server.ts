@@ -21,8 +21,9 @@ import { oncePerIteration } from '../event-loop-budget.js';
 export const pollChangesRpcName = 'changes';
 
 /**
- * Maximum time, in milliseconds, that a long-poll response with changes is delayed because the leadership of
- * another polled partition is still being confirmed.
+ * Maximum time for which a long poll for changes holds back results that are ready, in milliseconds. One poll
+ * covers several partitions. The results of one partition may have to wait while this worker confirms with a
+ * quorum that it still leads another.
  */
 const quorumWaitMs = 1_000;
 
@@ -36,10 +37,7 @@ interface PendingPoll {
   changed: Set<number>;
   /** The changes collected so far for the response, one element per partition. */
   parts: PartitionChanges[];
-  /**
-   * Number of log reads in progress for this long poll. `confirmations` counts those among them that must
-   * first confirm leadership through a read lease or a quorum.
-   */
+  /** Number of replication log reads in progress for this long poll. */
   reads: number;
   confirmations: number;
   readAt: number;
@@ -107,7 +105,10 @@ export class ChangeFeedServer {
     if (this.waiting.delete(poll)) poll.done([...poll.parts]);
   }
 
-  /** Reads the partitions that may have changed, and keeps waiting if there is nothing to return. */
+  /**
+   * Reads new log entries for a long poll from the partitions that may have new commits. Responds to the poll
+   * if there is a result or its deadline has passed. Otherwise the poll stays open.
+   */
   private readChanged(poll: PendingPoll): void {
     const { changed, parts } = poll;
     poll.changed = new Set();
@@ -153,7 +154,8 @@ export class ChangeFeedServer {
 }
 
 /**
- * Converts the result of reading a partition's log to that partition's part of a long-poll response.
+ * Converts the result of reading one partition's log into an element of the response to a long poll for
+ * changes.
  *
  * @param wantsPosition - Whether the caller asked for the current log position.
  * @returns Null if there are no new entries and the position was not requested.

@@ -1,7 +1,9 @@
 /**
- * Change feed: long-polls primaries for the committed entries of watched partitions. Keeps one position per
- * partition, regardless of the number of watchers, and resumes from it after a primary change, so there are
- * no gaps.
+ * The change feed fetches newly committed log entries for watches, by long-polling the primaries of the
+ * watched partitions.
+ *
+ * It tracks how far it has read in each partition's log, once for all of its watchers. When a partition gets
+ * a new primary, the feed continues from that position, so no change is missed.
  */
 import { parseEntry, type ChecksumFunction, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import {
@@ -34,8 +36,8 @@ export interface ChangeFeedOptions extends RpcServiceOptions {
 
 export interface ChangeFeedListener {
   /**
-   * Receives the next committed log entries of a partition, in order. All entries up to the log position
-   * `through` have now been delivered.
+   * Receives the next committed log entries of a partition, in order. `through` is the position in the
+   * partition's log up to which the change feed has now read.
    */
   changes(partition: number, entries: readonly Entry[], through: Version): void;
   /**

@@ -67,7 +67,7 @@ export function extractChanges(entry: Entry, isWanted: (key: string) => boolean)
   return changes.filter(isVisible).map((change) => new Change(change, isExpired(change), isClaimed(change)));
 }
 
-/** Returns whether the change after index `at` belongs to the same transaction. */
+/** Returns whether `changes[at]` and `changes[at + 1]` were made by the same transaction. */
 export function isNextInSameTransaction(changes: readonly Change[], at: number): boolean {
   const [version, next] = [changes[at]?.version, changes[at + 1]?.version];
   return version !== undefined && next?.seq === version.seq && next.epoch === version.epoch;

@@ -23,8 +23,9 @@ const base = 128;
 const partitionsMax = 65_536;
 
 /**
- * Cache of the most recently encoded cursor. Identical watches share one positions object, so their cursor is
- * encoded only once.
+ * The arguments and result of the last `formatCursor` call, which encodes a watch's resume token. Watches on
+ * the same partitions usually pass the same `positions` object, so the token is encoded only once for all of
+ * them.
  */
 let cached = { clusterId: '', partitionCount: 0, positions: new Map() as PartitionLogPositions, text: '' };
 

@@ -1,12 +1,14 @@
 /**
- * Verifies that the change feeds which supply this worker's watches are up to date.
+ * Verifies that the watches on this worker are not missing any writes.
  *
- * Receiving no changes does not prove that there were none, because the polled primary may have been deposed
- * without knowing it. This module therefore probes the primaries for their commit positions, which they
- * return only after confirming their leadership. A partition is "confirmed" once its changes have been
- * delivered up to that position.
+ * The worker gets changes by long-polling each partition's primary. An empty response does not prove that
+ * nothing changed, because that primary may have been replaced without knowing it.
  *
- * All watchers of a worker share the probes, so the cost does not depend on their number.
+ * This module therefore asks each primary for the position of its last committed log entry. A primary
+ * responds only after confirming that it is still the leader. Once the changes up to that position have been
+ * delivered, the partition is confirmed as up to date.
+ *
+ * All watches on the worker share these requests, so the cost does not grow with the number of watches.
  */
 import type { Version } from '../../../core/protocol/model/operation.js';
 import { ChangeFeed, type ChangeFeedOptions } from './change-feed.js';
@@ -16,8 +18,8 @@ import { ChangeFeed, type ChangeFeedOptions } from './change-feed.js';
  */
 const probeIntervalMs = 2_000;
 /**
- * Time without a change or a successful probe of the primary after which a partition's watches are considered
- * stale and are closed, in milliseconds.
+ * Timeout after which the watches on a partition are closed as stale, in milliseconds. The timeout restarts
+ * whenever a change is delivered, or the partition's primary confirms that no changes were missed.
  */
 const staleAfterMs = 10_000;
 
@@ -28,18 +30,19 @@ interface PartitionState {
    */
   deliveredSeq: number | null;
   /**
-   * How recently the partition's change feed was verified to be up to date, as a value of the logical clock
-   * `ChangeFeedFreshnessTracker.round`. It is 0 until the first verification.
+   * Round number of the last successful check that the partition's watches have missed no writes, or 0 if no
+   * check has succeeded yet. Rounds are counted by `ChangeFeedFreshnessTracker.round`.
    */
   confirmedRound: number;
   /**
-   * When a freshness check of the partition was last requested, as a value of the logical clock
-   * `ChangeFeedFreshnessTracker.round`. A check is outstanding while this exceeds `confirmedRound`.
+   * Round number of the latest request to check that the partition's watches have missed no writes. The check
+   * is still pending while this is greater than `confirmedRound`.
    */
   wantedRound: number;
   /**
-   * The pending request for the primary's commit position, or null if there is none. `seq` is that position,
-   * or null until the primary has responded.
+   * The check in progress that the partition's watches have missed no writes, or null if there is none.
+   * `round` records when the check started. `seq` is the sequence number of the primary's last committed
+   * entry, or null until the primary has reported it.
    */
   probe: { round: number; seq: number | null } | null;
   progressAt: number;
@@ -47,9 +50,11 @@ interface PartitionState {
 
 export class ChangeFeedFreshnessTracker {
   /**
-   * A logical clock that advances whenever requests are sent to primaries. Each freshness check is stamped
-   * with its current value. When a check with the stamp `r` succeeds, the partition's watchers have received
-   * every write that was acknowledged before the clock passed `r`.
+   * The current round number, a counter that increases whenever requests are sent to primaries.
+   *
+   * It orders the checks that watches have missed no writes. Each check records the round in which it
+   * started. If a check from round `r` succeeds, the partition's watchers have received every write that was
+   * acknowledged before round `r` ended.
    */
   round = 1;
   private readonly states = new Map<number, PartitionState>();
@@ -77,8 +82,9 @@ export class ChangeFeedFreshnessTracker {
   }
 
   /**
-   * Starts tracking a partition whose change feed has just been created. No separate probe is sent, because
-   * the feed's first request already fetches the primary's commit position.
+   * Starts monitoring whether the watches on a partition are up to date. Called when this worker starts
+   * polling the partition for changes. The first check needs no request of its own, because the first poll
+   * already returns the primary's commit position.
    */
   add(partition: number): void {
     const { round } = this;
@@ -111,14 +117,17 @@ export class ChangeFeedFreshnessTracker {
   }
 
   /**
-   * Returns whether the change feeds of `partitions` are verified to have delivered every write that was
-   * acknowledged before the logical clock {@link round} passed the given value.
+   * Returns whether the watchers of all `partitions` are known to have received every write that was
+   * acknowledged up to a given moment. `round` identifies that moment: pass the value that the counter {@link
+   * round} had then.
    */
   isConfirmed(partitions: readonly number[], round: number): boolean {
     return partitions.every((partition) => (this.states.get(partition)?.confirmedRound ?? 0) >= round);
   }
 
-  /** Records that all subscriptions have received the changes of a partition up to `position`. */
+  /**
+   * Records that all watchers of a partition have been sent its changes up to the log position `position`.
+   */
   delivered(partition: number, position: Version): void {
     const state = this.states.get(partition);
     if (state === undefined) return;
@@ -160,9 +169,9 @@ export class ChangeFeedFreshnessTracker {
   }
 
   /**
-   * Advances a partition's freshness check. The check succeeds once the change feed has delivered all changes
-   * up to the commit position that the primary reported. If another check was requested in the meantime, it
-   * is then started.
+   * Updates the check that a partition's watches have missed no writes. The check succeeds once all changes
+   * up to the last committed entry reported by the primary have been delivered. If another check has been
+   * requested, starts it as soon as none is in progress.
    */
   private advance(partition: number, state: PartitionState): void {
     const { probe, deliveredSeq } = state;

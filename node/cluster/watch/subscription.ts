@@ -29,13 +29,14 @@ export interface SharedChangeFeed {
   /** Tracks whether the shared change feed is verified to be up to date. */
   readonly freshness: Pick<ChangeFeedFreshnessTracker, 'round' | 'isConfirmed'>;
   /**
-   * Verifies with the primaries that the change feed is up to date for the subscription's partitions, then
-   * calls the subscription's `notifyIfLive`.
+   * Asks the primaries of the watched partitions to confirm that this worker has received all committed
+   * changes. Once they have, calls `subscription.notifyIfLive`.
    */
   requestConfirmation(subscription: Subscription): void;
   /**
-   * Returns the batch of changes that is still queued for a subscription, identified by its partition and the
-   * log position that precedes it. Returns null if nothing is queued.
+   * Returns where the changes that are queued for a watch, but not yet sent, begin. `partition` is their
+   * partition, and `from` is the log position just before them. Returns null if nothing is queued for this
+   * watch.
    */
   undelivered(subscription: Subscription): { partition: number; from: Version } | null;
   /** Discards the changes that are queued for a subscription. */
@@ -44,15 +45,18 @@ export interface SharedChangeFeed {
 
 export class Subscription implements Watch {
   /**
-   * The partitions in which this watch lags behind the change feed that all watches on the worker share, each
-   * mapped to the watch's own log position. A null position means that the watch starts at the shared feed's
-   * starting position, which is not known yet.
+   * The partitions in which this watch still has to catch up, each mapped to the log position that the watch
+   * has reached.
+   *
+   * A watch has caught up when it reaches the change feed that all watches on this worker share. A null
+   * position means that the watch will start wherever that feed starts, which is not known yet.
    */
   private readonly behind = new Map<number, Version | null>();
   private readonly catchUpFeed: ChangeFeed;
   /**
-   * This watch's log position in each partition where it is ahead of the shared change feed, which happens
-   * when it resumes with a cursor from another worker. Changes up to these positions are skipped.
+   * The partitions in which the client has already seen changes that this worker has not received yet, each
+   * mapped to the client's log position. This happens when a client resumes a watch that it started on
+   * another worker. Changes up to these positions are not sent again.
    */
   private readonly ahead = new Map<number, Version>();
   private isPaused = false;
@@ -116,8 +120,8 @@ export class Subscription implements Watch {
   }
 
   /**
-   * Called when the worker's shared change feed has learned the log position at which it starts in a
-   * partition.
+   * Notifies this watch that the worker has started receiving a partition's changes from its primary, so the
+   * starting log position is now known. If the watch was waiting for that position, it can now proceed.
    */
   feedStarted(partition: number): void {
     if (this.isPaused || !this.behind.has(partition)) return;
@@ -134,8 +138,8 @@ export class Subscription implements Watch {
   }
 
   /**
-   * Returns the log position in each partition from which the client can resume this watch. The client has
-   * been sent every matching change up to these positions. Every cursor is derived from them.
+   * Returns, for each watched partition, the log position up to which all matching changes have been sent to
+   * the client. These positions are encoded in the cursor with which the client can resume the watch.
    */
   positions(): PartitionLogPositions {
     const queued = isRuleEnabled('cursor-after-delivery') ? this.shared.undelivered(this) : null;

@@ -16,16 +16,17 @@ import { WatchIndex } from './watch-index.js';
 import { oncePerIteration } from '../event-loop-budget.js';
 
 /**
- * Number of value bytes that count as one unit of work when changes are delivered to watchers. Sending this
- * many bytes costs about as much as the fixed overhead of one delivery.
+ * Converts value sizes into units of work, in order to limit the work spent on watchers per event loop
+ * iteration. Sending this many bytes counts as one unit, because it takes about as long as one small
+ * notification.
  */
 const bytesPerCostUnit = 16 * 1024;
 /** Approximate memory overhead of each batch of changes that is queued for delivery, in bytes. */
 const batchOverheadBytes = 1024;
 /**
- * How long a partition's change feed keeps running after its last watcher leaves, in milliseconds.
- * Long-polling clients return soon, and restarting the feed each time would pile up pending requests on other
- * workers.
+ * How long this worker keeps polling a partition for changes after its last watcher has left, in
+ * milliseconds. A long-polling client usually returns within this time. Restarting the polling for each of
+ * its requests would leave many abandoned polls waiting on the primary.
  */
 const unwatchedMs = 5_000;
 
@@ -53,7 +54,8 @@ export class WatchHub implements SharedChangeFeed {
   private readonly feed: ChangeFeed;
   readonly freshness: ChangeFeedFreshnessTracker;
   /**
-   * Subscriptions that are waiting for the primaries to confirm that the change feed has missed no writes.
+   * The watches that are waiting for the primaries of their partitions to confirm that this worker has
+   * received all committed changes.
    */
   private readonly unconfirmed = new Set<Subscription>();
   private readonly index = new WatchIndex<Subscription>();
@@ -201,8 +203,9 @@ export class WatchHub implements SharedChangeFeed {
   }
 
   /**
-   * Handles a change feed whose next entries are no longer in the partition's log. Restarts the feed, and
-   * tells all watchers of that partition that they have missed changes.
+   * Handles the case that log entries needed for watches were removed by log compaction before this worker
+   * read them. Restarts reading the partition's changes, and notifies all of its watchers that they have
+   * missed changes.
    */
   private onFeedGap(partition: number): void {
     // Restart the feed first, because a client may resubscribe immediately and expects it to be running.
@@ -240,8 +243,11 @@ export class WatchHub implements SharedChangeFeed {
   }
 
   /**
-   * Sends one batch of changes to the subscriptions that have not received it yet. Stops early when the work
-   * exceeds `budget` (see `costOf`), and returns the remaining budget.
+   * Sends one batch of changes to the watchers that have not received it yet.
+   *
+   * @param budget - The amount of work allowed, in the units of `costOf`. Sending stops early when it is used
+   *   up.
+   * @returns The unused budget, which is zero or negative if it was used up.
    */
   private deliver({ partition, through, pending }: Delivery, budget: number): number {
     let left = budget;

@@ -40,7 +40,10 @@ export class Auditor {
     this.log.append({ audit, subject, ...action, ...requestFields(auth, status) });
   }
 
-  /** Records a completed request, with one record per permission used. `subject` is evaluated lazily. */
+  /**
+   * Writes the audit log records of a completed request, one for each permission that the request required.
+   * `subject` returns the client's name, and is called only if a record is written.
+   */
   done(subject: () => string, auth: AuthContext, apiRequest: ApiRequest, status: number | undefined): void {
     const { level } = this.log;
     // A request that was admitted and later denied has already been recorded.

@@ -40,9 +40,11 @@ const maxCachedClients = 10_000;
 const maxCachedFailures = 1_000;
 const secondMs = 1_000;
 /**
- * Time after which all open requests are reauthorized once the cache of authenticated clients has overflowed
- * and been cleared, in milliseconds. Token expiry is tracked only for cached clients, so an open request
- * could otherwise outlive its token.
+ * Delay between an overflow of the token cache and a new authorization check of all open requests, in
+ * milliseconds.
+ *
+ * An overflow clears the cache, including the expiry times of the tokens. Without the extra check, a
+ * long-running request such as a watch could continue after its token has expired.
  */
 const recheckMs = 10_000;
 
@@ -132,8 +134,9 @@ export class Authenticator {
   }
 
   /**
-   * Starts verifying the signature of a token. The returned promise never rejects, because it is not always
-   * awaited. Instead, a failure is stored, and the next call of {@link identify} with that token throws it.
+   * Starts verifying the signature of a token, and returns a promise that resolves when verification has
+   * finished. The promise never rejects, because some callers do not await it. If verification fails, the
+   * error is stored, and the next {@link identify} call with that token throws it.
    *
    * @throws `KvorumError` if the token is invalid regardless of its signature, or if too many tokens are
    *   being verified.
@@ -164,7 +167,10 @@ export class Authenticator {
     return verification;
   }
 
-  /** Throws `unauthenticated` for an invalid token, and any other error unchanged. */
+  /**
+   * Rethrows an error from token verification. A `TokenRejectedError` is converted to the API error
+   * `unauthenticated`. Any other error is rethrown unchanged.
+   */
   private reject(error: unknown): never {
     throw error instanceof TokenRejectedError ? this.unauthenticatedError(error.message) : error;
   }
@@ -247,7 +253,10 @@ export function createBuiltInClient(identity: ClientIdentity): AuthenticatedClie
   return { ...identity, permissions, generation: 0, expiresAt: Infinity, signed: null, rateLimiter: null };
 }
 
-/** Substitutes the client's namespace for the placeholder in a rule's key patterns. */
+/**
+ * Returns an access rule with `{namespace}` in its key patterns replaced by the client's Kubernetes
+ * namespace. Returns the rule unchanged if `namespace` is null.
+ */
 function inNamespace(rule: AccessRule, namespace: string | null): AccessRule {
   if (namespace === null) return rule;
   return { ...rule, keys: rule.keys.map((key) => key.replaceAll(namespacePlaceholder, namespace)) };

@@ -72,10 +72,10 @@ export interface RequestAuthorizer {
   /** Whether authentication is disabled. */
   readonly isOpen: boolean;
   /**
-   * Authenticates and authorizes a request. It does not count against rate limits, so it may be called
-   * repeatedly.
+   * Authenticates the client and checks that it has the permissions for a request. The call does not count
+   * against rate limits, so it may be repeated for the same request.
    *
-   * @throws KvorumError unless the client may access everything that the request changes or reveals.
+   * @throws KvorumError if authentication fails or a required permission is missing.
    */
   check(auth: AuthContext, apiRequest: ApiRequest): void;
   /** Returns whether a client that passed {@link check} also has `permission`. A denial is not audited. */
@@ -96,7 +96,10 @@ export interface RequestAuthorizer {
   start(auth: AuthContext, apiRequest: ApiRequest, bodyBytes: number): void;
   /** Counts `bytes` of a streamed request body against the client's rate limit. */
   charge(auth: AuthContext, bytes: number): void;
-  /** Returns how many milliseconds a streamed write must wait before it reads more; 0 if it may continue. */
+  /**
+   * Returns how long a streaming upload, such as an import, must pause before more of its body is read, in
+   * milliseconds. Returns 0 if it may continue now.
+   */
   delayMs(auth: AuthContext): number;
   /**
    * Writes the audit record of a completed request, and counts its response body against the client's rate

@@ -88,9 +88,12 @@ function followFile(authorizer: PolicyAuthorizer, file: string, logger: Logger):
 }
 
 /**
- * Loads each access policy that the cluster distributes into the authorizer. A worker that has ever stored
- * such a policy rejects all requests until it has a current one. Returns a function that returns the policy's
- * current error, if any.
+ * Keeps the authorizer up to date with the access policy that the cluster distributes to its workers.
+ *
+ * Until a policy arrives, all requests are rejected if `mustWait` is true or this worker has stored a policy
+ * before. Otherwise authentication is disabled until then.
+ *
+ * @returns A function that returns the current policy's error message, or '' if there is none.
  */
 function followCluster(
   authorizer: PolicyAuthorizer,

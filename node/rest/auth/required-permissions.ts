@@ -1,10 +1,13 @@
 /**
- * Determines the permissions that each API request requires. Commands declare theirs in
- * `node/service/operations`.
+ * Determines the permissions that each API request requires. The permissions of data operations are declared
+ * in `node/service/operations`.
  *
- * A request needs permission for everything that its response can reveal: whether a condition is met, the
- * version in a `412`, the result of an increment, and the stored response that a retry receives. A
- * conditional write therefore requires `read`. `write` alone is enough to learn whether the key existed.
+ * A client needs permission for any data that the response can reveal. For example, a conditional write also
+ * requires `read`, because its response reveals whether the condition was met and, in a `412`, the key's
+ * version. The same applies to the result of an increment, and to a stored response that is replayed for a
+ * retry.
+ *
+ * There is one exception: a client with only `write` permission can learn whether the key existed.
  */
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { permissionsOfCommand } from '../../service/operation-registry.js';

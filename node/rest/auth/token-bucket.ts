@@ -36,8 +36,8 @@ class TokenBucket {
 }
 
 /**
- * Enforces one client's rate limits on this worker. Each worker allows an equal share of the client's
- * cluster-wide limits, and adjusts that share when the number of workers changes.
+ * Enforces one client's rate limits on this worker. The limits are configured for the whole cluster, so each
+ * worker allows the configured rate divided by the current number of workers.
  */
 export class ClientRateLimiter {
   private readonly requests: TokenBucket;

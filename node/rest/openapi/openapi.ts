@@ -156,8 +156,8 @@ function toOpenApi30(value: Json): Json {
 }
 
 /**
- * Converts the specification to OpenAPI 3.0.3, because many client generators have poor or no support for
- * 3.1. JSON Schema keywords are translated to their 3.0 equivalents.
+ * The API specification converted from OpenAPI 3.1 to 3.0.3, for the many client code generators that do not
+ * support 3.1 well.
  */
 export const openApi30Document: Omit<typeof openApiDocument, 'info'> & { info: object } = {
   ...(toOpenApi30(JSON.parse(JSON.stringify(openApiDocument)) as Json) as unknown as typeof openApiDocument),

@@ -1,6 +1,7 @@
 /**
- * Generates the JSON Schemas of request bodies from the zod schemas that validate them. Client generators
- * handle unions poorly, so unions become flat schemas whose conditional rules are in `allOf`.
+ * Generates the JSON Schemas of request bodies for the OpenAPI specification, from the zod schemas that
+ * validate those bodies. Client code generators handle `oneOf` and `anyOf` poorly, so those keywords are
+ * replaced by a single object schema or by conditional rules under `allOf`.
  */
 import * as z from 'zod';
 import { batchSchema } from '../routes/batch-endpoint.js';
@@ -29,7 +30,11 @@ function mergeOperations(variants: Schema[]): Schema {
   };
 }
 
-/** A JSON reviver that replaces the keywords `const`, `anyOf` and `oneOf`. */
+/**
+ * A `JSON.parse` reviver that rewrites a JSON Schema into a form that client code generators support. `const`
+ * becomes a one-value `enum`, the variants of `oneOf` are merged into one object schema, and `anyOf` becomes
+ * an `if`/`else` rule. An `anyOf` alternative that only allows null is dropped.
+ */
 function simplify(_name: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   const { const: constant, anyOf: [first, second] = [], oneOf, $schema: _dialect, ...rest } = value as Schema;

@@ -15,8 +15,8 @@ export const safeIntegerSchema = {
 };
 export const ttlSecondsSchema = { type: 'number', exclusiveMinimum: 0, maximum: ttlSecondsMax } as const;
 /**
- * Schema of a key prefix or a range bound. `maxLength` counts characters but the server counts bytes, so it
- * can reject a shorter non-ASCII string.
+ * JSON Schema of a key prefix, or of the start or end of a key range. `maxLength` counts characters, whereas
+ * the server's limit is in bytes. The server may therefore reject a non-ASCII string that this schema allows.
  */
 export const prefixSchema = {
   ...stringSchema,

@@ -1,7 +1,10 @@
 /**
- * `/v1/export`: streams the keys of a range as NDJSON, followed by a trailer. The next page is read while the
- * client receives the current one, so an export of any length holds at most two pages. With `limit`, the
- * response is one page as JSON.
+ * `/v1/export`: streams all keys of a range as newline-delimited JSON. A final line marks the end and gives
+ * the number of rows.
+ *
+ * Keys are read in pages. The next page is read while the client receives the current one, so at most two
+ * pages are in memory. If the request has a `limit` parameter, the response is instead a single page as one
+ * JSON document.
  */
 import { Buffer } from 'node:buffer';
 import type { HttpResponse, ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
@@ -60,9 +63,10 @@ class ExportStream implements ResponseBodySource {
   private isWritable = true;
 
   /**
-   * Creates the body of a streamed export.
+   * Creates the response body of an export, which streams keys to the client page by page.
    *
-   * @param page - The page of keys to write next; null while it is being read.
+   * @param page - The first page of keys. The field later holds the next page to send, or null if none is
+   *   ready.
    */
   constructor(
     private readonly clock: Clock,

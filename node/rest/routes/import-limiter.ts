@@ -1,10 +1,14 @@
 /**
- * Limits the number of concurrent imports per worker, because each buffers several megabytes. When all slots
- * are taken, a very slow upload is evicted for a new one, so that stalled clients cannot block everyone else.
+ * Limits the number of concurrent imports on a worker, because each import buffers several megabytes. When
+ * the limit is reached, a new import can abort and replace one that is uploading very slowly. Stalled clients
+ * therefore cannot block all imports.
  */
 
 const maxSlots = 8;
-/** Time spent waiting for a client's data before its upload rate is evaluated. */
+/**
+ * Total time that an import may spend waiting for data from its client before it can be aborted as too slow,
+ * in milliseconds.
+ */
 const gracePeriodMs = 5_000;
 const bytesPerSecondMin = 16 * 1024;
 
@@ -52,7 +56,7 @@ class ImportSlot {
   private isEvicted = false;
 
   /**
-   * Tracks the upload rate of one running import.
+   * Creates the record of one running import, which measures how fast its client uploads data.
    *
    * @param release - Removes this import from the count of concurrent imports.
    */
@@ -61,7 +65,11 @@ class ImportSlot {
     readonly release: () => void,
   ) {}
 
-  /** Upload rate over the time spent waiting for the client. Infinity until that time reaches `gracePeriodMs`. */
+  /**
+   * The client's upload rate: the bytes received, divided by the time spent waiting for them. Time that the
+   * server spends processing the data is not counted. The rate is Infinity during the first `gracePeriodMs`
+   * of waiting, so that a new import is not considered slow.
+   */
   get bytesPerSecond(): number {
     const waitedMs = this.waitedMs + (this.waitsSince === null ? 0 : this.now() - this.waitsSince);
     return waitedMs < gracePeriodMs ? Infinity : (1_000 * this.bytes) / waitedMs;

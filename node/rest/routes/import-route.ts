@@ -61,8 +61,8 @@ export function addImportRoute(app: Express, { service, authorizer }: ImportServ
 }
 
 /**
- * Turns the authentication context `auth` into a `Caller` by adding the missing fields to it. A copy would
- * not work, because the authorizer stores the authenticated client in the original object.
+ * Extends `auth` in place with the request details that make it a `Caller`, and returns it. The object must
+ * not be copied, because the authorizer records the authenticated client on the original.
  */
 function toCaller(auth: AuthContext, request: Request): Caller {
   const traceparent = request.get('traceparent') ?? null;

@@ -35,8 +35,8 @@ import {
 type ReadCommand = GetCommand | GetVersionCommand;
 type PostCommand = IncrementCommand | RenewCommand | EnqueueCommand | ReleaseCommand;
 /**
- * A parsed PUT request. `encodedKey` is the key as it appears in the URL path, which the response reuses, or
- * '' if the key is in the query.
+ * A parsed PUT request. `encodedKey` is the percent-encoded key from the URL path, kept so that the response
+ * can include it without encoding it again. It is '' if the key was given as a query parameter.
  */
 export type PutRequest = PutCommand & { encodedKey: string };
 export type KeyCommand = ReadCommand | PutRequest | DeleteCommand | PostCommand;
@@ -47,8 +47,8 @@ const readParameters = ['key', 'consistency', 'minVersion', 'wait', 'includeTtl'
 const deleteParameters = ['key'];
 const putParameters = ['key', 'ttl', 'owner', 'wait'];
 /**
- * For each kind of POST request: the query parameter that selects it, and the other parameters that it
- * accepts.
+ * The operations that a POST request to a key can perform. Each property name is the query parameter that
+ * selects an operation. Its value lists the additional query parameters that the operation accepts.
  */
 const postOptions = {
   increment: ['min', 'max', 'ttl'],

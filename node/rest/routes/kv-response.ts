@@ -28,8 +28,8 @@ export const errorCodeByReason: Record<NotAppliedReason, ErrorCode> = {
 };
 
 /**
- * Error messages for a write that failed on an implicit precondition, such as a missing owner key, rather
- * than on a conditional header. Indexed by the cause of the failure.
+ * Error messages for a write whose query options cannot be satisfied, by cause. For example, `ttl=keep` fails
+ * if the key does not exist. Failed `If-Match` and `If-None-Match` headers are not covered here.
  */
 export const preconditionFailureMessages: Record<NonNullable<PreconditionFailed['cause']>, string> = {
   noOwner: 'the key that `owner` names does not exist, or one of the two keys depends on a third',

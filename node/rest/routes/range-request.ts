@@ -73,8 +73,11 @@ export function parseListQuery(parameters: Parameters): RangeQuery {
 }
 
 /**
- * Parses a range delete. Deleting all keys requires `all=true`, because `prefix=$NAME` with an unset variable
- * is an empty prefix. A dry run becomes a count.
+ * Parses a request to delete a range of keys. With `dryRun=true`, returns a command that only counts the
+ * keys.
+ *
+ * A range that covers all keys is rejected unless `all=true` is given. This guards against accidents, such as
+ * `prefix=$NAME` in a script in which the variable is unset.
  */
 export function parseRangeDelete(parameters: Parameters): RangeCommand {
   const { range } = parseRange(parameters);
@@ -92,8 +95,9 @@ const pageOnlyParameters = new Set(['after', 'limit', 'reverse', 'delimiter', 'v
 type Page = Omit<RangeQuery, 'wanted' | 'bytesMax'>;
 
 /**
- * Narrows a listing's key range so that it continues after `after`: the last key, or the last common prefix,
- * of the previous page.
+ * Restricts a key listing to the keys that follow the previous page. `after` is the last item of that page,
+ * or null for the first page. If that item is a group of keys such as `dir/` (in a listing with a delimiter),
+ * the whole group is skipped.
  */
 function afterRow(query: Page, after: Uint8Array | null): Page {
   if (after === null) return query;

@@ -174,8 +174,8 @@ function requireRing<T>(value: T | null): T {
 const waitingMax = 256;
 
 /**
- * Rate limiter that caps status requests at half of a worker's time. After each request, it pauses for as
- * long as that request took.
+ * Rate limiter that keeps requests for cluster status from using more than half of a worker's time. It runs
+ * them one at a time, and after each one waits for as long as that request took.
  */
 export class StatusRequestLimiter {
   private readonly waiting: (() => void)[] = [];

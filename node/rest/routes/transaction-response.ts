@@ -1,4 +1,7 @@
-/** Formats the results of transactions, and of the single-key commands that use one, as HTTP responses. */
+/**
+ * Formats transaction results as HTTP responses. Also covers single-key requests that are executed internally
+ * as a transaction, such as increments.
+ */
 import { Buffer } from 'node:buffer';
 import type { ErrorCode } from '../../../core/errors.js';
 import type { TransactionRow } from '../../../core/protocol/model/transaction.js';
@@ -60,7 +63,10 @@ export function formatTransactionFailure(failure: TransactionFailure): HttpRespo
   return { ...response, body: Buffer.from(`${JSON.stringify(body)}\n`) };
 }
 
-/** Returns the error response for a failed request to one key. A 412 has the current version as its ETag. */
+/**
+ * Returns the HTTP error response for a single-key request that was executed as a transaction and failed. If
+ * a precondition was not met, the response is a 412 with the key's current version in the `ETag` header.
+ */
 function keyRejectionResponse(failure: TransactionFailure): HttpResponse {
   if (failure.type !== 'rejected' || failure.cause !== 'condition') return formatTransactionFailure(failure);
   // A list of versions yields one row for each.

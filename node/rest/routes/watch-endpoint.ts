@@ -21,7 +21,10 @@ const startTimeoutTicks = 6;
 
 export class WatchEndpoint implements Endpoint<WatchCommand> {
   readonly bodyBytesMax = 0;
-  /** The open watch streams, each mapped to the number of the timer tick at which it started. */
+  /**
+   * The open watch streams, each mapped to the value of the `ticks` counter when it was opened. The age of a
+   * stream determines when it is sent keepalives and cursors.
+   */
   private readonly streams = new Map<WatchStream, number>();
   private ticks = 0;
   private timer: NodeJS.Timeout | null = null;
@@ -78,8 +81,8 @@ export class WatchEndpoint implements Endpoint<WatchCommand> {
 
 const parameters = ['key', 'prefix', 'values', 'initial', 'since', 'wait'];
 /**
- * Maximum number of keys and prefixes that one stream can watch. Several are allowed because browsers open
- * only six connections per host.
+ * Maximum total number of keys and prefixes that one watch stream can cover. A browser opens at most six
+ * connections per host, so a web page must be able to watch many keys over one stream.
  */
 const watchedMax = 64;
 

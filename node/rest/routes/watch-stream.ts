@@ -1,6 +1,6 @@
 /**
- * Formats a watch as server-sent events. The response begins with the first event, so that an earlier failure
- * is still reported with an error status.
+ * Sends the changes that a watch observes to an HTTP client, as server-sent events. The 200 status is not
+ * sent until the first event is ready, so a watch that fails earlier can still return an error status.
  */
 import { Buffer } from 'node:buffer';
 import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
@@ -21,7 +21,9 @@ import { decodeKey, storedValueToJson } from '../../service/json-fields.js';
 
 export interface WatchStreamOptions {
   hasValues: boolean;
-  /** Creates the watch whose events go to `sink`. */
+  /**
+   * Creates the stream of key changes that is sent to the client. The stream delivers its events to `sink`.
+   */
   watch: (sink: ChangeSink) => ChangeStream;
   respond: RespondCallback;
   /** Called once, when the stream has closed. */
@@ -111,8 +113,8 @@ export class WatchStream implements ChangeSink, ResponseBodySource {
   }
 
   /**
-   * Sends the final cursor and closes the stream. Called when the client has disconnected or the worker is
-   * shutting down.
+   * Ends the watch stream when the client has disconnected or the worker is shutting down. First sends the
+   * current cursor, from which the client can resume the watch.
    */
   stopped(): void {
     this.sendCursor(true);
@@ -120,8 +122,8 @@ export class WatchStream implements ChangeSink, ResponseBodySource {
   }
 
   /**
-   * Handles the startup timeout: fails the watch request as unavailable, unless the response has already
-   * begun.
+   * Called when a watch has taken too long to start. If no response has been sent yet, responds with an
+   * `unavailable` error. Otherwise does nothing.
    */
   timeOutStart(): void {
     if (!this.hasResponded) this.failed('unavailable', null);
@@ -132,8 +134,9 @@ export class WatchStream implements ChangeSink, ResponseBodySource {
   }
 
   /**
-   * Sends the current watch cursor as the event ID, from which the client resumes after a reconnect. Unless
-   * `isForced`, it is sent only if changes were delivered since the previous cursor.
+   * Sends the watch's current position (its cursor) as a server-sent event ID, so that the client can resume
+   * there after a reconnect.
+   * @param isForced - If false, the cursor is sent only if changes were delivered since the last cursor.
    */
   sendCursor(isForced: boolean): void {
     const cursor = isForced || this.hasChangesSinceCursor ? this.watch.cursor() : null;
@@ -195,7 +198,8 @@ function formatServerSentEvent(name: string, data: object, id = ''): string {
 }
 
 /**
- * Returns the server-sent event for a change. It is serialized only once for all clients that watch the key.
+ * Formats a key change as a server-sent event. The bytes are cached in `change`, so that all clients that
+ * watch the key share them.
  *
  * @param hasMore - Whether more changes of the same transaction follow.
  */

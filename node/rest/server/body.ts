@@ -7,7 +7,10 @@ import { copyIntoArena } from '../../../core/protocol/wire/byte-arena.js';
 import { bodyTooLargeError, type Endpoint } from '../endpoint.js';
 import type { RequestHead } from './request-head.js';
 
-/** Memory budget against which buffer growth is charged. */
+/**
+ * The memory limit shared by all HTTP request bodies. A body's buffer must reserve memory here before it
+ * grows.
+ */
 export interface BodyBufferBudget {
   /** Reserves memory. Throws `overloaded` if all bodies together would exceed the limit. */
   take(bytes: number): void;
@@ -29,7 +32,10 @@ class GrowableBuffer {
 
   constructor(private readonly budget: BodyBufferBudget) {}
 
-  /** Appends bytes. `lengthMax` is an upper bound on the total length and caps the buffer's capacity. */
+  /**
+   * Appends received bytes to the request body, and grows the buffer if necessary.
+   * @param lengthMax - The maximum length of the whole body, in bytes. The buffer does not grow beyond it.
+   */
   push(part: Buffer, lengthMax: number): void {
     const needed = this.length + part.length;
     if (needed > this.bytes.length) this.grow(needed, lengthMax);
@@ -188,7 +194,10 @@ export class BodyReader {
 
   constructor(private readonly bodyMemory: BodyMemoryBudget) {}
 
-  /** Fast path for a body that has already arrived in full, as most do. Returns null otherwise. */
+  /**
+   * Returns a copy of the request body if `unread` already contains all of it, which is the common case.
+   * Returns null if the body is incomplete or chunked, or if the request has an `Expect` header.
+   */
   takeIfBuffered({ expect, contentLength }: RequestHead, unread: Buffer): Uint8Array | null {
     if (expect !== null || contentLength === null || unread.length < contentLength) return null;
     return copyIntoArena(unread.subarray(0, contentLength));

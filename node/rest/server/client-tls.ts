@@ -1,8 +1,10 @@
 /**
- * TLS policy of the client port. TLS and plaintext share the port and are distinguished by the first byte, so
- * a live cluster can migrate through the modes `none`, `optional` and `required`.
+ * Decides whether the HTTP API's port accepts TLS, plaintext or both. The first byte of a connection shows
+ * whether it uses TLS, so one port can serve both. A running cluster can thus move from the TLS mode `none`
+ * through `optional` to `required`.
  *
- * In every mode, cluster processes can connect with TLS based on the cluster key, without a certificate.
+ * In every mode, the cluster's own processes can connect with TLS. They use their shared secret (the cluster
+ * key) instead of a certificate.
  */
 import type { Socket } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';

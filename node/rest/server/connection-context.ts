@@ -13,7 +13,10 @@ import type { UnsentResponseLimiter, ResponseWriter } from './response-writer.js
 import type { StreamLimiter } from './response-stream.js';
 import type { RequestAuthorizer } from '../auth/authorizer.js';
 
-/** The services that every route needs, whether the data server or Express serves it. */
+/**
+ * The services needed to handle any HTTP request. They are shared by the built-in server for data routes and
+ * by the Express application that serves the other routes.
+ */
 export interface RequestServices {
   service: KvService;
   authorizer: RequestAuthorizer | null;
@@ -42,7 +45,10 @@ export interface ConnectionContext<Connection> extends ConnectionOptions {
   isLeaving(): boolean;
   /** Hands the socket to the fallback HTTP server, which must process `unread` first. */
   handOver(socket: Socket, unread: Buffer): void;
-  /** Starts a TLS handshake. `unread` holds the handshake bytes received so far. */
+  /**
+   * Starts the server side of a TLS handshake on `socket`. `unread` contains the bytes that the client has
+   * already sent.
+   */
   secure(socket: Socket, unread: Buffer): void;
   closed(connection: Connection): void;
 }

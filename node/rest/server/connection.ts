@@ -44,7 +44,10 @@ const nothing = Buffer.alloc(0);
 const emptyValue = new Uint8Array(0);
 const headEnd = Buffer.from('\r\n\r\n');
 const continueLine = 'HTTP/1.1 100 Continue\r\n\r\n';
-/** Amount of buffered pipelined data above which the socket is paused. */
+/**
+ * Maximum number of bytes of pipelined HTTP requests to buffer while an earlier request is being handled.
+ * Above it, the connection stops reading from the socket.
+ */
 const pipelinedBytesMax = 64 * 1024;
 const discardedBytesMax = 8 * 1024 * 1024;
 
@@ -96,8 +99,9 @@ export class Connection {
   }
 
   /**
-   * Closes the connection after the current response. If no request is in progress and `closeIdle` is set,
-   * closes it immediately.
+   * Disables keep-alive, so that the connection closes after the current response. A watch stream in progress
+   * is ended.
+   * @param closeIdle - Whether to close the connection immediately if it has no request in progress.
    */
   finish({ closeIdle }: { closeIdle: boolean }): void {
     this.keepAlive = false;
@@ -124,8 +128,9 @@ export class Connection {
   }
 
   /**
-   * Applies the timeout of the connection's current state if it has expired. The server calls this
-   * periodically, so timeouts are only as precise as that interval.
+   * Closes the connection if its deadline has passed. A client whose request is still incomplete first
+   * receives a `request-timeout` error. The server calls this periodically, so a timeout can take effect up
+   * to one interval late.
    */
   sweep(now: number): void {
     if (now < this.deadline) return;
@@ -306,8 +311,8 @@ export class Connection {
   }
 
   /**
-   * Sends an error response and closes the connection. Used when the rest of the input is unparsable or
-   * cannot be waited for.
+   * Sends an error response and closes the connection. Used when no further request can be read from it, for
+   * example after malformed input or a request timeout.
    */
   private rejectAndClose(error: KvorumError): void {
     this.keepAlive = false;
@@ -343,8 +348,10 @@ export class Connection {
   }
 
   /**
-   * Moves on to the next request, or closes the connection, after a response has been written. `isFlushed` is
-   * false if the socket signaled backpressure.
+   * Continues with the next request after a response has been written, or closes the connection if `close` is
+   * true.
+   * @param isFlushed - False if the socket's write buffer is full. The next request then waits until it has
+   *   drained.
    */
   private afterResponse(close: boolean, isFlushed: boolean): void {
     if (close) {
@@ -398,7 +405,10 @@ export class Connection {
     if (this.socket.isPaused()) this.socket.resume();
   }
 
-  /** Detaches from the socket and passes it to `reader` with the unread bytes. */
+  /**
+   * Stops handling the socket without closing it. Passes it to its new owner, `reader`, together with the
+   * bytes that were received but not yet processed.
+   */
   private detach(reader: (socket: Socket, unread: Buffer) => void): void {
     const { socket, unread } = this;
     this.bytes.release();

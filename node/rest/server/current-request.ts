@@ -47,15 +47,24 @@ export class CurrentRequest implements AuthContext, Caller {
   private readonly isSecure: boolean;
   /** The `Origin` header of a browser request, or null. */
   private origin: string | null = null;
-  /** The request as parsed by the route's endpoint. */
+  /**
+   * The current request as parsed by its route's handler, or null if it has not been parsed and accepted yet.
+   */
   private apiRequest: ApiRequest | null = null;
-  /** Pending verification of a new token, which must finish before the request is executed. */
+  /**
+   * Resolves when the signature of the request's bearer token has been verified. The request is not executed
+   * before then. Null if no verification is pending.
+   */
   private verification: Promise<void> | null = null;
   /**
-   * True if `KvService.execute` handles the request. It writes the audit record, so {@link record} must not.
+   * Whether this request's route uses `KvService.execute`, which writes its own audit record. If so, {@link
+   * record} does not write a second one.
    */
   private isExecuted = false;
-  /** Completes a pending long poll immediately. Null if the request is not waiting. */
+  /**
+   * Callback that makes a waiting request, such as a long poll, respond immediately. Null if the request is
+   * not waiting.
+   */
   endWaiting: (() => void) | null = null;
 
   constructor(
@@ -76,7 +85,7 @@ export class CurrentRequest implements AuthContext, Caller {
     this.endWaiting = end;
   }
 
-  /** Whether the request was accepted and can change data. */
+  /** Whether the current request is a write. False if the request has not been parsed and accepted yet. */
   get mayWrite(): boolean {
     return this.apiRequest !== null && isWriteRequest(this.apiRequest);
   }
@@ -120,10 +129,10 @@ export class CurrentRequest implements AuthContext, Caller {
   }
 
   /**
-   * Authorizes and admits a request.
-   *
-   * @returns Null if it is admitted, or a promise if the token's signature must be verified first.
-   * @throws KvorumError if it is rejected.
+   * Checks the client's permissions and rate limit for a request.
+   * @returns Null if the request may run. If the signature of its token must be verified first, a promise
+   *   that resolves after the verification.
+   * @throws KvorumError if the request is rejected.
    */
   private authorize(apiRequest: ApiRequest): Promise<void> | null {
     try {
@@ -199,8 +208,8 @@ export class CurrentRequest implements AuthContext, Caller {
   }
 
   /**
-   * Reports an exception and closes the connection without a response. Used once a response may already be
-   * partly written or may still arrive from the store.
+   * Handles an exception by reporting it and closing the connection. Used when an error response cannot be
+   * sent safely, because another response may be partly written or may still follow.
    */
   abort(error: unknown): void {
     this.containError(error);
@@ -215,8 +224,8 @@ export class CurrentRequest implements AuthContext, Caller {
   }
 
   /**
-   * Writes the audit record of an authorized request that did not go through `KvService.execute`, such as a
-   * streamed response or an aborted upload.
+   * Writes the audit log record of a request, such as a streamed response or an aborted upload. Does nothing
+   * for requests that `KvService.execute` handles, because that method writes its own record.
    */
   record(response: HttpResponse): void {
     if (this.apiRequest !== null && !this.isExecuted)

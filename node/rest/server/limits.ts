@@ -5,7 +5,10 @@ export interface HttpLimits {
   headBytesMax: number;
   fieldsMax: number;
   connectionsMax: number;
-  /** Maximum number of watch and response streams, in addition to `connectionsMax`. */
+  /**
+   * Maximum number of open streaming responses, such as watches and exports. Their connections do not count
+   * toward `connectionsMax`.
+   */
   streamsMax: number;
   /** Maximum total size of partially received request bodies, across all connections. */
   bufferedBytesMax: number;
@@ -13,7 +16,10 @@ export interface HttpLimits {
   waitingBytesMax: number;
   /** Timeout from the first byte of a request to the end of its headers. */
   headMs: number;
-  /** Timeout for a request body. It is extended while data arrives at `bodyBytesPerSecondMin` or faster. */
+  /**
+   * Timeout for receiving a request body, in milliseconds. It is extended as long as data arrives at a rate
+   * of at least `bodyBytesPerSecondMin`.
+   */
   bodyMs: number;
   bodyBytesPerSecondMin: number;
   /**

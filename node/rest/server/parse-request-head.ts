@@ -104,7 +104,8 @@ function malformed(reason: string): KvorumError {
 }
 
 /**
- * Detects input that cannot become a valid request, so that it can be rejected without waiting for a timeout.
+ * Returns true if the first bytes received cannot be the start of a valid HTTP request. The server can then
+ * reject them immediately instead of waiting for complete headers.
  */
 export function isMalformedRequestPrefix(bytes: Buffer): boolean {
   const first = bytes[0] ?? 0;

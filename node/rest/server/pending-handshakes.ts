@@ -8,13 +8,19 @@ import type { ClientTls } from './client-tls.js';
 export interface HandshakeQueueOptions {
   tls: ClientTls;
   faults: RequestErrorBoundary;
-  /** Handshake timeout, counted from when the handshake leaves the queue. */
+  /**
+   * Timeout for a TLS handshake, in milliseconds. Time spent queued by the handshake rate limiter does not
+   * count.
+   */
   withinMs: number;
   /** Receives the TLS socket, from which decrypted data can be read. */
   onSecureSocket: (socket: Socket) => void;
 }
 
-/** Maximum bytes buffered for a queued handshake. A client sends only a ClientHello before the response. */
+/**
+ * Maximum number of bytes that a client may send while its TLS handshake is queued. Above it, the connection
+ * is closed. A normal client sends only its ClientHello and then waits for the server.
+ */
 const maxQueuedBytes = 64 * 1024;
 
 export class HandshakeQueue {

@@ -15,8 +15,9 @@ const lineEnd = Buffer.from('\r\n');
 const copiedBytesMax = 16 * 1024;
 
 /**
- * The last encoded chunk, reused when the same bytes are sent to many watchers in a row. Callers must not
- * modify a buffer after writing it.
+ * Caches the most recently written bytes together with their HTTP chunked encoding. An event that is sent to
+ * many watch clients in a row is thus encoded only once. The cache is valid only because callers never modify
+ * a buffer after writing it.
  */
 let cached: { bytes: Uint8Array; chunk: Buffer } = { bytes: new Uint8Array(0), chunk: Buffer.alloc(0) };
 
@@ -32,7 +33,7 @@ export class ResponseStream implements ResponseBodySink {
   private isOpen = true;
 
   /**
-   * Registers the stream with the {@link StreamLimiter}.
+   * Creates a streamed HTTP response, which counts toward the limit on open streams ({@link StreamLimiter}).
    *
    * @param ended - Called when the response has ended normally.
    */
@@ -91,8 +92,9 @@ export class ResponseStream implements ResponseBodySink {
   }
 
   /**
-   * Stops a streamed response early. An endless one, such as a watch, ends normally. A finite one, such as an
-   * export, is aborted so that the client sees that it is incomplete.
+   * Stops a streamed response early. A response with no natural end, such as a watch, is ended normally. A
+   * finite response, such as an export, is aborted, so that the client does not mistake it for a complete
+   * one.
    */
   stop(): void {
     if (!this.isOpen) return;

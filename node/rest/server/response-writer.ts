@@ -93,10 +93,10 @@ export class UnsentResponseLimiter {
   constructor(private readonly bytesMax: number) {}
 
   /**
-   * Returns `response`, or an error response instead if too much response data is already buffered.
-   *
-   * @param request - The request that was executed. If it may have written data, as a job claim, transaction
-   *   or batch can, the error reports an unknown outcome instead of stating that nothing was applied.
+   * Returns `response` if it is small or fits within the memory limit for unsent responses. Otherwise returns
+   * an error response to send in its place.
+   * @param request - The request, which has already been executed. If it may have written data, the error is
+   *   `outcome-unknown`. Otherwise the error is `overloaded`.
    */
   admit(response: HttpResponse, request: { readonly mayWrite: boolean }): HttpResponse {
     const bodyBytes = response.body.length;

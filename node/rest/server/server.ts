@@ -31,7 +31,10 @@ const sweepMs = 250;
  * requests receive an `overloaded` error, while other routes still work.
  */
 const spareConnections = 256;
-/** At shutdown, the listener closes once no client has connected for this long. */
+/**
+ * During a graceful shutdown, the server stops listening once no new client has connected for this many
+ * milliseconds.
+ */
 const quietMs = 50;
 /**
  * Maximum duration of each waiting phase of a graceful shutdown, in milliseconds. The server first waits for
@@ -94,8 +97,8 @@ export class HttpServer {
   }
 
   /**
-   * Shuts down gracefully: stops listening, then drains the accepted connections. Each client gets a response
-   * or a refused connection. Connections that are still open after `timeoutMs` are aborted.
+   * Shuts the HTTP server down gracefully. It stops listening, and then lets the open connections finish
+   * their requests. Connections that are still open after `timeoutMs` are aborted.
    */
   async close(timeoutMs: number): Promise<void> {
     const graceMs = Math.min(graceMsMax, timeoutMs / 10);
@@ -115,8 +118,11 @@ export class HttpServer {
   }
 
   /**
-   * Stops listening once no connections are waiting to be accepted, because the kernel would reset those.
-   * Until then, responses omit `Connection: close`, so that keep-alive clients do not open new connections.
+   * Closes the listening socket once new connections have stopped arriving, or after about `limitMs`. Closing
+   * it earlier would make the kernel reset the connections that are waiting to be accepted.
+   *
+   * During this wait, responses omit `Connection: close`, which would make their clients open new
+   * connections.
    */
   private async stopListening(limitMs: number): Promise<void> {
     const deadline = this.options.clock.now() + limitMs;
@@ -136,7 +142,7 @@ export class HttpServer {
     this.isStoppingListener = false;
   }
 
-  /** Resolves when no connection is left, or after `limitMs`. */
+  /** Waits until all client connections have closed, but for at most `limitMs` milliseconds. */
   private untilEmpty(limitMs: number): Promise<void> {
     return new Promise((resolve) => {
       const done = () => {

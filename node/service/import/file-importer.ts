@@ -1,7 +1,7 @@
 /**
- * The import operation. A file of any length is processed in chunks of 8 MiB. Each chunk is validated and
- * authorized completely before any of its rows is stored, so an invalid file of up to that size stores
- * nothing.
+ * Imports keys from an uploaded file of any size, in chunks of 8 MiB. All rows of a chunk are validated and
+ * authorized before any of them is stored. If a file fits into one chunk, an invalid row therefore prevents
+ * the whole file from being stored.
  */
 import { type Buffer, isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
@@ -20,7 +20,10 @@ import { decodeKey } from '../json-fields.js';
 export interface ImportSettings extends Pick<ImportRowWriterOptions, 'onConflict' | 'isDryRun'> {
   /** Whether to accept a file that lacks the trailer line with which a complete export ends. */
   isPartial: boolean;
-  /** If true, rows whose owner key does not exist are listed in the result instead of failing the import. */
+  /**
+   * Controls what happens to an imported row whose owner key (the key whose deletion also deletes the row)
+   * does not exist. If true, the row's line number is listed in the result and the import does not fail.
+   */
   reportsMissingOwners: boolean;
   /**
    * Identifies the import across retries. A row with the same idempotency key, line number and content is
@@ -38,7 +41,10 @@ interface ImportOptions extends ImportSettings, ImportRowWriterOptions {
   audit: (row: ImportRowRequest) => void;
 }
 
-/** One row of an import, as it is authorized and audited. */
+/**
+ * Describes one row of an import as a request, so that it can be passed to the permission check and the audit
+ * log.
+ */
 export interface ImportRowRequest {
   type: 'row';
   write: Write;
@@ -76,7 +82,10 @@ const trailerFields = ['end', 'rows', 'omitted'];
 export class FileImporter {
   private readonly writer: ImportRowWriter;
   private readonly deferred = new RowsAwaitingOwnerKey();
-  /** The validated rows of the current chunk. They are kept as text, which needs far less memory. */
+  /**
+   * The rows of the import file that have been validated but not stored yet. They are kept as raw text, which
+   * needs far less memory than parsed rows.
+   */
   private chunk: { line: number; text: string }[] = [];
   /** For each key in the current chunk of the file, the number of the last line that contains it. */
   private lastLines = new Map<string, number>();
@@ -84,9 +93,15 @@ export class FileImporter {
   private lines = 0;
   private rows = 0;
   private isComplete = false;
-  /** The number of the last line of the most recent batch that has been processed completely. */
+  /**
+   * Line number in the import file up to which all rows have been processed. Used to report progress if the
+   * import fails.
+   */
   private processedLine = 0;
-  /** The number of the last line of the most recent batch whose writes have started. */
+  /**
+   * Line number in the import file up to which writing rows has started. Used to report progress if the
+   * import fails.
+   */
   private startedLine = 0;
   private processedRows = 0;
 
@@ -117,7 +132,10 @@ export class FileImporter {
     return this.finish();
   }
 
-  /** Returns an error that states the progress of the import. */
+  /**
+   * Creates the error for a failed import. Its message consists of `problem` and the number of rows that were
+   * already stored.
+   */
   failure(code: ErrorCode, problem: string): ImportError {
     const { stored, uncertain } = this.writer;
     if (stored + uncertain === 0) return new ImportError(code, `${problem}. No rows were stored.`, 'nothing');

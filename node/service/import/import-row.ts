@@ -1,4 +1,4 @@
-/** Parses the rows of an import or a key restore into writes. */
+/** Converts JSON rows to writes. The rows come from an import file or from restoring keys from a backup. */
 import * as z from 'zod';
 import type { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
@@ -11,7 +11,10 @@ import { checkKeyLengthForTtl, checkPut, ttlSecondsMax, type Put, type Write } f
 
 export interface ImportRow {
   write: Write;
-  /** Expiry time of the row in Unix milliseconds, after which it is skipped; Infinity if it never expires. */
+  /**
+   * The row's expiry time in Unix milliseconds, or Infinity if it has none. The import skips a row that has
+   * already expired.
+   */
   expiresAtMs: number;
   /** The line number in the file; 0 if there is no file. */
   line: number;
@@ -20,7 +23,7 @@ export interface ImportRow {
    * stored value before it is written.
    */
   idempotencyKey: string;
-  /** Whether a later row of the same import may write the same key. */
+  /** Whether the import file may contain the same key again on a later line. */
   mayBeOverwritten?: boolean;
 }
 
@@ -76,7 +79,10 @@ function addDelay(put: Put, notBeforeMs: number, wallMs: number, where: string):
   if (notBeforeMs > wallMs) put.notBeforeMs = notBeforeMs;
 }
 
-/** Returns the owner key of a row (the key with which it is deleted), or null if it has none. */
+/**
+ * Returns the owner key of an imported row, or null if it has none. When an owner key is deleted or expires,
+ * the keys that it owns are deleted too.
+ */
 export function ownerKeyOfRow({ write }: ImportRow): Uint8Array | null {
   return write.type === 'put' && write.expiry?.type === 'owner' ? write.expiry.owner : null;
 }

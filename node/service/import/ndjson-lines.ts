@@ -10,8 +10,9 @@ export class NdjsonLines {
   constructor(private readonly lineBytesMax: number) {}
 
   /**
-   * Consumes the next bytes of the stream, and returns the lines that they complete, without newlines.
-   * `isTooLong` means that the following line exceeds the length limit.
+   * Consumes the next bytes of the stream.
+   * @returns The lines that are now complete, without their newline characters. `isTooLong` is true if the
+   *   line after them exceeds the length limit.
    */
   push(piece: Uint8Array): { lines: Buffer[]; isTooLong: boolean } {
     const bytes = Buffer.from(piece.buffer, piece.byteOffset, piece.length);

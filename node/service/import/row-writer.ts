@@ -57,8 +57,8 @@ export interface ImportRowWriterOptions {
 interface PendingRow {
   row: ImportRow;
   /**
-   * The outcome that an earlier write of this row would have had, if that write ended with an unknown result.
-   * It is counted if the write turns out to have been applied. Null if there was no such write.
+   * Set if an earlier attempt to write this row may or may not have been applied, and null otherwise. The
+   * value is the outcome to count, such as `created`, if a retry finds that the attempt was applied.
    */
   uncertain: ImportRowOutcome | null;
 }
@@ -66,17 +66,23 @@ interface PendingRow {
 interface PlannedWrite {
   pending: PendingRow;
   write: Write;
-  /** The outcome to count for the row if the write is applied. */
+  /**
+   * The category, such as `created` or `replaced`, under which the import counts this row if the write
+   * succeeds.
+   */
   outcome: ImportRowOutcome;
 }
 
 /**
- * The rows that remain after one pass over a batch: those that failed and are retried, and those whose owner
- * key is missing.
+ * The rows that were not stored in one attempt to write a batch of import rows. `failed` rows are retried.
+ * `ownerMissing` rows refer to an owner key that does not exist.
  */
 interface Attempt {
   failed: PendingRow[];
-  /** The reason for the first failure. */
+  /**
+   * Why the first row in `failed` could not be written. It becomes the error message if the import stops
+   * retrying.
+   */
   reason: string;
   ownerMissing: ImportRow[];
 }
@@ -85,9 +91,9 @@ const retryForMs = 20_000;
 const retryPauseMs = 250;
 const samplesMax = 10;
 /**
- * Maximum number of concurrent writes of dependent keys (keys that are deleted together with an owner key).
- * Keys with the same owner go to one partition, whose primary loads the owner for each write. The limit keeps
- * the primary's event loop iterations short enough to respond to heartbeats.
+ * Maximum number of concurrent import writes of keys that have an owner key (a key whose deletion also
+ * deletes them). All keys of one owner go to the same primary, which loads the owner key for each write. Too
+ * many at once would block the primary's event loop and delay its heartbeats.
  */
 const concurrentDependentsMax = 32;
 
@@ -103,7 +109,7 @@ export class ImportRowWriter {
   };
   /** The first few keys that were created, replaced or skipped, as examples for the import's result. */
   readonly samples = { created: [] as string[], replaced: [] as string[], skipped: [] as string[] };
-  /** Number of rows whose write had an unknown result when {@link write} stopped retrying. */
+  /** Number of rows that may or may not have been stored. Set when {@link write} gives up retrying. */
   uncertain = 0;
 
   constructor(readonly options: ImportRowWriterOptions) {}
@@ -217,10 +223,11 @@ export class ImportRowWriter {
 }
 
 /**
- * Prepares a row for a second write, after the first failed because the row's owner key did not exist yet.
+ * Prepares an import row to be written again, after it failed because its owner key did not exist yet.
  *
- * If a later row may write the same key, the row gets a new idempotency key. The failure may have been stored
- * under the old one, and would be returned again.
+ * If the file may contain the same key again later, the failure may have been recorded under the row's
+ * idempotency key. Such a row gets a new idempotency key, so that the second write does not just return the
+ * recorded failure.
  */
 function forResend(row: ImportRow): ImportRow {
   if (row.mayBeOverwritten !== true) return row;
@@ -250,8 +257,8 @@ function fail(attempt: Attempt, pending: PendingRow, reason: string): void {
 
 type Comparison =
   /**
-   * The row's outcome, and the write to perform, if any. That write applies only if the key has not changed
-   * since it was compared.
+   * The result of comparing an import row with the stored key. `write` stores the row, on the condition that
+   * the key has not changed since the comparison. It is null if nothing needs to be written.
    */
   | { outcome: 'created' | 'replaced' | 'unchanged' | 'skipped'; write: Put | null }
   /** The key could not be read. */
@@ -293,8 +300,9 @@ function compareWithCurrentValue(
 }
 
 /**
- * Returns whether an imported row and the stored key expire in the same way. Any two TTLs count as equal,
- * because their times never match exactly and an import must not undo a TTL renewal.
+ * Returns whether an imported row and the stored key have the same kind of expiry: both have none, both have
+ * a TTL, or both have the same owner key. The lengths of two TTLs are not compared. They would never match
+ * exactly, and an import must not undo a TTL renewal.
  */
 function hasSameExpiry({ expiry }: Put, stored: ExpiryRecord | null): boolean {
   if (expiry === null || stored === null) return expiry === null && stored === null;

@@ -36,11 +36,12 @@ export class RowsAwaitingOwnerKey {
   }
 
   /**
-   * Removes the deferred rows that are affected by storing the keys in `written`.
-   *
-   * @returns `released`: the rows whose owner key is in `written`, which can now be stored. `superseded`: the
-   *   number of rows that were dropped because their own key is in `written`, so that a later row replaces
-   *   them.
+   * Removes the import rows that no longer need to wait for their owner key (the key whose deletion also
+   * deletes them).
+   * @param written - The keys that the import is about to store.
+   * @returns `released` contains the rows whose owner key is in `written`; they can now be stored.
+   *   `superseded` counts the rows that were dropped because `written` contains a later row with the same
+   *   key.
    */
   release(written: ReadonlySet<string>): { released: ImportRow[]; superseded: number } {
     const released: ImportRow[] = [];

@@ -80,14 +80,14 @@ export const batchOperation: Operation<BatchCommand, BatchResult> = {
 };
 
 /**
- * Returns a function that runs one operation of a batch.
+ * Returns a function that runs one operation of a batch, and keeps the writes to each key in order across
+ * client retries.
  *
- * If the batch has an idempotency key, a retry skips the writes that were already applied. An earlier write
- * of the same key must not take effect during that retry, because it would overwrite a later one. The
- * function prevents this in two ways:
- *
- * - It stores the results of writes that changed nothing, so that a retry skips them too.
- * - After a write fails temporarily, it fails the remaining writes of that key.
+ * When a batch with an idempotency key is retried, the writes that were already applied are skipped. If an
+ * earlier write to the same key took effect only in the retry, it would overwrite a later one. Two measures
+ * prevent this:
+ * - Writes that changed nothing are recorded as well, so that a retry skips them.
+ * - After a write fails temporarily, the batch's later writes to that key fail too.
  */
 function itemRunner(items: readonly BatchItem[], caller: Caller, context: OperationContext) {
   const lastWrites = new Map<string, BatchItem>();

@@ -32,8 +32,8 @@ export interface ClaimCommand extends IdempotentCommand {
 type Claimed = AppliedWrite & { job: TransactionRow; attempt: number | undefined };
 
 /**
- * The outcome of trying to claim a job. `claimLost` means that this request is a retry, and the job claim
- * that it obtained earlier has since ended.
+ * The outcome of trying to claim a job from a queue. `empty` means that no job was available. `claimLost`
+ * occurs only on a retry: the original request claimed a job, but that claim is no longer valid.
  */
 type Outcome = Claimed | { type: 'empty' } | { type: 'claimLost' } | TransactionFailure;
 
@@ -96,8 +96,9 @@ function attemptClaim(
 }
 
 /**
- * Handles a retried request that had already claimed a job: renews the claim and reads the job again.
- * Returning only the stored result could report a claim that has expired.
+ * Handles the retry of a request that already claimed a queue job. The claim may have expired since, so the
+ * original result cannot simply be returned. Instead, this renews the claim and rereads the job, or reports
+ * `claimLost`.
  */
 function renewReplayed(
   first: Claimed,

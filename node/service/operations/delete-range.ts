@@ -35,7 +35,10 @@ export type DeleteRangeResult =
   /** The range delete failed before any deletion was confirmed. */
   | { type: 'failed'; failure: StoreFailure };
 
-/** Time after which a range delete starts no further page of keys, in milliseconds. */
+/**
+ * Time limit for one request to delete a key range, in milliseconds. When it is reached, the request finishes
+ * its current page of keys and stops.
+ */
 const timeLimitMs = 5_000;
 const pageRows = 500;
 /** Maximum number of owner keys whose deletion is postponed until the rest of the range has been deleted. */
@@ -127,9 +130,9 @@ class RangeDeletion {
 }
 
 /**
- * Returns a query that finds which keys between `first` and `last` are owner keys, whose deletion also
- * deletes other keys. The query lists the internal marker row that every owner key has (see
- * `dependentsMarkerKey`).
+ * Builds a query that finds the owner keys between `first` and `last`. An owner key is a key whose deletion
+ * also deletes other keys. Each has an internal marker row (see `dependentsMarkerKey`), and the query lists
+ * those rows.
  */
 function ownersQuery(first: Uint8Array, last: Uint8Array): RangeQuery {
   // Owners are shorter than the limit, so a truncated bound selects the same ones.

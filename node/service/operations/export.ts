@@ -29,7 +29,7 @@ export interface ExportPage {
   type: 'found';
   /** The rows in the form that an import accepts. */
   rows: object[];
-  /** Number of keys in this page's range that were left out of `rows`. */
+  /** Number of keys that were read for this page of the export but excluded from `rows`. */
   omitted: number;
   /** The key after which the next page starts; null on the last page. */
   after: Uint8Array | null;

@@ -43,8 +43,9 @@ function found(command: GetVersionCommand, row: Row): ReadResult {
 }
 
 /**
- * Reads the key's current value, and returns it if it has the requested version. This is the fallback for a
- * version that is no longer in the retained history, which can still be the current one.
+ * Returns the key's current value if it has the requested version, and otherwise reports that version as
+ * `compacted`. Used when the version is no longer in the log: if the key has not been written since, its
+ * value is still available.
  */
 function readIfCurrent(
   command: GetVersionCommand,

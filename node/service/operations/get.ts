@@ -28,13 +28,19 @@ export interface GetCommand extends ReadConditions {
   type: 'get';
   key: Uint8Array;
   consistency: Consistency;
-  /** If set, the read need not go to the primary: any replica that has applied this version may respond. */
+  /**
+   * The oldest acceptable version, or null. If set, the read may be served by any replica that has caught up
+   * to this version, not only by the primary.
+   */
   minVersion: Version | null;
   /** Requests the size of the value instead of the value. */
   headOnly: boolean;
   /** Requests the remaining TTL. */
   includeTtl: boolean;
-  /** How long to wait for the key to exist, or to stop matching `ifNoneMatch`; 0 does not wait. */
+  /**
+   * Maximum time to block, in milliseconds; 0 returns immediately. With `ifNoneMatch`, the read waits until
+   * the key no longer has one of those versions. Without it, the read waits until the key exists.
+   */
   waitMs: number;
 }
 

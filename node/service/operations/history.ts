@@ -24,9 +24,9 @@ export interface HistoryCommand {
 export type VersionHistoryResult = HistoryResult & { expiring?: ReadonlySet<HistoricalVersion> };
 
 /**
- * Weight of one history lookup against the batch concurrency limit, where a write counts as 1. With the
- * default limit, four lookups run at once. The weight is high because a worker accepts only a few concurrent
- * history reads.
+ * Number of slots of the batch concurrency limit that one lookup in a key's version history occupies. A write
+ * occupies one slot. With the default limit, four lookups run at once. The number is high because a worker
+ * accepts only a few concurrent history reads.
  */
 const lookupWeight = 64;
 
@@ -48,7 +48,10 @@ export const keyHistoryOperation: Operation<HistoryCommand, VersionHistoryResult
   },
 };
 
-/** Finds the changes whose log entry also wrote the key's expiry record. */
+/**
+ * Determines which versions in a key's history were written with an expiry (a TTL or an owner key). For each
+ * version, it checks whether the same log entry also wrote the internal row that stores the key's expiry.
+ */
 function findExpiring(
   key: Uint8Array,
   changes: readonly HistoricalVersion[],

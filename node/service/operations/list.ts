@@ -25,7 +25,10 @@ export type ListResult = (PageWithExpiry & { count?: number }) | NotAppliedOutco
 
 const noBytes = new Uint8Array(0);
 
-/** Returns the query for a linearizable, ascending listing without a delimiter. */
+/**
+ * Builds a query that lists the keys in `range` in ascending order, with linearizable consistency. Keys are
+ * not grouped by a delimiter.
+ */
 export function buildRangeQuery(range: KeyRange, limit: number, wanted: RangeQuery['wanted']): RangeQuery {
   const flat = { isReverse: false, delimiter: noBytes, prefix: noBytes };
   return { ...flat, consistency: 'linearizable', range, limit, wanted, bytesMax: pageBytesMax };

@@ -78,7 +78,10 @@ function putWithExpiry(
 }
 
 /**
- * Returns the result of a retried lock acquisition, given its original result and that of renewing the lock.
+ * Returns the result for a retried put that had already acquired a lock. Such a retry renews the lock's TTL
+ * to confirm that the client still holds it.
+ * @param first - The result of the original put, which is returned if the renewal succeeded.
+ * @param renewal - The result of the renewal.
  */
 function toLockResult(first: AppliedWrite, renewal: RenewResult): Attempt {
   if (renewal.type === 'applied') return first;

@@ -18,12 +18,11 @@ export interface RedriveCommand extends IdempotentCommand {
 }
 
 /**
- * The result of moving a dead-lettered job back to its queue.
- *
- * - On success, `job` is the job's key in the queue.
+ * The result of moving a job from the dead-letter queue back to its original queue.
+ * - On success, `job` is the job's key in the original queue.
  * - `absent`: the job is not in the dead-letter queue.
- * - `blocked`: the destination key already exists, or the job takes part in a cascading delete as an owner
- *   key or a dependent key.
+ * - `blocked`: the job cannot be moved. Either its destination key already exists, or the job is linked to
+ *   another key by a cascading delete.
  */
 export type RedriveResult =
   (AppliedWrite & { job: Uint8Array }) | { type: 'absent' } | { type: 'blocked' } | StoreFailure;

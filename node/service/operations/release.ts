@@ -25,8 +25,9 @@ export interface ReleaseCommand extends IdempotentCommand {
    */
   retry: number | 'backoff' | 'cancel';
   /**
-   * Minimum delivery count to assume when the `backoff` delay is computed. A put resets the job's stored
-   * delivery count, so a client that has overwritten the job passes the count here.
+   * Lower bound on the attempt number from which the job's `backoff` delay is computed. Normally the job's
+   * stored attempt count is used, but overwriting the job with a put resets that count. A client that has
+   * overwritten the job passes the real count here, so that the delay keeps growing.
    */
   minAttempt?: number | undefined;
 }
@@ -37,7 +38,7 @@ export type ReleaseResult =
    * dead-letter queue.
    */
   | (AppliedWrite & { deadLetter: Uint8Array | null })
-  /** The job has the expected version, but was not claimed. */
+  /** There was no claim to release: the job exists with the expected version, but no client holds it. */
   | { type: 'unchanged' }
   | TransactionFailure;
 
@@ -83,10 +84,11 @@ export const releaseJobOperation: Operation<ReleaseCommand, ReleaseResult> = {
 };
 
 /**
- * Returns whether `deadLetter` is the key that `job` gets in the dead-letter queue.
+ * Returns whether `deadLetter` is the key that `job` has after it is moved to the dead-letter queue.
  *
- * Use it to check the stored result of a retried request before returning it. Some stored results are matched
- * to the request only by a checksum, which a client can forge to obtain the key of another client's job.
+ * This is a security check for retried requests. The stored result of the original request is sometimes
+ * matched to the retry only by a checksum. Without this check, a client could forge the checksum and learn
+ * the key of another client's job.
  */
 function isDeadLetterOf(deadLetter: Uint8Array, job: Uint8Array): boolean {
   const original = deadLetterToJobKey(deadLetter);

@@ -25,8 +25,8 @@ export interface RenewCommand extends IdempotentCommand {
 }
 
 /**
- * The result of a TTL renewal. On success, it has the key's unchanged version, not the version of the
- * renewal's log entry.
+ * The result of renewing a key's TTL. On success, it contains the key's existing version, because a renewal
+ * does not create a new one.
  */
 export type RenewResult = AppliedWrite | PreconditionFailed | StoreFailure;
 

@@ -42,19 +42,24 @@ export interface TransactionCommand extends IdempotentCommand {
   /** Conditions of the whole transaction, in addition to the conditions of its individual writes. */
   conditions: Transaction['conditions'];
   writes: readonly TransactionWrite[];
-  /** Keys to return as they were before the writes. */
+  /**
+   * The keys that the transaction reads. The result contains their values from before the transaction's
+   * writes.
+   */
   reads: Uint8Array[];
 }
 
 interface Output {
-  /** The new values of the increments, in order. */
+  /**
+   * The counter value after each `increment` operation of the transaction, in the order of the operations.
+   */
   numbers: number[];
   /** The keys of the enqueued jobs, in order. */
   enqueued: Uint8Array[];
   rows: TransactionRow[];
   /**
-   * True if the request is a retry whose original result was too large for the primary to store. `rows` is
-   * then empty, and `enqueued` may be empty too.
+   * Whether parts of the transaction's result are missing. This happens on a retry if the original result was
+   * too large for the primary to store. `rows` is then empty, and `enqueued` may be empty too.
    */
   isTruncated: boolean;
 }
@@ -114,8 +119,9 @@ function translate({ conditions, writes, reads }: TransactionCommand, wallMs: nu
 }
 
 /**
- * Throws unless all keys of the transaction are guaranteed to be in one partition. Keys that share a
- * partition only by chance are rejected, because a different partition count would separate them.
+ * Validates the keys of a transaction. Throws if there are none, if a key is written twice, or if different
+ * keys do not share a hash tag (the `{tag}` part of a key). Only a shared tag guarantees that keys are in the
+ * same partition, whatever the number of partitions.
  */
 function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
   const keys = [...conditions, ...writes].map(({ key }) => key).concat(reads);
@@ -133,7 +139,10 @@ function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
     throw malformedBodyError('do', 'a transaction must not write the same key twice');
 }
 
-/** Throws if the transaction has too many parts for it, or its result, to be encoded. */
+/**
+ * Throws `malformed-body` if a transaction has more conditions, operations or result rows than its binary
+ * encoding supports.
+ */
 function checkCounts(command: TransactionCommand): void {
   const { conditions, operations, reads } = translate(command, 0);
   const enqueues = operations.filter(({ type }) => type === 'append');

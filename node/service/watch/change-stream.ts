@@ -14,8 +14,11 @@ import { WatchInitialListing } from './initial-listing.js';
 import type { WatchScope } from './watch-command.js';
 
 /**
- * Receives the events of a {@link ChangeStream}. A method that returns false pauses the stream until its
- * `resume` is called. A client that has processed an event with a `cursor` must resume from that cursor.
+ * Receives the events of a streaming watch ({@link ChangeStream}). A method can return false to apply
+ * backpressure, which pauses the stream until `ChangeStream.resume` is called.
+ *
+ * Some events carry a `cursor`, which identifies a position in the stream. A client that reconnects must use
+ * the cursor of the last such event that it processed.
  */
 export interface ChangeSink {
   /** Receives one page of the initial listing of existing keys. */
@@ -33,8 +36,9 @@ export interface ChangeSink {
    */
   reset(cursor: string): void;
   /**
-   * Called when the watch fails; no events follow. `cursor` is the point to resume from, or null if an
-   * earlier event already carried the latest one.
+   * Called when the watch fails. No further events follow.
+   * @param cursor - The position from which the client can resume the watch. If null, the client keeps the
+   *   last cursor that it received.
    */
   failed(reason: 'historyGone' | 'unavailable', cursor: string | null): void;
 }
@@ -129,9 +133,9 @@ export class ChangeStream implements WatchSink {
   }
 
   /**
-   * Returns a cursor that belongs to no cluster. A client that reconnects with it receives a reset event and
-   * all existing keys again. It is sent during the initial listing, because an interrupted listing cannot be
-   * resumed.
+   * Returns a deliberately invalid watch cursor (resume position), with an empty cluster ID. It is sent while
+   * the watch lists the existing keys, because an interrupted listing cannot be resumed. A client that
+   * reconnects with it receives a reset event and the whole listing again.
    */
   private resetCursor(): string {
     return formatCursor('', this.scope.partitionCount, new Map());

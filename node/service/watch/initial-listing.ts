@@ -1,7 +1,9 @@
 /**
- * Lists the existing keys at the start of a watch, while the delivery of changes is paused. The listing is
- * read after the watch's starting log positions, so it also tracks which of the upcoming changes it already
- * includes.
+ * Lists the existing keys at the start of a watch, before any changes are delivered.
+ *
+ * The watch starts first and is paused during the listing. A key that is written in between would be reported
+ * twice: in the listing and as a change. This module tracks such keys, so that the watch can skip the
+ * duplicate changes.
  */
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import {
@@ -48,12 +50,15 @@ function withoutOverlaps(filters: Filters): Filters {
 export class WatchInitialListing {
   isFinished = false;
   /**
-   * For each key that was written between the start of the watch and the listing, the sequence number of the
-   * listed version. The watch skips the key's changes up to that number, because the listing already reflects
-   * them.
+   * Maps a key to the log sequence number of the version that the watch's initial listing returned. Contains
+   * only keys that were written after the watch started. Their changes up to that number are skipped, because
+   * the client has already received the result.
    */
   private readonly listedSeqs = new Map<string, number>();
-  /** The remaining ranges, each with the prefix that all of its keys share. */
+  /**
+   * The key ranges that have not been listed yet. Each range covers one watched key or prefix, given as
+   * `prefix`.
+   */
   private readonly ranges: { range: KeyRange; prefix: Uint8Array }[];
   private isPaused = true;
   private isReading = false;
@@ -72,8 +77,8 @@ export class WatchInitialListing {
   }
 
   /**
-   * Returns true if the listing already reflects a change, because it contained the key in that version or a
-   * later one.
+   * Returns true if the watch's initial listing already returned the changed key, in the version of this
+   * change or a later one. The watch must then skip the change.
    */
   includes({ key, version }: Change): boolean {
     return this.listedSeqs.size > 0 && version.seq <= (this.listedSeqs.get(toKeyString(key)) ?? -1);

@@ -12,13 +12,14 @@ export type PollResult =
   { type: 'changes'; changes: readonly Change[]; cursor: string } | { type: 'historyGone' | 'unavailable' };
 
 /**
- * Timeout of a non-blocking poll (`waitMs` 0), which must still wait for the partitions' primaries to
- * respond.
+ * Timeout in milliseconds for a watch poll with `waitMs` 0. Such a poll does not wait for changes, but it
+ * still needs a response from the primary of each watched partition.
  */
 const startTimeoutMs = 5_000;
 /**
- * Minimum wait time, in milliseconds, at which a long poll skips its initial leadership check with the
- * primaries. During a wait of this length, the periodic background check confirms their leadership anyway.
+ * A long poll that has a cursor and waits at least this many milliseconds does not start by asking the
+ * primaries to confirm that they are still primary. A periodic background check obtains that confirmation
+ * during the wait.
  */
 const lazyWaitMsMin = 5_000;
 
@@ -57,9 +58,9 @@ export class LongPollWatch implements WatchSink {
   }
 
   /**
-   * Collects changes, and completes the poll once it has caught up with the log or reached its size limit. If
-   * it completed on the first change, a lagging client would make the primaries reread their logs for every
-   * change.
+   * Adds changes to the long poll's response. The response is sent once the watch has caught up with the log
+   * or the size limit is reached. Responding after the first change would force a client that is behind to
+   * poll once per change, and each poll makes the primaries reread their logs.
    */
   changes(changes: readonly Change[]): boolean {
     if (this.isFinished) return true;
@@ -86,8 +87,9 @@ export class LongPollWatch implements WatchSink {
   }
 
   /**
-   * Ends the poll when its wait is over. "No changes" is returned only if the primaries have confirmed their
-   * leadership, as for a linearizable read; otherwise the poll fails.
+   * Ends a long poll whose wait time is over, and returns any collected changes. An empty result is returned
+   * only if the primaries have confirmed that they are still primary, because a deposed primary could have
+   * missed changes. Without that confirmation, the poll fails.
    */
   private timeOut(): void {
     if (this.collected.length > 0 || this.watch.isConfirmed()) this.end();

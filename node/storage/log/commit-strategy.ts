@@ -1,23 +1,23 @@
 /**
- * Decides whether the log's next transaction is committed inline, on the main thread, or on the writer
- * thread.
+ * Decides whether the replication log's next transaction is committed on the main thread (inline) or on the
+ * writer thread.
  *
- * On a fast disk, a commit takes less time than the two thread switches of a handoff, which would dominate
- * the write latency of a single client. Requests that arrive during an inline commit accumulate for the next
- * batch. On a slow disk, inline commits would block everything else, especially reads, so they go to the
- * writer thread. So do large batches, which amortize the handoff and leave the main thread free to read
- * requests.
+ * On a fast disk, commits run inline, because switching to another thread and back takes longer than the
+ * commit itself. On a slow disk, they run on the writer thread, because they would otherwise block reads.
+ * Large batches always use the writer thread: the switch costs little per command, and the main thread stays
+ * free to read requests.
  *
- * A slow disk must be distinguished from a busy host, on which the thread waits for a CPU after most syncs.
- * `ThreadClock` excludes such waits. In case the kernel does not report them, or the whole VM is descheduled,
- * the disk is rated by its fastest commits, which are slow only if the disk is.
+ * Commits can also look slow because the host is short of CPU. Two measures keep this from being mistaken for
+ * a slow disk. First, `ThreadClock` excludes time spent waiting for a CPU, if the kernel reports it. Second,
+ * the disk's latency is estimated from the fastest commits, which are slow only if the disk is.
  */
 
 /** Number of commits whose durations are sampled before the disk's speed is evaluated again. */
 const windowSize = 32;
 /**
- * Selects which of the sampled commit durations represents the disk's latency: its index when they are sorted
- * in ascending order. A low index is used because slow commits may be caused by CPU starvation.
+ * The disk's latency is estimated as the third-fastest of the recent commits. This is its zero-based index in
+ * the sorted durations. A fast commit is used because slow ones may be caused by a lack of CPU rather than by
+ * the disk.
  */
 const latencyRank = 2;
 /**
@@ -27,8 +27,9 @@ const latencyRank = 2;
 const fastDiskMs = 1;
 const slowDiskMs = 1.5;
 /**
- * Selects which of the sampled commit durations represents the tail latency: its index when they are sorted
- * in ascending order. Commits run on the main thread only while the tail latency is below `maxTailLatencyMs`.
+ * Index of the sample that is used as the tail latency, among 32 log commit durations sorted in ascending
+ * order (about the 75th percentile). If that sample reaches `maxTailLatencyMs`, commits move from the main
+ * thread to the writer thread.
  */
 const tailRank = 24;
 const maxTailLatencyMs = 10;
@@ -50,8 +51,9 @@ const maxSuspensionMs = 3_600_000;
 const largeBatchCommands = 128;
 const largeBatchBytes = 256 * 1024;
 /**
- * Minimum commit duration, in milliseconds, for a large batch to be included in the disk latency samples.
- * Shorter commits are ignored, because their duration reflects the size of the batch rather than the disk.
+ * When disk latency is measured, the commit of a large batch is ignored unless it took at least this many
+ * milliseconds. A large batch is expected to be slow, so only an extreme duration says anything about the
+ * disk.
  */
 const largeBatchSampleMs = 2_000;
 

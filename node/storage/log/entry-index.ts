@@ -1,8 +1,10 @@
 /**
- * In-memory index from one partition's log positions to the numbers of the records that contain them.
+ * In-memory index that locates one partition's log entries in the log file. It maps each log position to the
+ * number of the record (a group of entries stored together) that contains the entry.
  *
- * Record numbers increase with the position, so each chunk stores one base and 32-bit offsets from it. That
- * costs 4 bytes per entry, and avoids an on-disk index that every append would have to update.
+ * The index is divided into chunks. A chunk stores one full record number, and for each entry a 32-bit offset
+ * from that number. This takes 4 bytes per entry, and avoids an on-disk index that every append would have to
+ * update.
  */
 import { assert } from '../../../core/assert.js';
 
@@ -20,7 +22,10 @@ interface Chunk {
 
 export class EntryIndex {
   private readonly chunks: Chunk[] = [];
-  /** The last chunk, cached because every append needs it. */
+  /**
+   * The last element of `chunks`, to which new log positions are appended. It is cached because every append
+   * needs it.
+   */
   private lastChunk: Chunk | undefined;
   private last: number;
 
@@ -124,7 +129,10 @@ export class EntryIndex {
     return removed.reverse();
   }
 
-  /** Removes all positions up to and including `seq`, and returns their records in order. */
+  /**
+   * Removes all log positions up to and including `seq` from the index. Returns the number of the storage
+   * record that contains each removed entry, in log order.
+   */
   removeThrough(seq: number): number[] {
     const removed: number[] = [];
     for (;;) {

@@ -15,17 +15,23 @@ export interface LogBatch {
    */
   submitted: { count: number; done: (results: LogWriterResult[]) => void }[];
   bytes: number;
-  /** Reads to run after this batch commits and before the next one does. */
+  /**
+   * Callbacks that read from the log. They run after this batch of writes has been committed and before the
+   * next batch is.
+   */
   reads: (() => void)[];
 }
 
 /**
- * Number of commands at which a batch is closed and a new transaction begins. The last submission may exceed
- * it.
+ * Number of log commands at which a batch (one transaction) is full, so that later commands start a new
+ * batch. Commands that are submitted together are never split, so a batch can exceed this number.
  */
 const maxBatchCommands = 4_096;
 const maxBatchBytes = 8 * 1024 * 1024;
-/** Size charged per command, in addition to its entries. */
+/**
+ * Fixed overhead in bytes that each log command adds to the size of its batch, on top of the log entries that
+ * it contains.
+ */
 const commandBytes = 64;
 
 export class LogBatchQueue {
@@ -59,12 +65,18 @@ export class LogBatchQueue {
     return batch;
   }
 
-  /** Makes the queued batches available to `take`. */
+  /**
+   * Marks the queued batches of log commands as ready to be committed. Until this is called, `take` returns
+   * null, so that more commands can join a batch.
+   */
   flush(): void {
     this.due = this.waiting.length > 0;
   }
 
-  /** Removes and returns the oldest batch, or returns null if none has been flushed. */
+  /**
+   * Dequeues the oldest batch of log commands, to be committed. Returns null if the queue is empty or `flush`
+   * has not marked it as ready.
+   */
   take(): LogBatch | null {
     const batch = this.due ? this.waiting.shift() : undefined;
     if (this.waiting.length === 0) this.due = false;

@@ -1,13 +1,16 @@
 /**
- * Allocates space in the log file. Each row of the `log` table is a "slot" for one fixed-size block, and a
- * "record" is a numbered group of entries in one or more blocks. New blocks overwrite unused ones, so a
- * commit changes only their pages, and no row is ever deleted.
+ * Allocates space for replication log entries in the log file.
  *
- * Entries are added to the open block across commits until it is full. From the first large entry of a
- * transaction on, entries go into a multi-block record instead, which is completed with that transaction.
+ * Entries are stored in fixed-size blocks. Each row of the SQLite table `log` holds one block and is called a
+ * slot. A record is a numbered group of entries that occupies one or more blocks.
  *
- * A record is retained until it has no live entries. Its slots are then reused in LIFO order, because SQLite
- * still has their pages cached. The free list exists only in memory, and is rebuilt on opening.
+ * Small entries are added to one partly filled block, across commits, until it is full. When a transaction
+ * adds a large entry, that entry and the following ones go into a multi-block record, which ends with the
+ * transaction.
+ *
+ * Rows are never deleted. Once no entry of a record is needed, its slots are overwritten with new blocks. The
+ * most recently freed slots are reused first, because SQLite still has their pages cached. The list of free
+ * slots exists only in memory, and is rebuilt when the file is opened.
  */
 import { assert } from '../../../core/assert.js';
 import type { Entry } from '../../../core/protocol/wire/log-entry.js';
@@ -54,9 +57,12 @@ interface LatestRecord {
 interface OpenBlock {
   record: number;
   slot: number;
-  /** Whether entries were added since the block was last written. */
+  /** Whether log entries were added to this block since it was last written to the log file. */
   isChanged: boolean;
-  /** Whether this partly filled block was started by an earlier transaction. */
+  /**
+   * Whether this partly filled log block already contains committed entries. If so, a rollback must restore
+   * its entry count instead of freeing it.
+   */
   isPreexisting: boolean;
 }
 
@@ -70,8 +76,8 @@ export class LogBlockAllocator {
   /** Builder of the partly filled block to which small log entries are added. */
   private readonly builder = new BlockBuilder();
   /**
-   * The multi-block record that the current transaction is filling with large entries, or null. While there
-   * is one, small entries are added to it too.
+   * The group of log entries that is being built across several blocks, or null if there is none. A large
+   * entry starts such a group, and the transaction's later entries join it even if they are small.
    */
   private multiBlock: { number: number; record: LogRecord } | null = null;
   private readonly multiBlockBuilder = new MultiBlockRecordBuilder();
@@ -90,8 +96,11 @@ export class LogBlockAllocator {
   constructor(private readonly store: LogBlockStore) {}
 
   /**
-   * Registers a record (a group of log entries) that was found while loading the file. `slots` are the rows
-   * that store its blocks, and `live` is the number of its entries that are still needed.
+   * Tells the allocator about a record (a group of log entries stored together) that was found while loading
+   * the log file.
+   * @param record - The record's number.
+   * @param slots - The numbers of the table rows that the record occupies.
+   * @param live - The number of its entries that are still needed. If 0, its rows become free for reuse.
    */
   registerRecord(record: number, slots: number[], live: number): void {
     if (live > 0) this.records.set(record, { slots, live });
@@ -105,22 +114,28 @@ export class LogBlockAllocator {
     for (const slot of slots) if (slot !== missingBlockRowId) this.free.push(slot);
   }
 
-  /** Ensures that new records get numbers above `record`. Call it only while loading the file. */
+  /**
+   * Marks a record number as used, so that new records (groups of log entries) get higher numbers. Call it
+   * only while loading the log file.
+   */
   registerNumber(record: number): void {
     this.nextRecord = Math.max(this.nextRecord, record + 1);
   }
 
   /**
-   * Tracks the newest record in the file, from which {@link position} is derived. Call it while loading the
-   * file, for the first block of every record, even if its entries are no longer needed.
+   * Reports a record (a group of log entries) that was found while loading the log file, so that {@link
+   * position} can be computed from the newest one. Call it for every record, even if its entries are no
+   * longer needed.
+   * @param record - The record's number.
+   * @param items - The number of entries in the record.
    */
   registerBlock(record: number, items: number): void {
     if (record > this.latest.record) this.latest = this.latestWritten = { record, items };
   }
 
   /**
-   * A counter that increases with every transaction that adds log entries, even across restarts. It is
-   * derived from the newest block in the file, which only a newer block can overwrite.
+   * A counter that increases with every transaction that adds log entries. It is computed from the number and
+   * entry count of the newest record (group of entries) in the log file, so it survives restarts.
    */
   get position(): number {
     return this.latest.record * itemsBound + this.latest.items;
@@ -148,15 +163,17 @@ export class LogBlockAllocator {
   }
 
   /**
-   * A lower bound on the record number of any log entry that is added from now on. A record is a numbered
-   * group of entries. This is the number of the record being filled, or of the next record if none is being
-   * filled.
+   * The lowest record number that a log entry added from now on can get. A record is a numbered group of
+   * entries that are stored together in the log file.
    */
   get next(): number {
     return this.multiBlock?.number ?? this.open?.record ?? this.nextRecord;
   }
 
-  /** Adds an entry and returns its record number. It reaches the file only after {@link write}. */
+  /**
+   * Adds a log entry to the current transaction, and returns the number of the record (group of entries) that
+   * will store it. Call {@link write} before committing, or the entry may not be written to the file.
+   */
   add(partition: number, entry: Entry): number {
     if (this.multiBlock !== null && !this.multiBlockBuilder.fits(entry)) this.finishMultiBlock();
     if (this.multiBlock !== null || isLargeEntry(entry)) return this.addToMultiBlock(partition, entry);
@@ -252,8 +269,10 @@ export class LogBlockAllocator {
   }
 
   /**
-   * Marks log entries as no longer needed, given the record number of each entry. The blocks of a record with
-   * no remaining entries become reusable. Call it only after the transaction has committed.
+   * Frees the space of log entries that are no longer needed. Entries are stored in groups (records), and a
+   * record's blocks become reusable once all of its entries are freed. Call it only after the transaction
+   * that removed the entries has committed.
+   * @param records - One element per freed entry: the number of the record that contains it.
    */
   release(records: readonly number[]): void {
     for (const number of records) {
@@ -283,7 +302,10 @@ export class LogBlockAllocator {
     this.store.save({ slot, isNew: slot > this.slotCountBefore, block });
   }
 
-  /** Makes the changes permanent after the transaction has committed. */
+  /**
+   * Keeps the block allocations of the current log transaction, and discards the information needed to undo
+   * them. Call it after the transaction has committed.
+   */
   commit(): void {
     this.latest = this.latestWritten;
     this.builder.recycle();
@@ -295,8 +317,8 @@ export class LogBlockAllocator {
   }
 
   /**
-   * Undoes the block allocations of a transaction that did not commit. The partly filled block is abandoned,
-   * because its buffer may contain entries that never reached the file.
+   * Undoes the block allocations of a log transaction that failed. The next entry starts a new block, because
+   * the buffer of the partly filled block may contain entries that were never committed.
    */
   rollBack(): void {
     this.latestWritten = this.latest;

@@ -31,8 +31,9 @@ const payloadBytes = blockBytes - blockHeaderBytes;
 /** Maximum number of buffers pooled for later transactions. */
 const maxSpareBuffers = 64;
 /**
- * Maximum number of blocks that a group of large log entries may share. It is small because none of the
- * blocks can be reused until all entries in the group have been compacted.
+ * Maximum number of blocks in a record (a group of log entries stored together), unless it consists of a
+ * single larger entry. The limit is low because a record's blocks can be reused only after all of its entries
+ * have been compacted.
  */
 const maxRecordBlocks = 8;
 /**
@@ -60,7 +61,10 @@ export interface LogEntryDescriptor {
   epoch: number;
   seq: number;
   length: number;
-  /** Offset of the entry within the record's concatenated entry bytes. */
+  /**
+   * Byte offset of this log entry's data, counted from the start of the first entry in the same record (a
+   * group of entries stored together).
+   */
   offset: number;
   isTruncated: boolean;
 }
@@ -137,7 +141,10 @@ export class BlockBuilder {
     this.bytes += entry.bytes.length;
   }
 
-  /** Writes the block's header and returns the block, ready to be stored. */
+  /**
+   * Fills in the header of the current log block and returns the block, ready to be written to the log file.
+   * `record` is the number that identifies the block's group of entries.
+   */
   seal(record: number): Uint8Array {
     writeHeader(this.block, { record, piece: 0, pieces: 1, items: this.items, bytes: this.bytes });
     return this.block;
@@ -154,14 +161,17 @@ export class BlockBuilder {
     this.bytes = 0;
   }
 
-  /** Returns the full blocks to the pool. Call it once the transaction has ended. */
+  /**
+   * Makes the buffers of the log blocks that this transaction filled available for reuse. Call it only after
+   * the transaction has ended.
+   */
   recycle(): void {
     for (const block of this.full) if (this.spare.length < maxSpareBuffers) this.spare.push(block);
     this.full.length = 0;
   }
 }
 
-/** An entry and its partition. */
+/** A replication log entry, together with the number of the partition that it belongs to. */
 interface PartitionEntry {
   partition: number;
   entry: Entry;
@@ -174,7 +184,10 @@ export function isLargeEntry({ bytes }: Entry): boolean {
   return bytes.length + entryDescriptorBytes > payloadBytes / 2;
 }
 
-/** Builds a multi-block record, packing its entries contiguously across as many blocks as needed. */
+/**
+ * Packs log entries back to back across several fixed-size blocks of the log file. The result is called a
+ * multi-block record, and is used for large entries.
+ */
 export class MultiBlockRecordBuilder {
   private entries: PartitionEntry[] = [];
   private bytes = 0;
@@ -199,7 +212,10 @@ export class MultiBlockRecordBuilder {
     this.bytes += entry.bytes.length;
   }
 
-  /** Returns the record's blocks in order, and resets the builder. */
+  /**
+   * Encodes the added log entries into fixed-size blocks, returns the blocks in order, and resets the
+   * builder. `record` is the record number to store in each block's header.
+   */
   seal(record: number): Uint8Array[] {
     const { entries, bytes } = this;
     this.entries = [];
@@ -319,7 +335,11 @@ export function readEntryBytes(
   return joined.subarray(skip, skip + length);
 }
 
-/** Flags the partition's entries after `seq` as truncated. `block` must be the record's first block. */
+/**
+ * Marks a partition's log entries after position `seq` as truncated, by setting a flag in their descriptors.
+ * Modifies `block` in place. It must be the first block of `record` (a group of entries), because only that
+ * block contains descriptors.
+ */
 export function markEntriesTruncated(
   block: Uint8Array,
   record: number,

@@ -14,14 +14,20 @@ const commitOverheadBytes = frameBytes;
  * Maximum size of the WAL while a background checkpoint lags behind, as a multiple of the WAL's target size.
  */
 const maxWalFactor = 8;
-/** Number of consecutive incomplete checkpoints that indicates a long-running reader. */
+/**
+ * Number of consecutive incomplete WAL checkpoints after which a long-running SQLite reader is assumed to be
+ * blocking them.
+ */
 const blockedThreshold = 8;
 
 export class LogCheckpoints {
   /** Estimated growth of the WAL since it was last reset. */
   private walBytes = 0;
   private isRunning = false;
-  /** Whether the writer thread must checkpoint the rest of the WAL before the next commit can start. */
+  /**
+   * Whether the next log commit must wait until the writer thread has checkpointed the remainder of SQLite's
+   * WAL.
+   */
   mustFinish = false;
   /** Number of incomplete checkpoints since the WAL was last reset. */
   private incompleteCount = 0;
@@ -61,7 +67,9 @@ export class LogCheckpoints {
   }
 
   /**
-   * Records the end of a checkpoint. `isComplete` is false if the WAL was not reset, for example due to a reader.
+   * Records that the writer thread has finished a WAL checkpoint.
+   * @param isComplete - False if SQLite could not reset the WAL, for example because a reader was still using
+   *   it.
    */
   onFinished(isComplete: boolean): void {
     this.mustFinish = false;

@@ -1,7 +1,9 @@
 /**
- * Executes log commands. The checks of promise, epoch and contiguity run inside the transaction, on the log's
- * single writer. A rejected command changes nothing, and does not affect the other commands of the
- * transaction.
+ * Executes the commands that modify the replication log, such as appending entries.
+ *
+ * Commands are validated as part of the transaction that executes them, by the log's only writer. For
+ * example, an append must not come from an outdated epoch or leave a gap in the log. A rejected command
+ * changes nothing, and does not affect the other commands in the transaction.
  */
 import { unreachable } from '../../../core/assert.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
@@ -28,7 +30,10 @@ export interface LogTransaction {
   append(replica: ReplicaLogState, entries: readonly Entry[]): void;
   truncateAfter(replica: ReplicaLogState, seq: number): void;
   trimThrough(replica: ReplicaLogState, seq: number): void;
-  /** Removes all entries. The next entry will be `afterSeq + 1`. */
+  /**
+   * Removes all entries from a replica's log. The next appended entry must have the sequence number `afterSeq
+   * + 1`.
+   */
   reset(replica: ReplicaLogState, afterSeq: number): void;
   erase(replica: ReplicaLogState): void;
   saveRing(version: number, bytes: Uint8Array): void;
@@ -41,8 +46,8 @@ type CommandOf<T extends LogWriterCommand['type']> = Extract<LogWriterCommand, {
 
 const done: LogWriterResult = { status: 'done' };
 /**
- * Maximum number of replicas, past and present, whose acknowledged log positions are stored per partition.
- * The most recent positions are kept.
+ * Maximum number of replicas per partition for which the log file stores the last acknowledged log position.
+ * Former replicas count too. Beyond the limit, the replicas with the oldest positions are dropped.
  */
 const maxAcks = 32;
 

@@ -1,11 +1,14 @@
 /**
- * The log file, which is the only storage that a write waits for. `commit` executes a list of commands in one
- * transaction that is durable on return. The index of entries is kept in memory, and is rolled back if the
- * transaction fails. The class is synchronous and uses no threads, clocks or randomness, so the simulator can
- * run it on an in-memory database.
+ * The SQLite file that stores a worker's replication logs. A client's write is durable once it is in this
+ * file.
  *
- * Rows are never deleted. An entry becomes dead when its replica has advanced past it (`base_seq`,
- * `first_record`) or when it is flagged as truncated, and blocks without live entries are overwritten.
+ * `commit` executes a list of commands in one transaction that is durable on return. The index of entries is
+ * kept in memory, and is rolled back if the transaction fails. The class is synchronous and uses no threads,
+ * clocks or randomness, so the test simulator can run it on an in-memory database.
+ *
+ * Entries are stored in fixed-size blocks, which are overwritten instead of deleted. A block can be
+ * overwritten when none of its entries is needed. An entry is no longer needed if it is flagged as truncated,
+ * or if it precedes the start of its replica's log (columns `base_seq` and `first_record`).
  */
 import path from 'node:path';
 import Database from 'better-sqlite3';
@@ -63,12 +66,15 @@ export interface LogFileOptions {
   migrations?: readonly Migration[];
 }
 
-/** A replica's state according to the log alone, without the table's state. */
+/**
+ * The state of a replica as stored in the log file: its metadata and its last log position. It does not
+ * include how much of the log has been applied to the key-value table.
+ */
 export interface LogSummary extends ReplicaRow {
   lastSeq: number;
 }
 
-/** Maximum number of entries located for one read. */
+/** Maximum number of log entries that one call to `LogFile.read` looks up in the index. */
 const maxReadEntries = 1_024;
 
 export class LogFile {
@@ -134,7 +140,10 @@ export class LogFile {
     return row;
   }
 
-  /** Checks that the file is unclaimed or belongs to `worker`. @throws StoreIdentityMismatchError if it does not. */
+  /**
+   * Checks that the log file belongs to `worker`, or to no worker yet.
+   * @throws StoreIdentityMismatchError if it belongs to another worker.
+   */
   private assertOwnedBy(worker: string): void {
     const owner = this.tables.owner().worker;
     if (!isRuleEnabled('store-matches-worker') || owner === '' || owner === worker) return;
@@ -190,18 +199,21 @@ export class LogFile {
   }
 
   /**
-   * Executes commands in memory, and returns the `rows` to write on this or another connection. The outcome
-   * of that write must be passed to {@link settle} before the log is used again. Until then the results are
-   * provisional.
+   * First step of a log transaction: applies the commands to the in-memory state, and returns their results
+   * and the database rows to write.
+   *
+   * The caller must write the rows, on any connection, and pass the outcome to {@link settle} before using
+   * the log again. The results are valid only if that write succeeds.
    */
   stage(commands: readonly LogWriterCommand[]): { results: LogWriterResult[]; rows: LogTransactionRows } {
     return this.stageChanges(() => commands.map((command) => executeLogCommand(command, this.state)));
   }
 
   /**
-   * Writes staged rows. They are durable on return, unless the result is `full`.
-   *
-   * @throws FileLockedError, after which the write can be retried on this or another connection; StorageError
+   * Durably writes the database rows that {@link stage} returned. Returns `full`, with nothing written, if
+   * the disk is full.
+   * @throws FileLockedError if another process has locked the file. The write can then be retried.
+   * @throws StorageError on any other error.
    */
   write(rows: LogTransactionRows): 'done' | 'full' {
     try {
@@ -345,10 +357,14 @@ export class LogFile {
 }
 
 /**
- * Configures a connection to the log file. `synchronous` is set to FULL explicitly, because in WAL mode it
- * would default to NORMAL here, which does not sync on commit. That covers migrations, after which the writer
- * syncs explicitly (`log-sync.ts`). Automatic checkpoints are disabled, so that the file's owner can run them
- * outside the commit path.
+ * Configures a SQLite connection to the log file.
+ *
+ * `synchronous` is set to FULL so that schema migrations are synced on commit, which the default in WAL mode
+ * (NORMAL) would not do. After the migrations, the writer switches to NORMAL and syncs each commit itself
+ * (see `log-sync.ts`).
+ *
+ * Automatic WAL checkpoints are disabled, because they would delay commits. They are scheduled separately
+ * instead.
  */
 export function configureLogDatabase(database: Database.Database, maxPages?: number): void {
   database.pragma('journal_mode = WAL');

@@ -9,7 +9,10 @@ export interface LogThreadData {
 /** A request to the writer thread. Only one may be outstanding at a time. */
 export type LogWriterRequest =
   | { type: 'commit'; rows: LogTransactionRows }
-  /** Checkpoints the WAL frames that the reader thread's checkpoint left over, while no commit is running. */
+  /**
+   * Asks the writer thread to complete a SQLite WAL checkpoint between two commits. It handles the part of
+   * the WAL that the background checkpoint did not reach.
+   */
   | { type: 'finishCheckpoint' };
 
 /** Outcome of writing a transaction. `full`: the disk is full. `locked`: another process holds a lock. */
@@ -17,7 +20,10 @@ export type CommitOutcome = 'done' | 'full' | 'locked';
 
 export type LogWriterReply =
   | { type: 'committed'; outcome: CommitOutcome; ms: number }
-  /** `isComplete` is true if the entire WAL was checkpointed, so that it is reset. */
+  /**
+   * The response to a WAL checkpoint request. `isComplete` is true if the entire WAL was copied into the
+   * database file, so that SQLite can reuse the WAL from its start.
+   */
   | { type: 'checkpointed'; isComplete: boolean };
 
 export type LogReaderRequest =

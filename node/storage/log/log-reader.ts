@@ -1,7 +1,9 @@
 /**
- * The log's reader thread. It reads entries for replicas that are catching up and performs most of each
- * checkpoint, on its own connection so that neither delays a commit. Requests list the records to read,
- * because the index of entries exists only in the main thread's memory.
+ * Background thread that reads the replication log for replicas that are catching up. It also performs most
+ * of the work of each SQLite WAL checkpoint. It has its own connection, so neither task delays a commit.
+ *
+ * Each read request states where the entries are stored in the file, because only the main thread has the
+ * index of entries.
  */
 import { parentPort, workerData } from 'node:worker_threads';
 import Database from 'better-sqlite3';

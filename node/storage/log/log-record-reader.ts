@@ -30,8 +30,9 @@ export class LogRecordReader {
   }
 
   /**
-   * Returns a partition's entries starting at `fromSeq` from the records in `locations`: up to `maxBytes` bytes,
-   * but at least one entry. Stops early at a record that has been overwritten.
+   * Reads a partition's consecutive log entries, starting at `fromSeq`, from the given locations in the log
+   * file. Returns at most `maxBytes` bytes, except that the first entry may be larger. Stops early if a
+   * location has since been overwritten.
    *
    * @throws StorageError if an entry is corrupt.
    */

@@ -23,11 +23,17 @@ export interface LogBlockWrite {
 }
 
 export interface LogTransactionRows {
-  /** The highest data format required by the entries or the ring in this transaction. */
+  /**
+   * The data format version that is needed to read this transaction's log entries and ring configuration. If
+   * they need different versions, it is the highest.
+   */
   dataFormat: number;
   /** The log blocks to write, in order. The same row of the `log` table may be written more than once. */
   slots: LogBlockWrite[];
-  /** Partitions whose replica rows are deleted, before `replicas` is written. */
+  /**
+   * Partitions whose replica metadata this transaction deletes from the log file. The deletions run before
+   * the rows in `replicas` are written.
+   */
   deletedPartitions: number[];
   replicas: ReplicaColumns[];
   peerBoots: PeerBootColumns[];

@@ -50,7 +50,10 @@ function itemField(offset: number): string {
 
 const entryLengthSql = numberAt('block', itemField(3), 4);
 
-/** SQL for an entry of a multi-block record. `whole` is the concatenation of the record's blocks. */
+/**
+ * SQL expression that extracts one log entry from a group of entries that spans several blocks. The column
+ * `whole` contains the concatenated data of those blocks.
+ */
 const multiBlockEntrySql = `substr(whole, at - ${blockHeaderBytes}, ${entryLengthSql})`;
 
 const entriesViewSql = `CREATE VIEW entries AS

@@ -36,8 +36,8 @@ import { DataLossError } from '../storage-error.js';
  */
 const maxReleasedEntries = 20_000;
 /**
- * Largest gap between consecutive log positions that is indexed when the file is loaded. A larger gap means
- * that the position itself is corrupt.
+ * Maximum number of missing log positions between two entries that is plausible when the log file is loaded.
+ * After a larger gap, the entry's sequence number is assumed to be corrupt, and the entry is not indexed.
  */
 const maxGap = 1_000_000;
 
@@ -46,7 +46,9 @@ export type RecordValidator = (entry: Uint8Array, epoch: number, seq: number) =>
 export class LogState implements LogTransaction {
   /** Whether the current transaction has changed anything. */
   changed = false;
-  /** Size of each partition's entries when the file was opened. */
+  /**
+   * Maps each partition to the total size in bytes of its log entries at the time the log file was opened.
+   */
   readonly loadedBytes = new Map<number, number>();
   private readonly replicas = new Map<number, ReplicaLogState>();
   /** Allocates the rows of the `log` table. Other classes may only read its statistics. */
@@ -56,13 +58,16 @@ export class LogState implements LogTransaction {
   private storeChanged = false;
   private ownerBefore: LocalStoreOwnerRow | null = null;
   private durablePosition = 0;
-  /** Original state of the replicas that the current transaction has changed. */
+  /**
+   * Maps each replica that the current transaction has modified to a copy of its earlier state, for a
+   * rollback.
+   */
   private readonly saved = new Map<ReplicaLogState, ReplicaLogState>();
   private undo: (() => void)[] = [];
   private pendingReleases: (() => readonly number[])[] = [];
   /**
-   * Log entries that were compacted or truncated but whose space has not been freed yet, each given by its
-   * record number, oldest first.
+   * Queue of removed (compacted or truncated) log entries whose space has not been freed yet, oldest first.
+   * Each entry is represented by the number of the storage record that contains it.
    */
   private readonly toRelease: (readonly number[])[] = [];
 
@@ -102,11 +107,10 @@ export class LogState implements LogTransaction {
   }
 
   /**
-   * Loads the in-memory state from the log file. An entry counts as corrupt if it is out of sequence or
-   * `isValid` rejects it.
-   *
-   * @returns The highest corrupt log position of each partition that has corrupt entries.
-   * @throws DataLossError if lost entries cannot be attributed to a partition.
+   * Builds the in-memory state by reading the log file. A log entry counts as corrupt if its sequence number
+   * is not the expected one, or if `isValid` rejects it.
+   * @returns A map from each partition with corrupt entries to its highest corrupt log position.
+   * @throws DataLossError if entries are lost and it is unknown which partition they belonged to.
    */
   load(isValid: RecordValidator | null): Map<number, number> {
     for (const row of this.tables.replicas()) {
@@ -298,8 +302,9 @@ export class LogState implements LogTransaction {
   }
 
   /**
-   * Persists a read lease duration if it is the longest so far. Otherwise rewrites an existing row without
-   * changing it. A write is needed in both cases, because the `lease` log command also serves as a test of
+   * Persists the duration of a read lease, if it is longer than the stored one.
+   *
+   * Otherwise it rewrites a metadata row unchanged, to force a disk write. Callers rely on that write to test
    * whether the disk accepts writes.
    */
   saveLeaseDuration(leaseMs: number): void {
@@ -387,11 +392,10 @@ export class LogState implements LogTransaction {
 }
 
 /**
- * Adds a log entry that was loaded from the file to the index.
- *
- * @returns `next` if the entry directly follows the previous one, `later` if there is a gap before it, and
- *   `nowhere` if its position is invalid and it was not indexed. Mutation tests can disable the safety rule
- *   `contiguous-prefix`, in which case a gap also yields `next`.
+ * Adds a log entry to the in-memory index while the log file is being loaded.
+ * @returns `next` if the entry directly follows the previous one, `later` if entries are missing before it,
+ *   and `nowhere` if its sequence number is invalid, in which case it is not indexed. If a test has disabled
+ *   the safety rule `contiguous-prefix`, `next` is returned instead of `later`.
  */
 function indexEntry(index: EntryIndex, record: number, seq: number): 'next' | 'later' | 'nowhere' {
   const expected = index.lastSeq + 1;

@@ -120,7 +120,7 @@ export class LogTables {
       withStorageError('cannot roll back a log transaction', () => this.statements.rollback.run());
   }
 
-  /** Closes the WAL descriptor. Call it before closing the database. */
+  /** Closes the file descriptor that is used to sync SQLite's WAL. Call it before closing the database. */
   close(): void {
     this.sync.close();
   }

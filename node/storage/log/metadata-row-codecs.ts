@@ -11,7 +11,10 @@ import type {
 import { checksumOfFields } from '../../../platform/checksum.js';
 import { DataLossError } from '../storage-error.js';
 
-/** The single row that describes the local store. */
+/**
+ * The log file's single row of worker-wide metadata, such as the cluster ID, the number of process starts and
+ * the saved ring configuration.
+ */
 export interface LocalStoreMetadataRow {
   storeId: string;
   clusterId: string;
@@ -22,7 +25,7 @@ export interface LocalStoreMetadataRow {
   ring: Uint8Array | null;
 }
 
-/** The single row that records who owns the log file. */
+/** The log file's single metadata row that records which worker and which deployment the file belongs to. */
 export interface LocalStoreOwnerRow {
   /** ID of the worker that owns the local store, or '' if no worker has started on it yet. */
   worker: string;
@@ -32,9 +35,8 @@ export interface LocalStoreOwnerRow {
    */
   deploymentId: string;
   /**
-   * Number of transactions that changed the replication epoch that a replica has promised to follow or has
-   * synchronized with. It contributes to `LogState.position`, which detects that the log file was replaced by
-   * an older copy.
+   * Number of transactions that have changed a replica's `promisedEpoch` or `syncedEpoch`. It is added to
+   * `LogState.position`, a counter that reveals when the log file has been replaced by an older copy.
    */
   changes: number;
 }
@@ -81,7 +83,11 @@ export function encodeStoreMetadataRow(row: LocalStoreMetadataRow): StoreMetadat
   return [...fields, storeChecksum(fields)];
 }
 
-/** Verifies and decodes the store row. `name` is the file name for errors. @throws DataLossError */
+/**
+ * Decodes the log file's row of worker-wide metadata, such as the cluster ID, and verifies its checksum.
+ * @param name - The file name for the error message.
+ * @throws DataLossError if the row is corrupt.
+ */
 export function decodeStoreMetadataRow(columns: StoreMetadataColumns, name: string): LocalStoreMetadataRow {
   const [storeId, clusterId, bootCount, leaseMs, clean, ringVersion, ring, storedChecksum] = columns;
   assertIntact(storedChecksum === storeChecksum(columns), name, 'the store');
@@ -147,7 +153,12 @@ export function encodeStoreOwnershipRow(row: LocalStoreOwnerRow): StoreOwnership
   return [worker, deploymentId, changes, checksumOfFields([worker, deploymentId, changes])];
 }
 
-/** Verifies and decodes the owner row. `name` is the file name for errors. @throws DataLossError */
+/**
+ * Decodes the metadata row that records which worker and deployment the log file belongs to, and verifies its
+ * checksum.
+ * @param name - The file name for the error message.
+ * @throws DataLossError if the row is corrupt.
+ */
 export function decodeStoreOwnershipRow(columns: StoreOwnershipColumns, name: string): LocalStoreOwnerRow {
   const [worker, deploymentId, changes, storedChecksum] = columns;
   assertIntact(storedChecksum === checksumOfFields([worker, deploymentId, changes]), name, 'the owner');

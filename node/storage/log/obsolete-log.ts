@@ -32,10 +32,9 @@ const oldestSchema = 4;
 const userVersionOffset = 60;
 
 /**
- * Rejects an open log that predates the oldest supported data format.
- *
+ * Throws if an open log file is in a data format that is too old for this release.
  * @param name - The file name for the error message.
- * @throws StoreIdentityMismatchError with the upgrade path
+ * @throws StoreIdentityMismatchError, whose message explains how to upgrade.
  */
 export function rejectObsoleteLog(database: Database.Database, name = database.name): void {
   if (isObsolete(database)) throw new StoreIdentityMismatchError(obsoleteFormatMessage(name));

@@ -1,9 +1,11 @@
 /**
- * Stores idempotency records in blocks. All records that one transaction adds to a partition normally share
- * one row, so a request with an idempotency key costs the table little more than one without.
+ * Stores idempotency records (the saved results of requests, used to recognize retries) in the table file.
+ * The records that one transaction adds to a partition normally share one database row, called a block. This
+ * keeps the cost per request low.
  *
- * A block is JSON, for manual inspection and for the `remembered_replies` view. It is stored with the hashes
- * of its idempotency keys, the only part that a primary keeps in memory (`idempotency-index.ts`).
+ * A block is stored as JSON, so that it can be inspected manually or through the SQL view
+ * `remembered_replies`. The row also contains the hashes of the block's idempotency keys. A primary keeps
+ * only those hashes in memory (see `idempotency-index.ts`).
  */
 import { crc32 } from 'node:zlib';
 import type Database from 'better-sqlite3';
@@ -33,8 +35,9 @@ const maxRecordsPerBlock = 1_000;
 const maxResultBytesPerBlock = 1024 * 1024;
 
 /**
- * Returns the hash under which an idempotency record is indexed. It covers only the part of the record's ID
- * that identifies the idempotency key and the data key, because lookups compare only that part.
+ * Returns the 32-bit hash under which an idempotency record is indexed. Only the part of `recordId` that is
+ * derived from the request's idempotency key and data key is hashed, because records are looked up by that
+ * part alone.
  */
 export function hashIdempotencyRecordId(recordId: string): number {
   return crc32(idempotencyLookupId(recordId)) | 0;
@@ -49,9 +52,9 @@ function blockChecksum(partition: number, lastSeq: number, records: string): num
 }
 
 /**
- * Verifies and decodes a block.
- *
- * @throws StorageError if it is corrupt, because its records must not be treated as evicted.
+ * Verifies the checksum of a stored block of idempotency records, and decodes the records.
+ * @throws StorageError if the block is corrupt. Ignoring its records instead could cause a retried write to
+ *   be applied twice.
  */
 export function parseIdempotencyBlock(
   partition: number,
@@ -101,7 +104,10 @@ export class IdempotencyBlockWriter {
     );
   }
 
-  /** Adds records, which must be in log order and newer than all existing ones. */
+  /**
+   * Stores idempotency records for a partition. They must be in log order, and newer than all records already
+   * stored. `slot` is the ID under which the table file stores the partition's data.
+   */
   add(partition: number, slot: number, records: readonly IdempotencyRow[]): void {
     let block: IdempotencyRow[] = [];
     let resultBytes = 0;
@@ -159,8 +165,9 @@ export class IdempotencyBlockWriter {
   }
 
   /**
-   * Deletes up to `maxBlocks` blocks of idempotency records that belong to a dropped or replaced copy of a
-   * partition (`slot`), and returns how many.
+   * Deletes the idempotency records of a replica that has been dropped or replaced, up to `maxBlocks` blocks
+   * (database rows) per call. Returns the number of blocks deleted.
+   * @param slot - The ID under which the table file stored that replica's data.
    */
   reclaim(slot: number, maxBlocks: number): number {
     return this.removeSome.run(slot, maxBlocks).changes;

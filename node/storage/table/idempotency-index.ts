@@ -1,7 +1,10 @@
 /**
- * In-memory index from the hash of an idempotency key to the blocks that may contain its record. Almost every
- * key is new, which the index establishes without reading the table. It is built on the first lookup in a
- * partition, so normally only on its primary, and is updated lazily after the table has changed.
+ * In-memory index for looking up idempotency records. It maps the hash of an idempotency key to the stored
+ * blocks of records that may contain that key. Most requests are not retries, and the index shows this
+ * without a read from the table file.
+ *
+ * A partition's index is built on its first lookup, so normally only the primary has one. After the table
+ * file has changed, the next lookup updates the index.
  */
 import type Database from 'better-sqlite3';
 import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
@@ -12,8 +15,8 @@ interface PartitionIndex {
   /** ID under which the table file stores the partition's rows, or 0 if it has none. */
   slot: number;
   /**
-   * The value of the table's write counter when this index was last updated. The index is outdated once the
-   * counter has advanced.
+   * The number of writes to the table file that had occurred when this index was last updated. If more have
+   * occurred since, the index must be updated before it is used.
    */
   upToDateAt: number;
   /** The indexed blocks of idempotency records, in log order. `lastSeq` is a block's last log position. */
@@ -26,8 +29,8 @@ interface PartitionIndex {
 }
 
 /**
- * How long a partition's in-memory index is kept without being used for a lookup, measured in writes to the
- * table file.
+ * A partition's in-memory index of idempotency records may be discarded once this many writes to the table
+ * file have occurred since its last lookup.
  */
 const maxIdleChanges = 256;
 
@@ -62,11 +65,12 @@ export class IdempotencyReader {
   }
 
   /**
-   * Returns the latest idempotency record whose ID matches `recordId`, or null if there is none. IDs are
-   * compared by the part that `idempotencyLookupId` returns.
+   * Looks up the stored result of an earlier write (its idempotency record), to detect a retry. Returns the
+   * latest matching record, or null if there is none. Two IDs match if `idempotencyLookupId` returns the same
+   * value for both.
    *
-   * @throws StorageError if the record is corrupt. Treating it as evicted could apply a write twice, so the
-   *   process exits and another replica takes over.
+   * @throws StorageError if the record is corrupt. Returning null instead would make a retry look like a new
+   *   write, which would be applied twice.
    */
   get(partition: number, recordId: string): IdempotencyRecord | null {
     const scope = idempotencyLookupId(recordId);

@@ -1,8 +1,10 @@
 /**
- * Moves idempotency records from the table `replies` into blocks when a file is opened.
+ * Migrates idempotency records (stored write results, used to detect retries) when the table file is opened.
+ * The old format has one row per record in the SQL table `replies`. The current format packs many records
+ * into one row, called a block.
  *
- * Release 0.2.0 writes such rows even at data format 2: when it recovers, copies or restores a partition into a
- * table to which it has not applied any entry yet. It reads blocks as well, so a rollback remains possible.
+ * Release 0.2.0 can write old-format rows even into a file that already uses blocks, when it recovers, copies
+ * or restores a partition. That release also reads blocks, so the migration does not prevent a rollback.
  */
 import type Database from 'better-sqlite3';
 import { IdempotencyBlockWriter } from './idempotency-blocks.js';
@@ -18,8 +20,8 @@ const invalidateSql = `UPDATE reply_blocks SET checksum = -1
   WHERE id = (SELECT id FROM reply_blocks WHERE slot = ? AND last_seq >= ? ORDER BY last_seq LIMIT 1)`;
 
 /**
- * Converts idempotency records from the legacy format, with one row each, to blocks. It uses one transaction
- * per stored partition, so that it needs little memory and disk space.
+ * Converts idempotency records from the old format (one row per record) to the current one (many records per
+ * row). Each partition is converted in a separate transaction, which limits memory and disk use.
  */
 export function migrateIdempotencyRows(database: Database.Database): void {
   const slots = database.prepare<[], number>('SELECT DISTINCT slot FROM replies').pluck().all();

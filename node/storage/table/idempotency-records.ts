@@ -1,7 +1,9 @@
 /**
- * Idempotency records: the results of requests with an idempotency key, stored so that a retry gets the same
- * result. They are evicted oldest first, by age in log time and by count. Every replica retains a record for
- * at least the required time, regardless of how it batched its entries.
+ * Stores and evicts idempotency records. A record holds the result of a write that had an idempotency key, so
+ * that a retry of the write gets the same result.
+ *
+ * The oldest records are evicted first. A record's age is measured with the timestamps of the replication
+ * log, not with the local clock. The retention period depends on how many records the partition has.
  */
 import type Database from 'better-sqlite3';
 import type { EntryContent } from '../../../core/protocol/wire/log-entry.js';
@@ -13,7 +15,9 @@ import { IdempotencyBlockWriter, type IdempotencyRow } from './idempotency-block
 import type { TableReplica, StagedSnapshot } from './table-slots.js';
 
 /**
- * Builds the idempotency record of an entry. `result` is set for a transaction, which is recorded as a put.
+ * Builds the idempotency record for a log entry, so that a retry of the write gets the same response.
+ *
+ * @param result - The encoded result if the write is a transaction; otherwise null.
  */
 export function toIdempotencyRow(
   content: EntryContent,
@@ -43,7 +47,8 @@ export class IdempotencyRecords {
   }
 
   /**
-   * Adds the records of consecutive entries that are being applied, or of a snapshot that is being staged.
+   * Stores idempotency records for a partition. They come either from log entries that are being applied or
+   * from a snapshot that is being received. `owner` is the replica or the snapshot that they belong to.
    */
   add(owner: TableReplica | StagedSnapshot, records: readonly IdempotencyRow[]): void {
     if (records.length === 0) return;
@@ -64,7 +69,10 @@ export class IdempotencyRecords {
     if (remaining.count === 0) this.oldest.delete(partition);
   }
 
-  /** Clears the cached eviction state of a partition whose rows have been replaced or dropped. */
+  /**
+   * Discards the cached timestamp of a partition's oldest idempotency record. Call it after the partition's
+   * data has been replaced or dropped.
+   */
   invalidate(partition: number): void {
     this.oldest.delete(partition);
   }
@@ -75,8 +83,10 @@ export class IdempotencyRecords {
   }
 
   /**
-   * Deletes a batch of idempotency records that belong to a dropped or replaced copy of a partition (`slot`).
-   * Returns the number of deleted blocks of records.
+   * Deletes some of the idempotency records that a dropped or replaced partition has left behind. Records are
+   * stored in groups (blocks), and the result is the number of blocks deleted.
+   *
+   * @param slot - The ID of the obsolete copy of the partition.
    */
   reclaim(slot: number, maxRows: number): number {
     return this.blocks.reclaim(slot, Math.ceil(maxRows / 100));

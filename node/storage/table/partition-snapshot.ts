@@ -1,10 +1,10 @@
 /**
- * Reads a consistent snapshot of one partition in chunks, for a snapshot transfer. It uses one read
- * transaction on its own connection, so writes to the table continue.
+ * Reads a consistent snapshot of one partition in chunks, to send it to another replica. The reader has its
+ * own database connection and read transaction, so it does not block writes.
  *
- * The rows come first, in key order, followed by the idempotency records in log order. The last record
- * conveys the table's log time. If the latest entry has no idempotency record, a placeholder with an empty
- * key is sent.
+ * The snapshot contains the key-value rows in key order, and then the idempotency records in log order. The
+ * receiver takes the timestamp of the latest log entry from the last idempotency record. If that entry has no
+ * such record, a placeholder record carries the timestamp.
  */
 import Database from 'better-sqlite3';
 import { Writer } from '../../../core/protocol/wire/wire.js';

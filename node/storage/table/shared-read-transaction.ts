@@ -1,12 +1,14 @@
 /**
- * Shares one read transaction among all table reads of an event loop iteration. A separate transaction would
- * cost each read two system calls, a third of its time.
+ * Shares one SQLite read transaction among all reads of the table file in an event loop iteration. A
+ * transaction per read would add two system calls, about a third of the read's time.
  *
- * The transaction must not outlive the in-memory state that it complements. Entries that are not yet in the
- * table are served from memory, and are evicted when the table thread reports them as applied. A later read
- * from an older transaction would miss them. The transaction therefore ends with the iteration, and its owner
- * calls `end` before handling any response from the table thread. It never stays open while the process is
- * idle, because that would prevent SQLite from resetting the WAL.
+ * A stale transaction could miss writes. Recent writes are served from memory until the writer thread reports
+ * that they are in the table file, and are then evicted from memory. A transaction that began earlier does
+ * not see them in the file either. The caller must therefore call `end` before it handles any response from
+ * the writer thread.
+ *
+ * The transaction also ends with each iteration, because an open transaction prevents SQLite from resetting
+ * the WAL.
  */
 import type Database from 'better-sqlite3';
 import { toStorageError } from '../storage-error.js';

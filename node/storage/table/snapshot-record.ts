@@ -78,15 +78,19 @@ export function toSnapshotRecord(partition: number, source: IdempotencyRow): Sna
 }
 
 /**
- * Returns a snapshot record whose only purpose is to carry the timestamp of the partition's latest log entry.
- * It is encoded as an idempotency record with an empty idempotency key.
+ * Returns a placeholder record that tells the receiver of a snapshot the timestamp (`logTime`) of the
+ * partition's latest log entry. The placeholder is encoded as an idempotency record with an empty idempotency
+ * key.
  */
 export function createLogTimestampRecord(partition: number, seq: number, logTime: number): SnapshotRecord {
   const request = { idempotencyKey: '', kind: 'delete', created: false, digest: 0 } as const;
   return toSnapshotRecord(partition, { ...request, epoch: 0, seq, logTime });
 }
 
-/** Parses a snapshot chunk. Returns null if any record is malformed, corrupt or newer than `atSeq`. */
+/**
+ * Parses a chunk of a partition snapshot into records. Returns null if any record is malformed, fails its
+ * checksum, or has a sequence number above `atSeq`, the log position at which the snapshot was taken.
+ */
 export function parseSnapshotChunk(
   partition: number,
   atSeq: number,

@@ -1,10 +1,11 @@
 /**
- * The table file, which holds the committed state. Entries are applied to it after the log, in sorted
- * batches.
+ * The table file: the SQLite database that stores a worker's committed keys and values. Writes go to the
+ * replication log first, and are applied to this file later, in batches.
  *
- * Applying does not sync until `checkpoint` is called. In WAL mode with `synchronous = NORMAL`, a crash
- * leaves the file intact and loses at most the latest transactions, whose entries are still in the log. The
- * class is synchronous and uses no threads, clocks or randomness.
+ * Applied writes are not guaranteed to be on disk until `checkpoint` is called. A crash before then can lose
+ * the latest batches, but does not corrupt the file. The lost writes are still in the log.
+ *
+ * The class is synchronous and uses no threads, clocks or randomness.
  */
 import Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
@@ -87,7 +88,10 @@ export class TableFile {
   private readonly migrations: readonly Migration[];
   private synced: AppliedPosition[];
   private failed = false;
-  /** The highest data format that the file has been migrated for since it was opened. */
+  /**
+   * The highest data format version whose schema migrations have been run since the file was opened. It
+   * avoids running them again for every write.
+   */
   private format = oldestDataFormat;
 
   /**
@@ -163,10 +167,11 @@ export class TableFile {
   }
 
   /**
-   * Applies the entries that follow the applied position, and skips those already applied. Returns `full`,
-   * with nothing changed, if the disk is full.
+   * Applies committed log entries to the table file in one transaction, skipping entries that were applied
+   * before. If the disk is full, changes nothing and returns `full`.
    *
-   * @param dataFormat - The data format that the ring has enabled.
+   * @param dataFormat - The data format version that is enabled for the cluster. The schema is migrated to it
+   *   if needed.
    * @throws StorageError
    */
   apply(batches: readonly EntryBatchToApply[], dataFormat = oldestDataFormat): ApplyOutcome {
@@ -219,9 +224,12 @@ export class TableFile {
   }
 
   /**
-   * Syncs all applied entries, and returns the positions that are certain to survive a restart. It commits
-   * with `synchronous = FULL`, which syncs the WAL and thus every earlier transaction. If the disk is full,
-   * it returns the positions of the previous checkpoint.
+   * Syncs the table file to disk. Returns, for each partition, the log position up to which the applied
+   * entries are now durable. If the disk is full, nothing is synced and the result of the previous call is
+   * returned.
+   *
+   * The sync is forced by committing a small write with `synchronous = FULL`. That syncs the whole SQLite
+   * WAL, including all earlier transactions.
    *
    * @throws StorageError
    */

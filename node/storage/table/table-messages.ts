@@ -11,7 +11,7 @@ export interface TableWriterData {
   limits: Limits;
   /** Rows per second that the scrub verifies, or null to derive the rate from the table size. */
   scrubRowsPerSecond: number | null;
-  /** How long space must be unused before it is returned to the disk. */
+  /** How long space inside the table file must stay unused before the file is shrunk, in milliseconds. */
   vacuumDelayMs: number;
   /** The shared memory of {@link StorageStats}. */
   stats: SharedArrayBuffer;
@@ -48,8 +48,14 @@ export type TableResult = {
 
 export type TableReply =
   | { type: 'opened' }
-  /** Another process has locked the file, so requests are waiting. */
+  /**
+   * Reports that the writer thread cannot process requests, because another process has locked the table
+   * file.
+   */
   | { type: 'locked' }
   | TableResult
-  /** `partition` is null if SQLite's own structure is corrupt. */
+  /**
+   * Reports corruption in the table file. `partition` is the affected partition, or null if SQLite's internal
+   * structures are corrupt.
+   */
   | { type: 'corrupt'; partition: number | null };

@@ -38,8 +38,8 @@ export class TableRangeScanner {
   private readonly keyStatement;
   private readonly multiPartitionStatements;
   /**
-   * Cached results of the last key scan that covered several partitions in one statement. A partition's
-   * result is removed when it is returned.
+   * Cache for key range scans. One SQL statement scans several partitions at once, and the results wait here
+   * until the caller asks for each partition. Each result is removed once it has been returned.
    */
   private cachedScan: { read: PartitionRangeRead; found: Map<number, TableRangeResult> } | null = null;
 
@@ -58,7 +58,8 @@ export class TableRangeScanner {
   }
 
   /**
-   * Discards cached results when the read transaction ends, since they no longer match the in-memory state.
+   * Discards the cached results of key range scans. Call it when the read transaction ends, because the table
+   * may change after that.
    */
   clearScanCache(): void {
     this.cachedScan = null;

@@ -52,7 +52,10 @@ export class TableReader {
     return found === 'corrupt' ? found : found !== undefined;
   }
 
-  /** Discards cached scan results. Call it before reads can see a different state of the table. */
+  /**
+   * Discards the cached results of key range scans. Call it when the read transaction ends, because the table
+   * may change after that.
+   */
   clearScanCache(): void {
     this.ranges.clearScanCache();
   }
@@ -73,10 +76,10 @@ export class TableReader {
   }
 
   /**
-   * Returns the idempotency record for a key, or null if there is none.
+   * Returns the stored result of the write with the given idempotency key, or null if there is none.
    *
-   * @throws StorageError if the file cannot be read or the record is corrupt. Treating it as evicted could
-   *   apply a write twice, so the process exits and another replica takes over.
+   * @throws StorageError if the file cannot be read or the record is corrupt. Returning null instead would
+   *   make a retry look like a new write, which would be applied twice.
    */
   getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
     const found = catchCorruption(() => this.idempotencyRecords.get(partition, idempotencyKey));

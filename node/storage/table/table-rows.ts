@@ -20,7 +20,10 @@ export class TableRows {
     );
   }
 
-  /** Applies one change of an entry to its row. */
+  /**
+   * Applies one put or delete from the replication log to the table file. `slot` identifies the stored copy
+   * of the partition to write to.
+   */
   applyContent(partition: number, slot: number, content: LogEntryChange): void {
     if (content.kind === 'delete') {
       this.remove.run(slot, content.key);

@@ -1,8 +1,11 @@
 /**
- * Schema of the table file. Each row is tagged with a "slot" number that identifies one copy of a partition's
- * data, and each partition references its current slot. An incoming snapshot is written to a new slot and
- * installed by changing that reference. The rows of unused slots are deleted incrementally. The views show
- * each partition's contents in readable form.
+ * SQL schema of the table file, which stores a worker's committed keys and values.
+ *
+ * The file can hold several copies of a partition. Each copy has a number, its "slot", which is stored in
+ * each of its rows. An incoming snapshot is written to a new slot, and is installed by making that slot the
+ * partition's current one. Rows of obsolete slots are then deleted in the background.
+ *
+ * The SQL views show the contents of each partition in human-readable form.
  */
 import type { Migration } from '../schema-migration.js';
 

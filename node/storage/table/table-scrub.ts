@@ -77,10 +77,11 @@ export class TableScrubber {
   }
 
   /**
-   * Checks the next `maxRows` rows or index entries for corruption. If `maxRows` is null, checks one second's
-   * worth at the default rate.
+   * Runs one step of the background corruption check of the table file.
    *
-   * @returns The partitions with corrupt rows. The set contains null if SQLite's own structure is corrupt.
+   * @param maxRows - The number of rows or index entries to check. Null selects the default, `rowsPerSecond`.
+   * @returns The partitions that have corrupt rows. The set contains null if SQLite's internal structures are
+   *   corrupt.
    * @throws StorageError if the file cannot be read.
    */
   step(maxRows: number | null): Set<number | null> {

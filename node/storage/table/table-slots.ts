@@ -16,7 +16,10 @@ interface PartitionCopy {
 
 export interface TableReplica extends PartitionCopy {
   appliedSeq: number;
-  /** Number of the snapshot that the partition was last installed from, or 0 if it was built from the log. */
+  /**
+   * ID of the last snapshot that replaced this partition's data, or 0 if no snapshot has been installed. It
+   * makes a repeated request to install the same snapshot a no-op.
+   */
   snapshotNumber: number;
 }
 

@@ -1,21 +1,17 @@
 /**
- * Returns space that deletions have freed inside the table file to the disk, a little each second. The worker
- * keeps running, and no space is needed for a second copy of the rows.
+ * Shrinks the table file after deletions, in small steps, while the worker keeps running.
  *
- * It uses SQLite's incremental vacuum, which moves the last pages of the file into free ones and truncates
- * the file. That requires pointer map pages (about one per 800), so a file that was created without
- * `auto_vacuum` cannot shrink until it is rebuilt.
+ * It uses SQLite's incremental vacuum, which moves pages from the end of the file into free pages and then
+ * truncates the file. This works only for files that were created with `auto_vacuum`.
  *
- * SQLite searches the freelist for each page that it moves. The longer the freelist, the fewer pages are
- * moved per step, so the pause stays constant but a file of many gigabytes takes days. As a shortcut, a file
- * that cannot shrink or is far too large is rebuilt on opening, if its rows are few enough for that to take
+ * SQLite searches its list of free pages for every page that it moves. To keep each step short, fewer pages
+ * are moved when that list is long, so shrinking by many gigabytes can take days. A file that is far too
+ * large or lacks `auto_vacuum` is instead rebuilt at startup, if it has so little data that this takes only
  * seconds.
  *
- * Recently freed pages are often reused. The file therefore shrinks only after much of it has been free for a
- * while, and retains some free pages. Each step is checkpointed immediately, so the sum of free disk space
- * and free pages stays the same.
- *
- * The log file never shrinks: its blocks are constantly reused, and it is limited to a share of the disk.
+ * New writes often reuse free pages. Shrinking therefore starts only after much of the file has been free for
+ * a while, and leaves some free pages. Each step is followed by a WAL checkpoint, which releases the space to
+ * the file system.
  */
 import { existsSync, renameSync, rmSync, statfsSync } from 'node:fs';
 import path from 'node:path';
@@ -32,7 +28,10 @@ import { runWalCheckpoint } from '../wal.js';
 const freeShare = { start: 1 / 4, stop: 1 / 8 };
 /** Minimum free space that is worth reclaiming. */
 const minFreeBytes = 64 * 1024 * 1024;
-/** How many times the table file's free space is checked during the delay that precedes shrinking it. */
+/**
+ * Number of times that the table file's free space is measured per `delayMs`. That delay is how long space
+ * must stay unused before the file is shrunk.
+ */
 const checksPerDelay = 6;
 /**
  * Limit on the work of one vacuum step: the number of pages moved times the length of SQLite's freelist,
@@ -56,12 +55,15 @@ const lowSpaceBytes = 512 * 1024 * 1024;
  */
 const stepSpaceFactor = 4;
 /**
- * Minimum space that must remain after a vacuum step, as a multiple of the disk space reserve
- * (`DiskCapacity.reserveBytes`). Both free disk space and free pages inside the table file count as remaining
- * space.
+ * Safety margin for shrinking the table file. A shrinking step runs only if the space left afterwards is at
+ * least this many times `DiskCapacity.reserveBytes`. The space left is the free disk space plus the free
+ * pages inside the file.
  */
 const minReserves = 2;
-/** Maximum size of live data for rebuilding the file, which takes a second or two on most disks. */
+/**
+ * The table file is rebuilt (rewritten without its free pages) only if it holds at most this many bytes of
+ * data. Rebuilding that much takes a second or two on most disks.
+ */
 const maxRebuildBytes = 256 * 1024 * 1024;
 /** Free disk space required for a rebuild, as a multiple of the live data. */
 const freeSpaceFactor = 2;
@@ -106,8 +108,8 @@ export class TableVacuum {
   private freeSince: number | null = null;
   private isShrinking = false;
   /**
-   * Whether the last step was fully checkpointed. If not, a reader is active and more steps would grow the
-   * WAL.
+   * Whether the WAL checkpoint after the last shrinking step was complete. An active reader can prevent that.
+   * Shrinking pauses while this is false, because further steps would only grow the WAL.
    */
   private isCheckpointed = true;
 

@@ -20,7 +20,10 @@ import { TableScrubber } from './table-scrub.js';
 
 /** Free disk space below which the WAL is checkpointed after every write. */
 const lowSpaceBytes = 512 * 1024 * 1024;
-/** Estimated write amplification of a snapshot transfer, counting both the WAL and the file. */
+/**
+ * Estimated bytes written to disk per byte of a received snapshot. The data is written both to the SQLite WAL
+ * and to the table file.
+ */
 const snapshotWriteAmplification = 3;
 const retryMs = 200;
 /**
@@ -37,7 +40,10 @@ class TableWriter {
   private readonly vacuum: TableVacuum;
   private readonly snapshots = new Map<number, PartitionSnapshotReader>();
   private nextHandle = 1;
-  /** Pending requests. The first may be blocked by a full disk or a lock. Senders limit the queue's size. */
+  /**
+   * Queue of requests that the writer thread has not completed yet. The first one may be waiting for disk
+   * space or for a file lock. The queue has no size limit of its own; the senders must limit it.
+   */
   private waiting: TableRequest[] = [];
   private scrubTimer: NodeJS.Timeout;
   private reclaimTimer: NodeJS.Timeout | null = null;
@@ -89,8 +95,8 @@ class TableWriter {
   }
 
   /**
-   * Returns the result of `run`, or reports the lock and returns false if another process has locked the
-   * file.
+   * Calls `run` and returns its result. If `run` fails because another process has locked the table file,
+   * sends a `locked` message to the main thread and returns false.
    */
   private unlessLocked(run: () => boolean): boolean {
     try {

@@ -192,7 +192,10 @@ export function registerStorageMetrics(metrics: Metrics, source: StorageMetricsS
   metrics.gauge(storageMetrics.diskSize, () => diskBytes(directory, 'blocks'));
 }
 
-/** Returns the available or total size of a file system, or NaN if it is unknown, so that a scrape succeeds. */
+/**
+ * Returns the available (`bavail`) or total (`blocks`) bytes of the file system that contains `directory`.
+ * Returns NaN on an error, so that the metrics scrape does not fail.
+ */
 async function diskBytes(directory: string, blockCount: 'bavail' | 'blocks'): Promise<number> {
   const found = await statfs(directory).catch(() => null);
   return found === null ? NaN : found[blockCount] * found.bsize;

@@ -81,8 +81,9 @@ function createLocalState(sources: StatusSources): LocalWorkerState {
 }
 
 /**
- * Returns true if the worker reaches neither a controller nor a quorum of any partition. A worker that still
- * reaches a controller stays ready: it serves eventual reads, and the controller decides whether it is dead.
+ * Returns whether this worker is cut off from the cluster, in which case its readiness probe fails. That is
+ * so if it is connected to no controller and cannot reach a quorum of any partition. A worker with a
+ * controller connection stays ready, because it can still serve eventually consistent reads.
  */
 function isIsolated(sources: StatusSources): boolean {
   if (sources.worker.controllerCount > 0) return false;
@@ -139,12 +140,15 @@ async function fetchExplanationFromPrimary(
 }
 
 /**
- * Tracks how long each partition's reconfiguration has been pending, based on the ring configurations that
- * this worker has received. The partition is unavailable during that time: its old primary is fenced, and the
- * new one is waiting for the updated ring configuration.
+ * Measures how long each partition has been in an unfinished reconfiguration (a change of its primary or
+ * replicas), as seen in the ring configurations that this worker receives. The partition is unavailable
+ * during that time, because the old primary has stopped serving and the new one has not started yet.
  */
 export class PendingReconfigurations {
-  /** Pending reconfigurations by partition. `epoch` is that of the configuration being replaced. */
+  /**
+   * The unfinished reconfigurations, by partition number. `epoch` is the partition's epoch before the
+   * reconfiguration, and `since` is the time at which this worker first saw it pending.
+   */
   private readonly open = new Map<number, { epoch: number; since: number }>();
 
   ringChanged({ partitions }: RingRecord, now: number): void {

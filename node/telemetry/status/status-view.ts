@@ -21,13 +21,16 @@ export interface StatusProviders {
   ring(): RingRecord | null;
   status(): StatusResponse;
   /**
-   * Describes which workers store a key, or returns null before a ring configuration has been received. With
-   * `source` set to `best`, the key's primary is asked first.
+   * Describes which workers store a key, for `/v1/explain`. Returns null if this worker has no ring
+   * configuration yet.
+   *
+   * @param source - `own` uses only this worker's information. `best` first tries to get the answer from the
+   *   key's primary.
    */
   explain(key: Uint8Array, source: 'own' | 'best'): Promise<KeyExplanation | null>;
   /**
-   * Returns the worker's disk usage and its write statistics for each time interval from number `since`
-   * onward.
+   * Returns the worker's disk usage and recent write statistics. The statistics are grouped into
+   * consecutively numbered 5-second intervals, and `since` is the number of the first interval to return.
    */
   activity(since: number): Promise<WorkerActivityReport>;
 }
@@ -49,8 +52,8 @@ export interface StatusResponse {
   phase: 'starting' | 'ready' | 'degraded' | 'unavailable';
   workers: WorkerStatus[];
   /**
-   * Only voters that this worker can reach are counted. A partition with a stalled reconfiguration counts as
-   * `withoutQuorum`.
+   * The number of partitions in each health state, based on the voting replicas that this worker can reach. A
+   * partition whose reconfiguration has been pending for 10 seconds or more counts as `withoutQuorum`.
    */
   partitions: PartitionStateCounts;
   /**
@@ -91,7 +94,10 @@ export interface KeyExplanation {
   reportedBy: WorkerId;
 }
 
-/** Request header that asks for the receiving worker's own view, without consulting the primary. */
+/**
+ * Request header for `/v1/explain`. It makes the worker answer from its own information, instead of asking
+ * the key's primary.
+ */
 export const localStatusOnlyHeader = 'Kvorum-Own-View';
 
 /** The state that a worker needs, besides the ring configuration, to build its status responses. */
@@ -113,7 +119,10 @@ export interface LocalWorkerState {
   rejections?(): ConfigurationRejection[];
 }
 
-/** Age at which a pending reconfiguration counts as stalled, in milliseconds. */
+/**
+ * If a change of a partition's primary or replicas has been pending for this many milliseconds, the status
+ * reports the partition as having no quorum.
+ */
 const reconfigurationMs = 10_000;
 
 const noPartitions: Readonly<PartitionStateCounts> = {
@@ -157,8 +166,10 @@ export function buildStatusResponse(ring: RingRecord | null, localState: LocalWo
 }
 
 /**
- * Adds a partition to the cluster-wide totals. `usable` is the number of its voters that this worker can
- * reach, or 0 if the partition's reconfiguration is stalled.
+ * Adds one partition to `totals`, the number of partitions in each health state.
+ *
+ * @param usable - The number of the partition's voting replicas that this worker can reach. Pass 0 if the
+ *   partition is stuck in a reconfiguration.
  */
 function countPartition(
   record: PartitionRecord,

@@ -23,8 +23,8 @@ export interface WorkerActivityReport {
   bootId: string;
   slotMs: number;
   /**
-   * Write statistics per time interval. They cover the writes that this worker received from clients,
-   * whichever primary executed them.
+   * Write counts and latencies, with one element per 5-second interval. They cover the writes that clients
+   * sent to this worker, including those that it forwarded to other workers.
    */
   slots: LatencySlotCounts[];
   /** Null if the disk usage could not be read. */
@@ -40,7 +40,8 @@ export interface WorkerActivitySource {
 }
 
 /**
- * Returns the worker's disk usage and its write statistics for each time interval from number `since` onward.
+ * Returns the worker's disk usage and recent write statistics. The statistics are grouped into consecutively
+ * numbered 5-second intervals, and `since` is the number of the first interval to return.
  */
 export async function readWorkerActivity(
   source: WorkerActivitySource,

@@ -53,8 +53,9 @@ export interface AccessReconcilerOptions extends ClusterContext {
   source: Pick<ClusterResourceProvider, 'current' | 'writeStatus'>;
   watches: Pick<ClusterWatches, 'accesses'>;
   /**
-   * Returns the `metadata.generation` of the installed KvorumAccess CRD. Returns null if an outdated CRD may
-   * have removed fields from objects that were listed at the time `listedAt`.
+   * Returns the `metadata.generation` of the installed KvorumAccess CRD, so that the caller can detect CRD
+   * changes. `listedAt` is the time at which the caller listed the KvorumAccess objects. Returns null if that
+   * list may be incomplete, because the API server omits fields that an outdated CRD does not define.
    */
   schemaVersion: (listedAt: number) => number | null;
   host: Pick<ControllerHost, 'publishAccess' | 'reportedPolicies'>;
@@ -177,8 +178,9 @@ export class AccessReconciler {
   }
 
   /**
-   * Assigns a version to the policy, persisting a new one if needed. Returns null if the write fails because
-   * the cached object is stale or the API server does not respond.
+   * Returns the compiled access policy `body` with a version number. If the policy has changed or conflicts
+   * with a version that a worker reports, a higher version is chosen and written to the KvorumCluster status.
+   * Returns null if that write fails.
    */
   private async assignVersion(
     cluster: ClusterWithEffectiveSpec,

@@ -27,13 +27,16 @@ export interface ClusterAccessStatus {
   enforcedBy: string;
   message: string;
   /**
-   * Token issuers with their public keys. A newly started operator uses these keys if it cannot fetch them
-   * from the issuers.
+   * The issuers of client tokens, with the public keys that verify those tokens. They are saved here as a
+   * fallback, in case a newly started operator cannot reach an issuer.
    */
   issuers?: readonly TokenIssuer[];
 }
 
-/** Returns the well-formed fields of `status.access`, or null if there is none. */
+/**
+ * Parses `status.access` of a KvorumCluster, omitting any invalid fields. Returns null if `status.access` is
+ * missing or is not an object.
+ */
 export function parseAccessStatus(status: unknown): Partial<ClusterAccessStatus> | null {
   const { access } = asObject(status);
   if (!isJsonObject(access)) return null;
@@ -68,8 +71,9 @@ export class PolicyVersionTracker {
   private readonly known = new Map<string, { generation: number; version: number }>();
 
   /**
-   * Returns the first access policy version that included the current spec (`metadata.generation`) of
-   * `object`. If this spec has not been seen before, records and returns `version`.
+   * Returns the access policy version that a worker needs in order to enforce the current spec of the
+   * KvorumAccess `object`. The first call after each spec change stores `version` and returns it. Later calls
+   * return that stored version.
    *
    * @param version - The version of the latest compiled policy.
    */
@@ -89,13 +93,19 @@ export class PolicyVersionTracker {
 
 export interface AccessStatusInput {
   mode: AuthMode;
-  /** Why the object was rejected and grants nothing; '' if it is valid. */
+  /**
+   * The validation error of the KvorumAccess object, or '' if it is valid. An invalid object grants no
+   * permissions.
+   */
   problem: string;
   enforced: { text: string; isComplete: boolean };
   wallMs: number;
 }
 
-/** Builds the status of a KvorumAccess, preserving `lastTransitionTime` if its readiness is unchanged. */
+/**
+ * Builds the status of a KvorumAccess object. The `lastTransitionTime` of its `Ready` condition changes only
+ * if the status of that condition changes.
+ */
 export function buildAccessStatus(object: ApiObject, input: AccessStatusInput): AccessStatus {
   const observedGeneration = object.metadata?.generation ?? 0;
   const ready = { type: 'Ready', ...describeReadiness(nameOf(object), input), observedGeneration };

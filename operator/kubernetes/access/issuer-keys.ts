@@ -59,10 +59,13 @@ export class IssuerKeyFetcher {
   }
 
   /**
-   * Returns the cached signing keys of the token issuers, and starts fetching keys that are missing or stale.
+   * Returns the cached public keys for verifying client tokens, and starts a background fetch of any that are
+   * missing or stale.
    *
-   * @param before - The issuers and keys in the KvorumCluster status. They are used until the first fetch
-   *   succeeds, so that an issuer outage during operator startup does not lock out clients.
+   * @param claims - The OIDC identities in the access policy. Their issuers' keys are returned in addition to
+   *   the API server's.
+   * @param before - Fallback keys, saved in the KvorumCluster status. They are used until the first fetch
+   *   succeeds, so that clients can authenticate even if an issuer is down when the operator starts.
    */
   get(claims: readonly OidcClaim[], before: readonly TokenIssuer[]): IssuerKeySets {
     const names = new Set(['', ...claims.map(({ issuer }) => issuer)]);

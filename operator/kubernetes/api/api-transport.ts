@@ -43,7 +43,10 @@ export function mergePatchRequest(
   return { method: 'PATCH', path, query: { fieldManager, ...query }, body, contentType };
 }
 
-/** The result of a request. With `unanswered`, it is unknown whether the request took effect. */
+/**
+ * The result of a request to the Kubernetes API server: `done` for a 2xx status, `refused` for any other
+ * status, or `unanswered` if no response arrived. An unanswered request may still have taken effect.
+ */
 export type ApiResponse =
   | { type: 'done'; status: number; body: unknown }
   | { type: 'refused'; status: number; body: unknown }
@@ -106,7 +109,10 @@ export function describeApiFailure(response: ApiResponse): string {
   return `${response.status} ${message === '' ? reason : message}`.trim();
 }
 
-/** Returns whether the API server rejected the request and would reject a retry, too. */
+/**
+ * Returns whether a request to the API server failed in a way that a retry would not fix. This is the case
+ * for error statuses below 500, except 408, 409 and 429.
+ */
 export function isPermanentFailure(response: ApiResponse): boolean {
   return response.type === 'refused' && response.status < 500 && ![408, 409, 429].includes(response.status);
 }

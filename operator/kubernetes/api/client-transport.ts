@@ -16,8 +16,8 @@ import {
 
 const requestTimeoutMs = 10_000;
 /**
- * Server-side timeout of a watch, after which the caller resumes it. It must be shorter than the 30 seconds
- * after which the library aborts an idle watch.
+ * Time after which the API server is asked to close a watch, in seconds. The caller then reopens the watch.
+ * The value must be below 30, because the client library aborts a watch that is idle for 30 seconds.
  */
 const watchSeconds = 25;
 const metadataList = 'application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io';

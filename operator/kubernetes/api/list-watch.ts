@@ -68,7 +68,10 @@ export class ListWatch<T extends ApiObject> {
     void this.list();
   }
 
-  /** Marks the cache as not synced until the next list response arrives. */
+  /**
+   * Marks the cached objects as possibly stale: `synced` is false until the next list response arrives from
+   * the API server.
+   */
   invalidate(): void {
     this.synced = false;
   }
@@ -82,12 +85,13 @@ export class ListWatch<T extends ApiObject> {
   }
 
   /**
-   * Returns whether the cached objects were listed while the current version of their CRD was installed. If
-   * the CRD has changed since, lists them again. This is needed because a CRD change alters which fields the
-   * API server returns, but causes no watch event for the objects.
+   * Returns whether the cache was filled under the currently installed version of the objects' CRD. If the
+   * CRD has changed, starts to refill the cache. A refill is needed because a CRD change affects which fields
+   * the API server returns, but triggers no watch event for the objects.
    *
-   * @param versionAfter - Returns the CRD's `metadata.generation`, as read after the time `listedAt`. It
-   *   returns null if the generation is unknown, or if the CRD is outdated and removes spec fields.
+   * @param versionAfter - Receives the time at which the cache was filled, and returns the CRD's
+   *   `metadata.generation`. It returns null if the CRD is outdated or has not been read since that time;
+   *   this method then returns false.
    */
   isListedUnder(versionAfter: (listedAt: number) => number | null): boolean {
     const schemaVersion = this.synced ? versionAfter(this.listedAt) : null;

@@ -26,7 +26,8 @@ export interface KvorumBackup extends RequestMetadata {
   /** Name of the schedule that created the object; '' for a manual backup. */
   schedule: string;
   /**
-   * Whether Velero recreated this KvorumBackup object. If so, the backup that it requests has already run.
+   * Whether this KvorumBackup object was restored by Velero (a Kubernetes backup tool). Such an object looks
+   * like a new request, but its backup ran in the past and must not run again.
    */
   isFromVelero: boolean;
   status: BackupStatus;

@@ -55,14 +55,15 @@ const interrupted = 'The backup was interrupted by an operator restart or failov
 export class BackupReconciler {
   private readonly loop: ReconcileLoop<'kvorumbackups' | 'kvorumbackupschedules'>;
   /**
-   * Detects when the retention policy must be applied again. It contains the backup target and the latest
-   * successful backup, as JSON, from the last time that the policy was applied. It is '' if that attempt
-   * failed.
+   * The backup target and the UID of the latest successful backup, as JSON, as of the last run of the
+   * retention policy. The policy runs again when either value changes. After a failed run this is '', which
+   * forces a retry.
    */
   private listedState = '';
   /**
-   * The `BackupRunner` whose backup listing is pending, or null. A boolean would not suffice: if the
-   * controller is replaced, its runner never responds, and the new runner must start another listing.
+   * The `BackupRunner` that is currently listing the backups, or null if no listing is in progress. The
+   * runner is stored instead of a flag because it can be replaced when the controller restarts. The old
+   * runner then never responds, so the listing must be repeated with the new one.
    */
   private listingRunner: BackupRunner | null = null;
   private retryAt = -Infinity;

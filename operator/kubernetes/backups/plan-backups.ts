@@ -42,19 +42,23 @@ export function earliestDueBackupTime(schedule: KvorumBackupSchedule, wallMs: nu
   return suspended || next === null || next > wallMs ? null : next;
 }
 
-/** Returns the name of a scheduled KvorumBackup. It is deterministic, which prevents duplicates. */
+/**
+ * Returns the name of the KvorumBackup object for a schedule's run at `timeMs`: `<schedule>-<YYYYMMDDhhmm>`.
+ * The same run always gets the same name, so it cannot be created twice.
+ */
 export function scheduledBackupName({ name }: KvorumBackupSchedule, timeMs: number): string {
   return `${name}-${new Date(timeMs).toISOString().slice(0, 16).replace(/\D/g, '')}`;
 }
 
 /**
- * Returns the combined retention policy of a cluster's backup schedules, or null if none of them has
- * `retention`. The policy treats backups as follows:
+ * Merges the `retention` settings of a cluster's backup schedules into one policy. Returns null if no
+ * schedule has that setting. Under the merged policy:
  *
- * - A schedule's `retention` applies to the backups of that schedule, even if it is suspended or invalid.
- * - A backup with `retainUntil` is retained at least until that time.
- * - A backup with neither is retained for as long as its KvorumBackup object exists.
- * - All other backups fall under the union of the schedules' policies.
+ * - A scheduled backup follows its schedule's `retention`, even if the schedule is suspended or invalid.
+ * - A backup with `retainUntil` is kept at least until that time.
+ * - A backup to which neither setting applies is kept while its KvorumBackup object exists.
+ * - Any other backup, such as one without a KvorumBackup object, follows the union of all `retention`
+ *   settings.
  */
 export function retentionPolicy(
   schedules: readonly Pick<KvorumBackupSchedule, 'name' | 'retention'>[],

@@ -37,7 +37,10 @@ export const testedBackupAnnotation = 'kvorum.dev/backup';
 
 const scratch = '/scratch';
 const deadlineSeconds = 6 * 3_600;
-/** How long a finished Job stays available for inspection if no operator deletes it. */
+/**
+ * Seconds after which Kubernetes deletes a finished test restore Job, unless the Kvorum operator has deleted
+ * it earlier.
+ */
 const ttlSeconds = 86_400;
 /** Number of times that Kubernetes retries the Job if the test restore could not be run. */
 const backoffLimit = 2;
@@ -47,8 +50,8 @@ export interface TestedBackup {
   /** Name of the Job. */
   name: string;
   /**
-   * ID of the latest successful backup at the time when the Job was created. A failure is attributed to this
-   * backup if the Job does not report which backup it tested.
+   * ID of the backup that the test restore Job is expected to test: the latest successful backup when the Job
+   * was created. If the Job fails without reporting a backup ID, the failure is recorded for this backup.
    */
   backup: string;
   target: TargetSpec;

@@ -34,9 +34,12 @@ export interface TestRestoreReconcilerOptions extends ApiContext {
   warn: LogFunction;
 }
 
-/** Interval at which Jobs are polled. */
+/** Interval at which the state of the test restore Jobs is read from the API server, in milliseconds. */
 const pollMs = 10_000;
-/** Maximum delay before a failed test restore is retried. */
+/**
+ * Delay before a failed test restore is retried, in milliseconds. If the schedule's regular test interval is
+ * shorter, that interval is used instead.
+ */
 const retryMs = 86_400_000;
 const missingReport: TestRestoreReport = {
   ...{ backup: '', keys: 0, seconds: 0 },

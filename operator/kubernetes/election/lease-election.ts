@@ -24,7 +24,9 @@ import { formatMicroTime } from '../../timestamps.js';
 export interface LeaseElectionOptions extends ApiContext {
   name: string;
   labels: Record<string, string>;
-  /** Returns the owner reference of the Lease, or null if it has no owner. */
+  /**
+   * Returns the entry to put in the `ownerReferences` of the leader election Lease, or null to set no owner.
+   */
   owner: () => OwnerReference | null;
   identity: string;
   /** Resolves to true if there is evidence that the holder's process has exited. */
@@ -192,8 +194,9 @@ export class LeaseElection {
   }
 
   /**
-   * Rereads the Lease after a failed renewal. It was modified either by another holder or by one of this
-   * operator's own renewals whose response was lost.
+   * Rereads the Lease after a failed renewal, and steps down if this operator no longer holds it. A failed
+   * renewal alone does not prove that. It may have conflicted with an earlier renewal by this operator, which
+   * succeeded although its response was lost.
    */
   private async reread(problem: string): Promise<void> {
     const { identity } = this.options;

@@ -12,21 +12,25 @@ export interface LeaseHolderMonitorOptions extends ApiContext {
   watchProcess: ProcessExitWatcher;
   /** The port on which operators listen. */
   port: number;
-  /** Request timeout, and the retry interval while the holder's pod has no IP address. */
+  /**
+   * Timeout for reading the Lease holder's pod from the API server, in milliseconds. It is also the delay
+   * before the pod is read again if it has no IP address yet.
+   */
   retryMs: number;
 }
 
 export class LeaseHolderMonitor {
   /**
-   * The last Lease holder whose pod was found. A missing pod counts as deleted only if it was found before.
+   * Name of the last Lease holder whose pod was read successfully. A 404 for a holder's pod proves that the
+   * holder has exited only if that pod is known to have existed.
    */
   private seen = '';
 
   constructor(private readonly options: LeaseHolderMonitorOptions) {}
 
   /**
-   * Returns whether the pod status shows that the Lease holder has exited. After a crash, the kubelet reports
-   * within about a second that no container is running. After a forced deletion, the pod no longer exists.
+   * Returns whether the operator that holds the Lease has exited, according to its pod. That is the case if
+   * all of the pod's containers have terminated, or if the pod existed earlier and has been deleted.
    */
   async hasExited(holder: string): Promise<boolean> {
     const response = await this.pod(holder);

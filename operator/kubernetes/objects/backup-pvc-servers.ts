@@ -29,8 +29,9 @@ export function mountedBackupPvc(set: StatefulSet): string | null {
 }
 
 /**
- * Returns the servers (pods that expose a backup PVC to the workers) to apply. Each required server gets one
- * replica. A running server that is no longer required is scaled to zero.
+ * Returns the desired state of the backup PVC servers. Each server is a StatefulSet whose pod gives the
+ * workers network access to a PVC with backups. Servers in `wanted` get one pod. Other servers in `found`
+ * that are still running are scaled to zero.
  *
  * @param wanted - Maps the name of each required server to the name of its PVC.
  */

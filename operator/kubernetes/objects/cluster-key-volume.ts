@@ -15,8 +15,9 @@ export function clusterKeyMounts(cluster: string): PodMounts {
 }
 
 /**
- * Returns whether a worker pod requires its peers to authenticate with the cluster key. This is false only
- * for pods that release 0.2.0 created with plaintext peer connections, which a rolling upgrade replaces.
+ * Returns whether a worker pod accepts connections from other Kvorum processes only if they authenticate with
+ * the cluster key (a shared secret). Returns false only for pods that release 0.2.0 created with plaintext
+ * connections.
  */
 export function requiresClusterKey({ containers = [] }: PodSpec = {}): boolean {
   const names = containers.flatMap(({ env = [] }) => env.map(({ name }) => name));

@@ -127,8 +127,9 @@ function resolveIssuer({ name, kind, group }: { name: string; kind?: string; gro
 }
 
 /**
- * Applies the defaults of `spec.clients`. An invalid field gets its most restrictive value, because the
- * access policy is published even if the spec is invalid.
+ * Returns the client security settings in `spec.clients`, with defaults applied. An invalid field is replaced
+ * by its strictest value. This matters because the operator sends the access policy to the workers even while
+ * the spec is invalid.
  */
 function resolveClients({ fields: { clients = {} }, isInvalid }: ParsedFields<ClusterSpecFields>) {
   const { issuerRef: issuer, allowUnauthenticatedLoopback } = clients;
@@ -185,9 +186,9 @@ function validateSpec(spec: ClusterSpec): string[] {
 }
 
 /**
- * Adds a validation error if the spec requests fewer workers than the cluster's current replication factor.
- * This also applies if the spec sets no replication factor, so that scaling down never silently reduces the
- * number of replicas.
+ * Returns `cluster` with an added validation error if `spec.replicationFactor` is unset and `spec.workers` is
+ * below the replication factor currently in use. Without this check, a scale-down would silently reduce the
+ * number of replicas. `validateSpec` checks an explicitly set replication factor.
  *
  * @param ring - The current ring configuration, or null if it is unknown.
  */

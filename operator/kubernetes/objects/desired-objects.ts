@@ -63,8 +63,8 @@ export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
 /**
  * Returns the PodDisruptionBudget of the workers.
  *
- * @param maxUnavailable - Must be 0 while any partition is under-replicated. Kubernetes considers only pod
- *   readiness, so it would otherwise allow an unsafe eviction.
+ * @param maxUnavailable - The number of pods that may be evicted. Pass 0 while any partition is
+ *   under-replicated: all pods may be ready even then, so Kubernetes cannot tell that an eviction is unsafe.
  */
 export function desiredPodDisruptionBudget(cluster: KvorumCluster, maxUnavailable: 0 | 1): DesiredObject {
   const { workers: name } = clusterObjectNames(cluster.name);
@@ -84,7 +84,10 @@ export function volumeClaimSpec(storage: string, className: string) {
 
 export interface StatefulSetInput {
   replicas: number;
-  /** The storage size in the volume claim template, which is immutable in an existing StatefulSet. */
+  /**
+   * The storage size for the StatefulSet's volume claim template, such as `10Gi`. For an existing
+   * StatefulSet, pass its current value, because Kubernetes does not allow the template to change.
+   */
   volumeSize: string;
   volumeClass: string;
   /**
@@ -92,7 +95,10 @@ export interface StatefulSetInput {
    * for a new StatefulSet.
    */
   claimLabels?: Record<string, string | undefined> | undefined;
-  /** The backup to restore from; null once the cluster has been created. */
+  /**
+   * The backup from which a new cluster gets its initial data. Null if the cluster starts empty or has
+   * already been created.
+   */
   restore: RestoreSource | null;
 }
 

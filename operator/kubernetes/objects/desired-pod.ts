@@ -36,7 +36,10 @@ const userId = 1000;
  */
 const gracePeriodSeconds = 40;
 const shutdownDelaySeconds = 5;
-/** How long a pod stays bound to an unreachable node. The Kubernetes default is 300 seconds. */
+/**
+ * Seconds after which Kubernetes evicts a worker pod from a node that is unreachable or not ready
+ * (`tolerationSeconds`). The Kubernetes default is 300.
+ */
 const nodeLossSeconds = 30;
 /** Security context of the pods that the operator creates. It meets the restricted Pod Security Standard. */
 export const podSecurityContext = {
@@ -62,7 +65,8 @@ const scrapeAnnotations = {
 /**
  * Returns the pod template of the workers.
  *
- * @param restore - The backup that the pods must be able to read; null once the cluster has been created.
+ * @param restore - The backup from which a new cluster gets its initial data. The pods mount the Secrets
+ *   needed to read it. Null if the cluster starts empty or has already been created.
  */
 export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null): Json<V1PodTemplateSpec> {
   const { spec, name } = cluster;
@@ -94,9 +98,11 @@ export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null
 }
 
 /**
- * Returns the worker's mounts for the Secret with the backup decryption key. The Secret is required while a
- * new cluster is restored from an encrypted backup. Otherwise only KvorumRestore objects need it, so it is
- * optional and can be created and deleted without restarting pods.
+ * Returns the volume and mount that give a worker the key for decrypting backups.
+ *
+ * While a new cluster is being restored from an encrypted backup, the Secret with the key must exist. At
+ * other times, the key is needed only while a KvorumRestore runs. The Secret is then mounted as optional, so
+ * that users can create and delete it without restarting the pods.
  */
 function workerDecryptionMounts({ name, spec }: KvorumCluster, restore: RestoreSource | null): PodMounts {
   const secret = restore?.identitySecret ?? '';
@@ -106,10 +112,11 @@ function workerDecryptionMounts({ name, spec }: KvorumCluster, restore: RestoreS
 }
 
 /**
- * Returns the scheduling fields of a worker pod, which spread the pods across nodes and zones where possible.
+ * Returns the scheduling fields of a worker pod. Where possible, a topology spread constraint spreads the
+ * pods across nodes, and pod anti-affinity spreads them across zones.
  *
- * Zones use pod anti-affinity instead of a topology spread constraint. On nodes without a zone label, a zone
- * constraint would make the scheduler ignore the per-node constraint as well.
+ * A second spread constraint for zones would be harmful. If the nodes have no zone label, the scheduler would
+ * ignore both constraints.
  */
 function placement(name: string, { pod }: ClusterSpec): Json<V1PodSpec> {
   const labelSelector = { matchLabels: workerSelector(name) };

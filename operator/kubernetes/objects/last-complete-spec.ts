@@ -1,16 +1,16 @@
 /**
- * Detects when an outdated CRD has pruned (removed) spec fields of a KvorumCluster, and restores them from a
- * saved copy of the last complete spec.
+ * Protects the spec of a KvorumCluster against a CRD downgrade, by keeping a copy of the spec in a ConfigMap
+ * (`record` in this module).
  *
- * While an older CRD is installed, the API server omits newer fields from every response, and any write
- * removes them permanently. Neither changes `metadata.generation`. To distinguish pruning from a user's edit,
- * the operator writes a schema marker: the status field `status.schema.revisionN`, which only CRDs of
- * revision N or later define. A CRD that prunes spec fields also prunes the marker, so an object that has the
- * marker is complete.
+ * With an older CRD, the API server omits newer fields from its responses, and any write deletes them
+ * permanently. This is called pruning. It looks the same as a user removing the fields.
  *
- * The saved copy (`record` in this module) supplies the fields that an object without the marker lacks. Users
- * who cannot write the KvorumCluster may be able to write the copy's ConfigMap. For an object with the
- * marker, the copy therefore adds fields only if `status.schema.pruned` confirms that some were lost.
+ * To tell the two apart, the operator writes a marker field, `status.schema.revisionN`, which only CRDs of
+ * revision N or later define. An older CRD prunes the marker too. If the marker is missing, the missing spec
+ * fields are therefore taken from the copy.
+ *
+ * If the marker is present, the copy is used only if `status.schema.pruned` records an earlier loss of
+ * fields. Otherwise, a user who can write only the ConfigMap could inject spec fields.
  */
 import { uidOf, type ApiObject } from '../api/api-objects.js';
 import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
@@ -25,8 +25,9 @@ export interface LastCompleteSpec {
   revision: number;
   spec: UntrustedObject;
   /**
-   * Spec values that an outdated CRD removed, by path, such as `backup.target`. They stay in effect until the
-   * spec sets them again.
+   * The last known values of the spec fields that an outdated CRD removed from the KvorumCluster. The keys
+   * are field paths, such as `backup.target`. The operator keeps using each value until the field appears in
+   * the spec again.
    */
   retained: UntrustedObject;
 }
@@ -40,8 +41,8 @@ export const emptyLastCompleteSpec: LastCompleteSpec = {
 };
 
 /**
- * Optional spec fields that are never filled in from the saved spec, even if an outdated CRD may have removed
- * them.
+ * Paths of the spec fields whose absence is always treated as intentional. Other missing fields are restored
+ * from the operator's saved copy of the spec if an outdated CRD may have removed them.
  */
 const neverRetained = new Set([
   // This field authorizes an unsafe operation.
@@ -54,11 +55,12 @@ const neverRetained = new Set([
 ]);
 
 /**
- * Builds `status.schema` of a KvorumCluster, which has two fields:
+ * Builds `status.schema` of a KvorumCluster, with which the operator detects that an outdated CRD has removed
+ * spec fields. It has two fields:
  *
- * - `revisionN` is the schema marker. A CRD older than `revision` removes it, which reveals that spec fields
- *   may have been removed too.
- * - `pruned` is true while removed spec fields are being filled in from `record`, the saved copy of the spec.
+ * - `revisionN`, where N is `revision`, is always true. Older CRDs do not define it, so it disappears when
+ *   one is installed.
+ * - `pruned` is true while the operator takes removed spec fields from its saved copy of the spec (`record`).
  */
 export function buildSchemaStatusField(revision: number, record: LastCompleteSpec) {
   return { schema: { [`revision${revision}`]: true, pruned: Object.keys(record.retained).length > 0 } };
@@ -73,8 +75,9 @@ function statusOf(object: ApiObject): UntrustedObject {
 }
 
 /**
- * Returns the spec fields that an outdated CRD may have removed from `object`. The result maps each field's
- * path to its value in the saved spec `record`.
+ * Returns the spec fields that are missing from the KvorumCluster `object`, possibly because an outdated CRD
+ * removed them. The result maps each field's path to its last known value, which comes from `record`, the
+ * operator's saved copy of the spec.
  */
 function possiblyPruned(record: LastCompleteSpec, object: ApiObject, revision: number): UntrustedObject {
   const { schema, observedGeneration } = statusOf(object);
@@ -131,8 +134,9 @@ function specOf(object: ApiObject): UntrustedObject {
 }
 
 /**
- * Returns the fields that the saved spec `complete` has and `spec` lacks, by path. Only the top two levels
- * are compared, because deeper fields can be mutually exclusive, such as `s3` and `persistentVolumeClaim`.
+ * Returns the fields that are in `complete` (a saved copy of the spec) but missing from `spec`, as a map from
+ * path to value. Only paths up to two levels deep, such as `backup.target`, are compared. Deeper fields can
+ * be alternatives, such as `s3` and `persistentVolumeClaim`, so restoring one could conflict with the other.
  */
 function missingFields(complete: UntrustedObject, spec: UntrustedObject): UntrustedObject {
   const candidates = Object.entries(complete).flatMap(([name, value]) => {
@@ -144,8 +148,8 @@ function missingFields(complete: UntrustedObject, spec: UntrustedObject): Untrus
 }
 
 /**
- * Returns whether `spec` lacks the field at `path` although it has that field's parent object. Always false
- * for the fields in `neverRetained`.
+ * Returns whether the field at `path`, such as `backup.target`, is missing from a KvorumCluster spec. Returns
+ * false if the parent object (here `backup`) is missing too, or if the path is listed in `neverRetained`.
  */
 function isMissing(spec: UntrustedObject, path: string): boolean {
   if (neverRetained.has(path) || !/^[a-zA-Z]\w*(\.\w+)?$/.test(path)) return false;

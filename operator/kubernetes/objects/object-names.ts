@@ -3,9 +3,9 @@
 export type ObjectNames = ReturnType<typeof clusterObjectNames>;
 
 /**
- * Annotations that keep authentication and TLS enabled after a rollback to release 0.2.0. The operator of
- * that release enables both by default only if the ring's ConfigMap or the worker pods have these
- * annotations. The current operator writes them but never reads them.
+ * Annotations that keep authentication and TLS enabled if Kvorum is rolled back to release 0.2.0. That
+ * release enables them by default only if it finds these annotations on the worker pods or on the ring
+ * ConfigMap. The current release writes the annotations only for this purpose.
  */
 export const secureDefaultsAnnotations = { 'kvorum.dev/begun-closed': 'true' } as const;
 /**
@@ -46,9 +46,15 @@ export function clusterObjectNames(cluster: string) {
     ca: `${cluster}-ca`,
     /** The StatefulSet and Service that expose the backup PVC to the workers. */
     backups: `${cluster}-backups`,
-    /** The StatefulSet and Service that expose the PVC in `spec.restore`, unless it is the backup PVC. */
+    /**
+     * The StatefulSet and Service through which workers read the PVC named in `spec.restore`. They are not
+     * needed if `spec.backup` names the same PVC.
+     */
     restored: `${cluster}-restored`,
-    /** The Secret with the decryption key for backups. It is needed only during key restores. */
+    /**
+     * The Secret with the private key that decrypts backups. It is needed only while a KvorumRestore copies
+     * data from a backup into the running cluster.
+     */
     backupIdentity: `${cluster}-backup-identity`,
   };
 }

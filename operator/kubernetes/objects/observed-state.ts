@@ -1,5 +1,6 @@
 /**
- * The planner's input: the cluster's Kubernetes objects from the watch caches, and the controller's state.
+ * The observed state of a cluster, from which the operator plans each reconciliation. It consists of the
+ * cached Kubernetes objects and the controller's information about workers and partitions.
  */
 import {
   emptyPartitionCounts,
@@ -34,7 +35,10 @@ export interface ObservedController {
   ring: RingRecord | null;
   /** Whether the ring configuration is known not to exist, as opposed to not having been loaded yet. */
   isRingAbsent: boolean;
-  /** Whether the controller has had enough time to receive a heartbeat from every running worker. */
+  /**
+   * Whether the controller has been running long enough to have received a heartbeat from every live worker.
+   * Until then, a missing heartbeat does not mean that a worker is down.
+   */
   settled: boolean;
   /** Why the controller has halted and needs an administrator; '' if it is running. */
   haltReason: string;
@@ -70,7 +74,10 @@ export interface ObservedState {
   wallMs: number;
 }
 
-/** Identifies the pod selected for a restart. It is stored in an annotation so that all operators see it. */
+/**
+ * Identifies the worker pod that a rolling restart is currently replacing. It is stored in an annotation on
+ * the StatefulSet, so that all operator replicas agree on the same pod.
+ */
 export interface PodRestartTarget {
   pod: string;
   uid: string;
@@ -122,8 +129,8 @@ export interface ObservedCluster {
    */
   revisionKnown: boolean;
   /**
-   * Whether the controller reports all replicas of every partition as in sync. It is briefly false after a
-   * planned change, such as a primary handover.
+   * Whether every partition has all of its replicas, and all of them are in sync. This is briefly false even
+   * after a routine change, such as moving a partition's primary role to another worker.
    */
   fullyReplicated: boolean;
 }
@@ -164,9 +171,9 @@ export function observeCluster(observation: ObservedState): ObservedCluster {
 }
 
 /**
- * Returns the number of partitions in each health state, as reported to users. A partition that is briefly
- * out of sync after a planned change, such as a primary handover, counts as fully replicated because it has
- * lost no replica.
+ * Returns the number of partitions in each health state, for display to users. After a routine change of
+ * primary, a partition's replicas are briefly out of sync (`settling`). Such partitions are counted as fully
+ * replicated, because no replica has been lost.
  */
 export function reportedPartitionCounts(controller: ObservedController | null): PartitionCounts {
   const counts = controller?.status.partitions ?? emptyPartitionCounts;

@@ -4,7 +4,7 @@ import type { ObservedWorker } from './observed-state.js';
 
 /** Container waiting reasons that are part of a normal startup. */
 const startupReasons = new Set(['ContainerCreating', 'PodInitializing']);
-/** How long a pod may be unready before it is considered broken. */
+/** How long a worker pod may stay not ready before the operator reports it as failing, in milliseconds. */
 const graceMs = 120_000;
 
 /** Returns why a worker's pod is broken, or '' if it is ready or may still become ready. */

@@ -1,7 +1,7 @@
 /**
- * Resolves `spec.restore`: the backup from which a new cluster is restored, and the resources that worker pods
- * need to read it. Pods reference these only until the cluster has been created. Afterwards the PVC and the
- * Secrets may be deleted, and the field may remain in the spec.
+ * Interprets `spec.restore` of a KvorumCluster, which names the backup that provides a new cluster's initial
+ * data. Determines the PVC and Secrets that the workers need to read that backup. They are used only while
+ * the cluster is being created. Afterwards they can be deleted, even if `spec.restore` remains set.
  */
 import { formatRestoreSpec } from '../../../core/backup/restore-spec.js';
 import type { ApiObject, PodSpec } from '../api/api-objects.js';
@@ -43,8 +43,8 @@ export function toRestoreSource(spec: ClusterSpecFields, cluster: string): Resto
 }
 
 /**
- * Returns the validation errors in `spec.restore`. They only block the creation of a cluster: the field has
- * no effect afterwards, so it must not block an existing cluster.
+ * Returns the validation errors in `spec.restore` of a KvorumCluster. That field is used only when the
+ * cluster is first created, so callers must ignore these errors for an existing cluster.
  */
 export function validateRestoreField(object: ApiObject): string[] {
   const { restore } = withCurrentFieldNames('kvorumclusters', object).spec;

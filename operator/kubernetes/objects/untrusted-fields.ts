@@ -18,8 +18,9 @@ export function asArray(value: unknown): unknown[] {
 }
 
 /**
- * Returns a copy in which values below `depth` levels are replaced by null. Schemaless fields accept nesting
- * that overflows the stack of `JSON.stringify`.
+ * Returns a copy of a JSON value in which objects and arrays nested more than `depth` levels deep are
+ * replaced by null. Custom resource fields without a schema can be nested so deeply that `JSON.stringify`
+ * would overflow the stack.
  */
 export function truncateNesting(value: unknown, depth = 32): unknown {
   if (typeof value !== 'object' || value === null) return value;

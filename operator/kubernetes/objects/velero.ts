@@ -1,9 +1,11 @@
 /**
- * Velero integration: excludes objects from Velero backups, and detects objects that Velero has restored.
+ * Integration with Velero, a Kubernetes backup tool. Excludes objects from Velero backups, and detects
+ * objects that Velero has restored.
  *
- * The ring records which disks store which replicas, and only its latest version is valid. An old ring with
- * empty disks, or old disks with a new ring, results in lost quorum or stale data. These objects are
- * therefore recreated from the KvorumCluster, and the data is restored from a Kvorum backup.
+ * The workers' volumes and the ring configuration (which records the disks that store each replica) must
+ * match. Restoring an old version of either one causes lost quorum or stale data, so both are excluded. After
+ * a disaster, the operator recreates them from the KvorumCluster, and the data is restored from a Kvorum
+ * backup.
  */
 import type { ApiObject } from '../api/api-objects.js';
 import { commonLabels } from './object-names.js';

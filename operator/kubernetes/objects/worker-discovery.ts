@@ -9,7 +9,10 @@ import { clientPort, peerPort, workerName } from './object-names.js';
 import type { ObservedCluster, ObservedState } from './observed-state.js';
 import { replicationFactorOf } from './cluster-spec.js';
 
-/** The desired state of a worker: stay, restart or be removed. */
+/**
+ * Tells the controller whether a worker should keep running, is about to be restarted, or is to be removed
+ * from the cluster.
+ */
 export type DesiredWorkerState = ExpectedWorker['desiredState'];
 
 /** Returns the expected workers with the ordinals from 0 to `count - 1`. */
@@ -36,9 +39,11 @@ export function listExpectedWorkers(
 }
 
 /**
- * Returns a function that maps a pod to its failure domain, or to null if it is not scheduled yet. The domain
- * is the node's zone if there are at least as many zones as replicas. Otherwise it is the node, because two
- * replicas on one node would be worse than two in one zone.
+ * Returns a function that gives the failure domain of a worker pod, or null if the pod is not scheduled yet.
+ * A partition's replicas are spread across failure domains.
+ *
+ * The domain is the pod's zone if there are enough zones to give each replica its own. Otherwise the domain
+ * is the pod's node, so that replicas that must share a zone still avoid sharing a node.
  */
 function createZoneResolver({ zones, cluster, controller }: ObservedState) {
   const distinct = new Set([...(zones?.values() ?? [])].filter((zone) => zone !== ''));

@@ -1,6 +1,7 @@
 /**
- * Plans the backup volume servers: one for the backup target, and one for a restore source until the restore
- * is complete.
+ * Plans the server pods that give the workers network access to PVCs with backups. One server is needed if
+ * `spec.backup` names a PVC. Another is needed temporarily while a new cluster is restored from a different
+ * PVC.
  */
 import { desiredPvcServerObjects, requiredPvcServers } from '../objects/backup-pvc-servers.js';
 import type { DesiredObject } from '../objects/desired-objects.js';

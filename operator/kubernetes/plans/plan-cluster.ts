@@ -82,11 +82,13 @@ export function planCluster(observation: ObservedState): ClusterPlan {
 }
 
 /**
- * Returns the workers' PodDisruptionBudget to apply, if any. The budget allows one eviction while all
- * partitions are fully replicated and none otherwise, which makes node drains wait.
+ * Returns the workers' PodDisruptionBudget to apply, or an empty list to leave it unchanged. The budget
+ * allows one eviction while all partitions are fully replicated. Otherwise it allows none, so that node
+ * drains wait for the cluster to recover.
  *
- * @param frozen - Whether other changes are withheld, for example by `spec.paused`. An existing budget is
- *   still updated, so that evictions do not stay blocked after the cluster has recovered.
+ * @param frozen - True if the operator is not applying the spec, for example because of `spec.paused`. The
+ *   budget of an existing cluster is updated even then; otherwise it could keep blocking evictions after a
+ *   recovery.
  */
 function planDisruptionBudget(observation: ObservedState, frozen: boolean): DesiredObject[] {
   const { cluster, controller, statefulSet } = observation;
@@ -98,8 +100,9 @@ function planDisruptionBudget(observation: ObservedState, frozen: boolean): Desi
 }
 
 /**
- * Returns the highest ordinal of any worker pod, plus one. Terminating pods count too: such a worker receives
- * client requests until it exits, and needs its connections to the other workers to serve them.
+ * Returns the number of worker ordinals in use: the highest ordinal of any worker pod, plus one. Terminating
+ * pods are included, because their workers serve clients until they exit and must stay connected to the other
+ * workers.
  */
 function podCount({ pods }: ObservedState, { names }: ObservedCluster): number {
   return Math.max(0, ...pods.map((pod) => (parsePodOrdinal(names, nameOf(pod)) ?? -1) + 1));
@@ -119,9 +122,10 @@ function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredO
 }
 
 /**
- * Returns the backup source from `spec.restore` if the worker pods need access to it, and otherwise null.
- * They need it only until the ring configuration exists. While the operator does not know whether it exists,
- * the pods keep their current access, because any change to the pod template restarts all of them.
+ * Returns the backup named in `spec.restore` if the worker pods should be configured to read it, and
+ * otherwise null. The pods need the backup only until the cluster has been created, that is, until its ring
+ * configuration exists. If the operator does not know yet whether the ring exists, it keeps the pods' current
+ * configuration, to avoid a needless restart.
  */
 export function planRestoreSourceAccess(observation: ObservedState): RestoreSource | null {
   const { cluster, statefulSet, controller } = observation;

@@ -1,8 +1,8 @@
 /**
- * Plans the replacement of local volumes whose node has been removed from the Kubernetes cluster. Such a disk
- * never returns, but a pod that is bound to it stays unschedulable. The pod gets a new volume, and its
- * replicas are rebuilt from the other workers. This is done only if every partition has a quorum without the
- * old volume.
+ * Plans the replacement of node-local volumes whose node has been deleted from Kubernetes. A worker pod that
+ * is bound to such a volume can never be scheduled again. The operator gives the pod a new, empty volume, and
+ * the worker's data is copied from the other workers. A volume is replaced only if every partition still has
+ * a quorum without it.
  */
 import { nameOf, uidOf, type NodeSelectorTerm, type Volume, type VolumeClaim } from '../api/api-objects.js';
 import { workerPvcName } from '../objects/object-names.js';
@@ -17,8 +17,9 @@ export interface LostVolume {
 }
 
 /**
- * The PVC annotation in which the scheduler records the node for which the volume was provisioned. PVCs of
- * network disks have it too, so the PersistentVolume's node affinity is also checked before a PVC is deleted.
+ * The PVC annotation that names the node for which the scheduler provisioned the volume. It does not prove
+ * that the volume is local to that node, because network volumes have it too. The operator therefore also
+ * checks the PersistentVolume's node affinity before it deletes a PVC.
  */
 const nodeAnnotation = 'volume.kubernetes.io/selected-node';
 const graceMs = 15_000;

@@ -22,7 +22,11 @@ import {
   type ObservedWorker,
 } from '../objects/observed-state.js';
 
-/** A write that advances a rolling restart: selecting or deselecting the pod to restart, or deleting a pod. */
+/**
+ * One Kubernetes API write in a rolling restart of the workers. `select` records the next pod to restart in
+ * an annotation on the StatefulSet, and `deselect` clears that annotation. `deletePod` deletes a pod so that
+ * it is recreated.
+ */
 export type RolloutStep =
   | { type: 'select' | 'deselect'; target: PodRestartTarget }
   | { type: 'deletePod'; id: WorkerId; uid: string; resourceVersion: string; reason: string };
@@ -34,7 +38,10 @@ export interface RolloutPlan {
   shouldHandOver: boolean;
   steps: RolloutStep[];
   outdated: WorkerId[];
-  /** The condition that the rollout is waiting for, as a message fragment; '' if there is nothing to do. */
+  /**
+   * Text for the cluster status that describes what the rolling restart is waiting for, such as `the pod
+   * kv-worker-1 to be recreated`. It is '' if no restart is needed.
+   */
   waitingFor: string;
   /** Whether a new pod is broken, which stalls the rollout until an administrator intervenes. */
   stuck: boolean;
@@ -70,7 +77,10 @@ export function planRollout(
   return plan;
 }
 
-/** Returns the workers whose pods the StatefulSet currently requests. */
+/**
+ * Returns the workers whose pod ordinal is below the StatefulSet's current `spec.replicas`. This excludes
+ * workers that a scale-down has removed.
+ */
 function membersOf({ workers, currentReplicas }: ObservedCluster): ObservedWorker[] {
   return workers.filter(({ ordinal }) => ordinal < currentReplicas);
 }

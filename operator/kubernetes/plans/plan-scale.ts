@@ -12,7 +12,8 @@ export interface ScalePlan {
   wanted: number;
   replicas: number;
   /**
-   * Whether this is a scale-down. If so, the ring configuration must be reloaded before the plan is applied.
+   * Whether the plan reduces the StatefulSet's `spec.replicas`. Before applying such a plan, the operator
+   * rereads the ring configuration to confirm that the removed workers store no data.
    */
   shrinks: boolean;
   /** The workers to drain. */
@@ -37,8 +38,8 @@ export function planScale(observation: ObservedState, view: ObservedCluster): Sc
 }
 
 /**
- * Returns the highest ordinal of any existing worker PVC, plus one. That many workers are needed to mount all
- * volumes of a previous installation.
+ * Returns the number of workers needed to mount all existing worker PVCs: the highest ordinal in their names,
+ * plus one. It is used when a cluster is reinstalled on the volumes of a previous installation.
  */
 function volumeCount({ claims }: ObservedState, { names }: ObservedCluster): number {
   const ordinals = claims.map((claim) => {

@@ -11,8 +11,9 @@ import { asObject, truncateNesting } from '../objects/untrusted-fields.js';
 import type { ClusterStatusFields } from '../schemas/cluster.js';
 
 /**
- * The partition counts in `status.partitions` of a KvorumCluster. Counts that the CRD does not define are
- * omitted: the API server would drop them, and the operator would then rewrite the status endlessly.
+ * The number of partitions in each health state, as written to `status.partitions` of a KvorumCluster. It
+ * omits the counts that the CRD does not define. The API server would drop those, so the stored status would
+ * never match the desired one and would be rewritten endlessly.
  */
 type ReportedCounts = Omit<PartitionCounts, 'settling' | 'lowReplicationFactor'>;
 

@@ -136,9 +136,9 @@ function describeLowReplication({ replicationFactor }: RingRecord): string {
 }
 
 /**
- * Returns whether a worker is still joining the cluster, which implies that it stores no replicas. An
- * unreachable worker also counts if it has a pod that is neither broken nor terminating, because a recreated
- * pod is reported as unreachable until its first heartbeat.
+ * Returns whether a worker is new and still starting up. Such a worker stores no replicas yet, and has not
+ * failed. Being unreachable does not count as failure while the worker has a pod that is neither failing nor
+ * terminating, because a recreated pod is reported as unreachable until its first heartbeat.
  */
 function isJoining(view: ObservedWorker, wallMs: number): boolean {
   const { hasReplicas, worker, pod, terminating } = view;
@@ -149,7 +149,8 @@ function isJoining(view: ObservedWorker, wallMs: number): boolean {
 }
 
 /**
- * Builds the status phase for a cluster in which no operation, such as scaling or an upgrade, is progressing.
+ * Builds the phase, reason and message for a KvorumCluster status, with `isProgressing` set to false. Use it
+ * when no operation, such as scaling or an upgrade, is making progress.
  */
 function steadyPhase(phase: string, message: string, reason = phase): PhaseText {
   return { phase, reason, message, isProgressing: false };
@@ -273,7 +274,8 @@ function securedCondition({ cluster, pods, keyProblem, certificateProblem }: Obs
 }
 
 /**
- * Returns the `BackupHealthy` condition. Serving does not depend on backups, so it never affects `Degraded`.
+ * Returns the `BackupHealthy` condition of a KvorumCluster. Backup problems do not also set the `Degraded`
+ * condition, because the cluster can serve clients without backups.
  */
 function backupCondition({ cluster, backup: { state, message } }: ObservedState): ConditionState {
   if (cluster.spec.backup.target === null)

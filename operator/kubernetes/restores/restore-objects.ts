@@ -25,7 +25,8 @@ export interface KvorumRestore extends RequestMetadata, Omit<KeyRestoreRequest, 
   /** ID of the cluster that the backup was taken from; '' for this cluster. */
   sourceCluster: string;
   /**
-   * Whether Velero recreated this KvorumRestore object. If so, the restore that it requests has already run.
+   * Whether this KvorumRestore object was recreated by Velero (a Kubernetes backup tool). Such an object
+   * looks like a new request, but its restore ran in the past and must not run again.
    */
   isFromVelero: boolean;
   /** Why the spec is invalid; '' if it is valid. */
@@ -70,7 +71,10 @@ export function oldestUnfinishedRestore(restores: readonly KvorumRestore[]): Kvo
   return open.sort(compareByCreationTime)[0] ?? null;
 }
 
-/** Parses the progress that a previous operator recorded in the status. */
+/**
+ * Reads the progress of a restore from the status of its KvorumRestore object, so that the restore can resume
+ * after an operator restart or failover.
+ */
 export function parseRestoreProgress({ status }: KvorumRestore): KeyRestoreProgress {
   const [done = 0, partitions = 0] = (status.progress ?? '').split('/').map(Number);
   const instantMs = Date.parse(status.recoveryPoint ?? '');
@@ -118,8 +122,8 @@ export function buildRestoreStatus(
 }
 
 /**
- * Returns the text of the completion event. It omits key names, which readers of events may not be allowed to
- * see.
+ * Returns the message of the Kubernetes Event that reports a finished restore. The message contains key
+ * counts but no key names, because a user who can read Events may not be allowed to see the keys.
  */
 export function restoreEventMessage({ isDryRun }: KvorumRestore, { counts }: KeyRestoreProgress): string {
   const texts = formatRestoreSummary(counts, { changed: [], kept: [] }, isDryRun);
@@ -130,7 +134,10 @@ function describeNoMatch(prefix: string): string {
   return `The backup has no keys with the prefix ${JSON.stringify(prefix)}. Select an earlier recovery point with spec.targetTime.`;
 }
 
-/** Returns the status of a restore that cannot be started. It is terminal: retrying requires a new object. */
+/**
+ * Returns the `Failed` status for a KvorumRestore that cannot be started. The status is final: to retry, the
+ * user must create a new KvorumRestore.
+ */
 export function rejectedRestoreStatus(
   { status }: KvorumRestore,
   message: string,

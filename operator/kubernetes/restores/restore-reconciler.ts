@@ -33,7 +33,10 @@ const noTarget = 'The KvorumCluster has no backup target: set spec.backup.target
 
 export class RestoreReconciler {
   private readonly loop: ReconcileLoop<'kvorumrestores'>;
-  /** UIDs of restores whose final status was written. Prevents a rerun while the watch cache lags. */
+  /**
+   * UIDs of the KvorumRestore objects whose final status this operator has written. The Kubernetes watch
+   * cache may still show their old status, so this set keeps them from being run again.
+   */
   private readonly written = new Set<string>();
 
   constructor(private readonly options: RestoreReconcilerOptions) {

@@ -1,6 +1,7 @@
 /**
- * A `RingStore` that persists the ring in a ConfigMap. The revision is the ConfigMap's resourceVersion, and
- * compare-and-swap is an update that is conditional on it. Reads always go to the API server.
+ * Stores the ring configuration (the assignment of partitions to workers) in a Kubernetes ConfigMap. Updates
+ * use compare-and-swap on the ConfigMap's `resourceVersion`. Reads always go to the API server, never to a
+ * cache.
  */
 import type { RingMetadata } from '../../../core/ring/ring-metadata.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
@@ -87,8 +88,8 @@ export class ConfigMapRingStore implements RingStore {
   }
 
   /**
-   * Takes ownership of a previous installation's ConfigMap, so that it is not garbage-collected with its old
-   * owner.
+   * Makes the current KvorumCluster the owner of a ring ConfigMap that a previous installation left behind.
+   * Otherwise, Kubernetes would garbage-collect the ConfigMap together with the previous owner.
    */
   private async adopt(ring: DecodedRing, revision: RingRevision): Promise<RingLoadOutcome> {
     const response = await this.write(revision, ring);

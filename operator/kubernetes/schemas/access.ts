@@ -1,6 +1,6 @@
 /**
- * Schema of the status of a KvorumAccess. The schema of its spec is in `platform/access`, because workers use
- * it too.
+ * Schema of the `status` of the KvorumAccess custom resource, which grants permissions to clients. The schema
+ * of the `spec` is in `platform/access`, because the workers also use it.
  */
 import { z } from 'zod';
 import { conditions, observedGenerationSchema } from './fields.js';

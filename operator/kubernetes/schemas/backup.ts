@@ -23,7 +23,7 @@ const immutable = (kind: string): [string, string] => [
   `the spec of a ${kind} cannot be changed; create a new object`,
 ];
 
-/** The status fields of both backups and restores. */
+/** Schemas of the status fields that the KvorumBackup and KvorumRestore resources have in common. */
 const operationStatus = {
   phase: z.string().describe('The current stage or, once completedAt is set, the outcome.'),
   message: z.string().describe('Details of the result, or why the operation is waiting or has failed.'),

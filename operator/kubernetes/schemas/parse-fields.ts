@@ -11,7 +11,10 @@ export interface ParsedFields<T> {
   fields: T;
   /** One message per invalid field, starting with its path. */
   problems: string[];
-  /** Returns whether the field at `path`, a field within it or one of its parents is invalid. */
+  /**
+   * Returns whether the field at `path` is affected by a validation error. The error may be in the field
+   * itself, in a nested field or in a parent field.
+   */
   isInvalid: (path: string) => boolean;
 }
 
@@ -45,9 +48,11 @@ export function parseValidFields<T>(schema: z.ZodType<T>, value: unknown): Parse
 }
 
 /**
- * Marks an invalid field for removal by replacing its value with the `removed` symbol. If the field at the
- * given path does not exist, marks its closest existing ancestor instead. Returns false if `parent` does not
- * contain even the first segment of the path.
+ * Marks an invalid field of `parent` for removal, by replacing its value with the `removed` symbol. The
+ * second argument is the path of the field. If the field does not exist, the deepest existing field on that
+ * path is marked instead.
+ *
+ * @returns Whether a field is now marked.
  */
 function remove(parent: UntrustedObject, [step, ...rest]: readonly PropertyKey[]): boolean {
   const name = String(step);
@@ -60,7 +65,10 @@ function remove(parent: UntrustedObject, [step, ...rest]: readonly PropertyKey[]
   return true;
 }
 
-/** Returns a copy without the removed values, and without null fields, which Kubernetes treats as unset. */
+/**
+ * Returns a deep copy of `value` without the fields and array items that were marked as invalid with the
+ * `removed` symbol. Null fields are also omitted, because Kubernetes treats them as unset.
+ */
 function compact(value: unknown): unknown {
   if (Array.isArray(value)) return value.filter((item) => item !== removed).map(compact);
   if (!isJsonObject(value)) return value;

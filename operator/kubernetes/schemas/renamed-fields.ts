@@ -1,9 +1,9 @@
 /**
- * The resource fields and values that were renamed after release 0.2.0.
+ * Backward compatibility for the custom resource fields and enum values that were renamed after release
+ * 0.2.0. The CRDs, the operator and the Helm chart accept both the old and the new names.
  *
- * The CRDs define both names, so the API server prunes neither, and the operator reads both. The chart
- * accepts both as Helm values. A renamed field must have no default in the CRD, because the API server would
- * add it to existing objects and thereby override the previous name.
+ * A field's new name must have no default in the CRD. The API server would add that default to existing
+ * objects, where it would override the value that the user set under the old name.
  */
 import { asObject, truncateNesting, type UntrustedObject } from '../objects/untrusted-fields.js';
 
@@ -11,11 +11,15 @@ interface Rename {
   /** The path of the field, using current names. A parent must be listed before its children. */
   path: string;
   previous: string;
-  /** The previous spelling of enum values, by current value. */
+  /**
+   * Maps each renamed enum value of the field from its current name to its old name, such as `{ skip: 'keep'
+   * }`.
+   */
   values?: Record<string, string>;
   /**
-   * Whether the field had a default in the CRD before it was renamed. If so, all existing objects contain the
-   * old name, and the CRD must accept objects that set both names.
+   * Whether the old CRD defined a default for this field. If so, the API server has added the field under its
+   * old name to every existing object. The current CRD must then allow the old and the new name in the same
+   * object.
    */
   hadDefault?: boolean;
 }
@@ -104,8 +108,8 @@ export function withCurrentFieldNames(
 }
 
 /**
- * Returns a status that has each renamed field under both names, so that progress survives a rollback of the
- * operator or of the CRD.
+ * Returns a copy of a custom resource's `status` in which each renamed field also appears under its old name.
+ * The status thus stays readable if the operator or the CRD is rolled back to release 0.2.0.
  */
 export function withPreviousFieldNames(resource: string, status: object): object {
   const result: UntrustedObject = { ...status };

@@ -1,7 +1,9 @@
 /**
- * Reads one page of a key listing from several local partitions. Keys are spread evenly, so at first only a
- * few rows are read from each partition. If the merged rows do not fill the page, reading continues in the
- * partition that has advanced least in key order.
+ * Reads one page of a sorted key listing from the partitions stored on this worker.
+ *
+ * Keys are spread evenly over partitions, so the reader first fetches a few rows from each partition and
+ * merges them. If that does not fill the page, it fetches more rows from the partition whose unread keys sort
+ * first.
  */
 import { Buffer } from 'node:buffer';
 import { withRemainingTtl } from '../../../../core/protocol/model/remaining-ttl.js';
@@ -27,14 +29,15 @@ import type { EventLoopBudget } from '../../event-loop-budget.js';
 import { mergeRangeResults, type PartitionRangeResult } from './merge-results.js';
 
 /**
- * Safety factor for the number of rows that a key listing first reads from each partition. The base number is
- * the page size divided by the number of partitions. The extra rows usually make a second read unnecessary.
+ * Factor by which a key listing reads more rows from each partition than it expects to need. It expects to
+ * need the page size divided by the number of partitions. The extra rows usually make a second read
+ * unnecessary.
  */
 const spareShare = 1.5;
 const spareRows = 3;
 /**
- * Approximate CPU cost of reading one partition as part of a batched read, in microseconds. Like the costs
- * below, it is charged to the event loop budget during a key listing.
+ * Estimated CPU time that a key listing spends per partition when it reads many partitions in one query, in
+ * microseconds. Such estimates limit how much listing work runs in one event loop iteration.
  */
 const batchedReadCost = 10;
 const stepCost = 20;
@@ -63,8 +66,8 @@ class PartitionScan {
     /** The key at which the scan resumes, or null if it has reached the end of the range. */
     public next: Uint8Array | null,
     /**
-     * Number of rows to collect before the scan pauses so that its results can be merged with other
-     * partitions'.
+     * Number of rows to read from this partition before pausing to merge them with the rows of the other
+     * partitions.
      */
     public rowTarget: number,
   ) {}
@@ -74,7 +77,7 @@ class PartitionScan {
     return this.rows.length >= this.rowTarget || this.isFull;
   }
 
-  /** True if the values have reached the response size limit. */
+  /** True if the values read from this partition have reached the listing's limit on response bytes. */
   get isFull(): boolean {
     return this.bytes >= this.request.bytesMax;
   }
@@ -123,8 +126,9 @@ class PartitionScan {
 const noValue = new Uint8Array(0);
 
 /**
- * Returns the row that represents a key in a hierarchical listing: the key's own row, or one for its common
- * prefix.
+ * Groups a key by the listing's delimiter, as in an S3 listing. If the key contains the delimiter after
+ * `prefix`, returns a row for its "directory": with the delimiter `/`, the key `a/b` becomes `a/`. Otherwise
+ * returns `row` unchanged.
  */
 function groupByDelimiter(row: RangeRow, { prefix, delimiter }: DelimiterGrouping): RangeRow {
   if (delimiter.length === 0) return row;
@@ -229,8 +233,8 @@ export class LocalRangePageReader {
   }
 
   /**
-   * Returns the partition scans that must read more rows before the page can be filled, because they have
-   * advanced least in key order. Returns none if the page is complete.
+   * Returns the partitions from which a key listing must read more rows to fill its page. These are the
+   * partitions whose unread keys sort first. Returns an empty array if the page is full or no rows remain.
    */
   private scansToContinue(succeeded: PartitionScan[], { rows, next }: PartitionRangeResult): PartitionScan[] {
     if (next === null || rows.length >= this.request.limit) return [];

@@ -14,8 +14,11 @@ import { isRuleEnabled } from '../../../../core/safety-rules.js';
 export type PartitionRangeResult = Pick<RangeChunk, 'rows' | 'next'>;
 
 /**
- * Merges sorted partial results of a range read, and returns the first `limit` rows. If a partial result is
- * incomplete, the merged rows end where it ends, because its unread rows could sort before any later row.
+ * Merges the sorted rows that several partitions or workers returned for a key listing, and returns at most
+ * `limit` rows.
+ *
+ * A source may have more rows than it returned. The merged list stops before the first key that such a source
+ * has not read yet. Continuing past that key could skip rows of that source.
  */
 export function mergeRangeResults(
   parts: readonly PartitionRangeResult[],
@@ -33,8 +36,9 @@ export function mergeRangeResults(
 }
 
 /**
- * Returns the key at which a merged listing must stop: the earliest key, in read order, at which one of the
- * partial results has unread rows. Returns null if all partial results are complete.
+ * Returns the key at which a merged key listing must stop so that it skips no rows. Each unfinished result in
+ * `parts` has a `next` key at which its unread rows begin. This function returns the smallest of those keys
+ * (the largest if `isReverse`), or null if all results are finished.
  */
 function boundaryOf(parts: readonly PartitionRangeResult[], isReverse: boolean): Uint8Array | null {
   const takesSmallest = isReverse !== isRuleEnabled('partial-results-bound-page');

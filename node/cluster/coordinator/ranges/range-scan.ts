@@ -34,8 +34,9 @@ export interface RangeScanOptions extends RpcServiceOptions {
 const rangeRpcKind = 'range';
 const baseTimeoutMs = 1_000;
 /**
- * Safety margin for the number of rows requested from each worker, in standard deviations above its expected
- * share of the page. Only one page in thousands then needs a second request.
+ * Number of extra rows that a key listing requests from each worker, measured in standard deviations. The
+ * number of a page's keys that one worker stores varies randomly around an average. With this margin, only
+ * one page in thousands needs a second request.
  */
 const marginDeviations = 4;
 
@@ -160,11 +161,11 @@ class RangeScan {
   }
 
   /**
-   * Returns how many rows of a listing to request from one worker.
+   * Returns how many rows to request from one worker for a page of a key listing.
    *
-   * Keys are spread evenly over partitions, so the first request asks only for the worker's expected share of
-   * the page, plus a margin. Later requests, and listings with a delimiter, ask for all rows that the page
-   * still lacks.
+   * Keys are spread evenly over partitions. A worker that serves a quarter of the partitions is therefore
+   * first asked for a quarter of the page, plus a margin. Follow-up requests, and listings that group keys by
+   * a delimiter, ask for all rows that are still missing.
    *
    * @param share - The fraction of the listed partitions that the worker serves.
    */
