@@ -31,7 +31,7 @@ function callsOf(...lines: Line[]) {
 }
 
 describe('availability measurements from the request history of a load test', () => {
-  it('start an outage at the first failed request and end it at the first later request that succeeds', () => {
+  it('count the time from the first failed request to the next successful one as an outage', () => {
     const calls = callsOf(
       ['put', 'a', 0, 5, 201, { etag: '"1-1"' }],
       ['put', 'b', 10, 5_010, 0],
@@ -95,7 +95,7 @@ describe('consistency check of a load history', () => {
     expect(checkVersions(historyOf(calls))).toContain('saw 1-1 after 1-2');
   });
 
-  it('allows a write without a response to take effect later or never', () => {
+  it('accepts that a write that got no response may take effect later', () => {
     const calls = callsOf(
       ['put', 'a', 0, 10, 0],
       ['read', '', 20, 30, 404],

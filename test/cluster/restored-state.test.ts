@@ -80,7 +80,7 @@ describe('the checker that compares restored data with the history of writes', (
     expect(problems).toEqual([expect.stringContaining('not a consistent cut: a = a2 (1-3) is gone, and b2')]);
   });
 
-  it('reports an inconsistent restore if a value that a client had read is missing although a later write was restored', () => {
+  it('reports an inconsistency if the restored data contains a later write but lacks an earlier one that a client had read', () => {
     const calls = [before[0], before[1], timedOut('a', 'a2', 50_000), read('a', 'a2', 55_000, 3)];
     const rest = [before[3], before[4]];
     const history = [...calls, ...rest].filter((call) => call !== undefined);
@@ -88,7 +88,7 @@ describe('the checker that compares restored data with the history of writes', (
     expect(problems).toEqual([expect.stringContaining('not a consistent cut: a = a2')]);
   });
 
-  it('accepts a restored write that had timed out only if all earlier acknowledged writes were restored too', () => {
+  it('allows a timed-out write in the restored data, unless an earlier acknowledged write is missing', () => {
     const history = [...before, timedOut('c', 'c1', 70_000)];
     const found = foundWith({ b: 'b2', c: 'c1' });
     expect(check({ before: history, found }).problems).toEqual([]);
@@ -110,7 +110,7 @@ describe('the checker that compares restored data with the history of writes', (
     ]);
   });
 
-  it('detects a write after the restore whose version is not higher than the versions before the restore', () => {
+  it('detects that a version number from before the restore is reused after it', () => {
     for (const seq of [4, 5]) {
       const { problems } = check({ after: [put('b', 'b4', 200_000, 200_010, seq)] });
       expect(problems).toEqual([`reused version: b has 1-${seq} after 1-5`]);

@@ -94,7 +94,7 @@ describe('a worker with access control', () => {
     }
   });
 
-  it('serves unauthenticated requests only on endpoints that expose no key data', async () => {
+  it('requires no token for the index page, health probes, metrics and OpenAPI specification, but requires one for the API', async () => {
     const paths = ['/', '/livez', '/readyz', '/startupz', '/metrics', '/openapi.json', '/openapi-3.0.json'];
     for (const path of paths) expect([path, (await get(path)).status]).toEqual([path, 200]);
     const others = ['/v1/status', '/v1/ring', '/v1/activity', '/v1/explain/a', '/v1/whoami'];
@@ -108,7 +108,7 @@ describe('a worker with access control', () => {
       expect((await api.fetch(path, { method, body: '[]' })).status).toBe(401);
   });
 
-  it("lets cluster processes read a worker's status, but no keys", async () => {
+  it('allows the internal token of cluster processes to read status endpoints, but not stored data', async () => {
     const own = internalAuthorizationHeader(keys);
     expect((await get('/v1/activity', own)).status).toBe(200);
     expect((await get('/v1/explain/a', { ...own, 'Kvorum-Own-View': 'true' })).status).toBe(200);

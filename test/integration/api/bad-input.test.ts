@@ -49,7 +49,7 @@ describe('requests with an invalid key', () => {
     }
   });
 
-  it('get 400 and leave the connection open, provided that they have no body', async () => {
+  it('are rejected with 400, and the connection stays open if the request has no body', async () => {
     const connection = api.connect();
     connection.send(
       'GET /v1/kv/ HTTP/1.1\r\nHost: x\r\n\r\n' +

@@ -48,7 +48,7 @@ describe('a blocking read (GET with the `wait` parameter)', () => {
     expect(api.store.watches[0]?.isStopped).toBe(true);
   });
 
-  it('returns a value that was written between its first read and the start of its internal watch', async () => {
+  it('does not miss a write that happens just before the request starts waiting for changes', async () => {
     const reply = api.fetch('/v1/kv/late?wait=60');
     const { sink } = await watching();
     await api.put('late', 'x');

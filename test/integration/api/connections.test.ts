@@ -57,7 +57,7 @@ describe('a single HTTP connection', () => {
     expect(bodies(received).slice(2)).toEqual(['hello', 'abcde']);
   });
 
-  it('keeps its partial input separate from that of other connections', async () => {
+  it('is parsed correctly while other connections are sending request fragments at the same time', async () => {
     const names = ['a', 'b', 'c', 'd'];
     const clients = names.map((name) => ({
       connection: api.connect(),
@@ -221,7 +221,7 @@ describe('HTTP clients that are slow or idle', () => {
     expect(received.map((body) => body === value)).toEqual(Array<boolean>(51).fill(true));
   });
 
-  it('receive the final response in full, whether the client or the server closes the connection', async () => {
+  it('receive a large response in full even if the server starts shutting down while they are not reading', async () => {
     // Larger than the kernel's socket buffers.
     const maxValueBytes = 16 * 1024 * 1024;
     await api.stop();
@@ -248,7 +248,7 @@ describe('HTTP clients that are slow or idle', () => {
     await closed;
   });
 
-  it('cause reads of large values to get 429 while their unsent responses fill the response buffer', async () => {
+  it('can fill the response buffer of the server, which then rejects reads of large values with 429', async () => {
     const maxValueBytes = 16 * 1024 * 1024;
     await api.stop();
     api = await new RunningApi(
@@ -270,7 +270,7 @@ describe('HTTP clients that are slow or idle', () => {
     while (!(await isServed())) await new Promise((resolve) => setTimeout(resolve, 5));
   });
 
-  it('get 504 (outcome unknown) if a write was applied but its response does not fit in the response buffer', async () => {
+  it('get 504 (outcome unknown) for an applied write if the server has no buffer space for the response', async () => {
     await api.stop();
     api = await new RunningApi({}, { httpLimits: { waitingBytesMax: 1 } }).start();
     await api.put('large', 'v'.repeat(20_000));

@@ -87,7 +87,7 @@ it('the HTTP server streams a chunked response and then reuses the connection', 
   connection.socket.destroy();
 });
 
-it('the HTTP server delivers the end of a stream to a slow client before the next response', async () => {
+it('the HTTP server finishes sending a streamed response to a slow client before it sends the next response', async () => {
   const connection = api.connect();
   connection.send(get('1.1'));
   await connection.untilReceived('first');

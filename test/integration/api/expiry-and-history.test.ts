@@ -120,7 +120,7 @@ describe('the version history API', () => {
     expect(await textOf(await get('a', `?version=${timed.version}`))).toBe('timed');
   });
 
-  it('returns 404 for a version that is a deletion or belongs to another key, and 410 for a compacted version', async () => {
+  it('returns 404 if the key had no value at the requested version, and 410 if that version was compacted', async () => {
     const { version } = await put('a', 'old');
     const other = await put('b', 'other');
     const { headers } = await api.fetch('/v1/kv/a', { method: 'DELETE' });

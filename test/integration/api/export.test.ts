@@ -160,7 +160,7 @@ describe.each([
     expect(row).not.toHaveProperty(field);
   });
 
-  it('wrongly omits the TTL of a concurrently overwritten key when the safety rule expiry-matches-version is disabled', async () => {
+  it('wrongly omits the TTL of a key that is overwritten during the export when the safety rule expiry-matches-version is disabled', async () => {
     disableRule('expiry-matches-version');
     store.afterListing = () => client().put('a', 'new', { ttl: 600 });
     const [row] = await read();

@@ -145,7 +145,7 @@ it('an exception in the watch subsystem terminates the worker process', async ()
   await expectTermination();
 });
 
-it('a watch is closed if rechecking its permissions after a policy change throws', async () => {
+it('a worker closes a watch if an exception occurs while it rechecks the client’s permissions', async () => {
   const headers = { Authorization: `Bearer ${await tokenIssuer.token('shop/cart')}` };
   const watching = api.fetch('/v1/watch?key=a', { headers });
   await until(() => api.store.watches.length > 0);
@@ -169,7 +169,7 @@ it('a client that disconnects during an import is not counted as an unexpected e
   expect([await exceptionCount(), api.logLines]).toEqual([0, []]);
 });
 
-it('every unexpected exception is counted, but not every one is logged', async () => {
+it('a repeated unexpected exception is counted every time, but logged only once', async () => {
   const token = await tokenIssuer.token('shop/cart');
   jest.spyOn(performance, 'now').mockReturnValue(0);
   inject([JwtVerifier.prototype, 'precheck'], new TypeError('injected'));

@@ -88,7 +88,7 @@ describe.each([
     },
   );
 
-  it('an import keeps the last row for a key, even if an earlier row for that key had to wait for its owner key', async () => {
+  it('keeps the last of two rows for the same key, even if the write of the first was deferred until its owner key was imported', async () => {
     const first = { key: '{t}a', value: 'first', owner: '{t}z' };
     await load([first, ...filler(1_000), { key: '{t}a', value: 'last' }, { key: '{t}z', value: '' }]);
     expect((await client().get('{t}a'))?.value).toBe('last');
@@ -146,7 +146,7 @@ describe('an invalid import file of up to 8 MiB', () => {
     expect(storedKeys()).toEqual([]);
   });
 
-  it('stores no rows, however many it contains', async () => {
+  it('is rejected without storing any of its 5,000 valid rows', async () => {
     const problem = await parseProblem('PUT', '/v1/import', await upload(fileOf(filler(5_000))));
     expect([problem.applied, storedKeys()]).toEqual(['nothing', []]);
   });
@@ -158,7 +158,7 @@ describe('importing dependent keys (keys that are deleted together with an owner
     { key: '{t}z', value: '' },
   ];
 
-  it('writes only a few of them at a time, because they all go to the same primary', async () => {
+  it('limits the number of concurrent writes, because keys with the same owner all go to one primary', async () => {
     await client().put('{t}z', '');
     api.store.held = [];
     const imported = overHttp(dependents(100, '').slice(0, -1));
@@ -168,7 +168,7 @@ describe('importing dependent keys (keys that are deleted together with an owner
     expect(await imported).toEqual({ rows: 100 });
   });
 
-  it('asks for a second import if too many rows precede their owner key to be buffered', async () => {
+  it('tells the client to import the file again if too many dependent keys appear before their owner key', async () => {
     const large = await new RunningApi().start();
     const body = fileOf(dependents(42, 'x'.repeat(1_000_000)));
     const send = async () => (await large.fetch('/v1/import?partial=true', { method: 'PUT', body })).text();
@@ -283,7 +283,7 @@ it.each([1, 2 ** 23])(
   },
 );
 
-it('an import with onConflict=overwrite replaces a key that has the same value but a different TTL or owner key', async () => {
+it('an import with onConflict=overwrite replaces an existing key even if only its TTL or its owner key differs', async () => {
   const kinds = [{}, { ttl: 600 }, { owner: '{t}a' }, { owner: '{t}b' }];
   await overHttp(['{t}a', '{t}b'].map((key) => ({ key, value: '' })));
   for (const before of kinds)
@@ -295,7 +295,7 @@ it('an import with onConflict=overwrite replaces a key that has the same value b
     }
 });
 
-it('verifyExport reports a key as different if it has an owner key in the file but none in the cluster', async () => {
+it('verifyExport reports a mismatch if a key depends on an owner key in the export file but not in the cluster', async () => {
   const rows = [
     { key: '{t}o', value: '' },
     ...['{t}a', '{t}b'].map((key) => ({ key, value: '', owner: '{t}o' })),

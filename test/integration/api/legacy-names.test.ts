@@ -38,7 +38,7 @@ describe('a request with deprecated parameter names', () => {
     expect(await storedRows()).toContainEqual(expect.objectContaining(row));
   });
 
-  it('is still served when it reads with `atLeast` and `expires`', async () => {
+  it('is still served if it uses the old query parameter `atLeast` or `expires`', async () => {
     await api.fetch('/v1/kv/a?ttl=60', { method: 'PUT', body: '' });
     expect((await api.fetch('/v1/kv/a?expires=true')).headers.has('Kvorum-Expires-In')).toBe(true);
     await api.fetch('/v1/kv/a?atLeast=3-1');

@@ -109,7 +109,7 @@ describe('a batch request', () => {
     expect(again.all).toEqual(first.all.map((result) => ({ ...result, replayed: true })));
   });
 
-  it('returns the status of a failed operation, together with all results', async () => {
+  it('responds with the HTTP status of a failed operation, and still lists the result of every operation', async () => {
     api.store.rejection = 'noQuorum';
     const rejected = await batch([put('a'), { op: 'get', key: 'a' }]);
     expect(rejected.status).toBe(503);
@@ -160,7 +160,7 @@ describe('a batch request', () => {
     expect(api.store.rows.size).toBe(0);
   });
 
-  it('limits the response size, and returns 413 for the omitted values', async () => {
+  it('returns 413 for each read whose value would make the response exceed its size limit', async () => {
     const large = 'x'.repeat(1024 * 1024);
     for (let at = 0; at < 9; at += 1) await api.put(`large-${at}`, large);
     const { status, statuses } = await results(
@@ -200,7 +200,7 @@ describe('a key listing', () => {
     expect((await keys(`${level}&reverse=true&after=logs/b/`)).keys).toEqual([{ prefix: 'logs/a/' }]);
   });
 
-  it('paginates correctly when the first result is a common prefix that sorts before the `start` parameter', async () => {
+  it('continues to the next page when `start` lies inside a group of keys that share a prefix up to the delimiter', async () => {
     const range = 'start=logs/b&end=users/2&delimiter=/&limit=1';
     expect(await keys(range)).toEqual({ keys: [{ prefix: 'logs/' }], nextAfter: 'logs/' });
     expect((await keys(`${range}&after=logs/`)).keys).toEqual([{ prefix: 'users/' }]);
@@ -234,7 +234,7 @@ describe('a key listing', () => {
     expect(problem).toMatchObject({ status: 400, code: 'malformed-query' });
   });
 
-  it('fails without a quorum, while a DELETE on the same endpoint is rejected if it specifies no range', async () => {
+  it('fails without a quorum (and DELETE /v1/keys fails without a key range)', async () => {
     api.store.rejection = 'noQuorum';
     expect((await parseProblem('GET', '/v1/keys', await api.fetch('/v1/keys'))).code).toBe('no-quorum');
     const removal = await api.fetch('/v1/keys', { method: 'DELETE' });
@@ -351,7 +351,7 @@ describe('the export and import API', () => {
     expect(problem.detail).toMatch(/owner of "\{w8\}:job" does not exist.*\(2 in total\)/);
   });
 
-  it('does not overwrite the last row for a key with an earlier row that had to wait for its owner key', async () => {
+  it('keeps the last of two rows for the same key, even if the write of the first was deferred until its owner key was imported', async () => {
     const rows = [
       { key: '{w9}:job', value: 'first', owner: '{w9}:alive' },
       { key: '{w9}:job', value: 'last' },
@@ -395,7 +395,7 @@ describe('the retry of a batch that writes a key several times', () => {
     }
   });
 
-  it('does not apply a put that originally failed because its owner key was missing, even if that key now exists', async () => {
+  it('repeats the original 412 for a put whose owner key was missing, even if that key has since been created', async () => {
     const operations = [{ ...put('{t}a', 'first'), owner: '{t}owner' }, put('{t}a', 'last')];
     const headers = { 'Idempotency-Key': 'no-owner' };
     expect((await results(operations, headers)).statuses).toEqual([412, 201]);

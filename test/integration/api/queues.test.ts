@@ -87,7 +87,7 @@ describe('a job queue', () => {
     });
   });
 
-  it('rejects an idempotency key that is reused for another queue, even if the request checksums collide', async () => {
+  it('rejects a claim request that reuses the idempotency key of a request to another queue, even if both requests have the same checksum', async () => {
     await enqueue('x');
     const name = { 'Idempotency-Key': 'theirs' };
     await claim('prefix={jobs}/', name);
@@ -188,7 +188,7 @@ describe('a job queue', () => {
     expect((await claim()).status).toBe(204);
   });
 
-  it('withholds a job that is released with a delay', async () => {
+  it('does not immediately redeliver a job that a consumer returns to the queue with a delay', async () => {
     await enqueue('x');
     const { key = '', version = '' } = await claim();
     await validateResponse(
@@ -215,7 +215,7 @@ describe('the job queue API for retries and dead letters', () => {
     bodyOf(kvPath, await post(`/v1/kv/${key}?release=${mode}`, { 'If-Match': `"${version}"`, ...headers }));
   const twice = 'prefix={jobs}/&maxAttempts=2&retryAfter=0';
 
-  it('moves a job to the dead-letter queue after its last delivery attempt, and redrives it once per idempotency key', async () => {
+  it('moves a job to the dead-letter queue after its last failed attempt, and can move it back to the original queue', async () => {
     const key = await keyOf(await enqueue('poison', { 'Content-Type': 'text/plain' }));
     await release(await claim(twice), 'cancel');
     expect(await release(await claim(twice), 'backoff')).not.toHaveProperty('deadLettered');
@@ -240,7 +240,7 @@ describe('the job queue API for retries and dead letters', () => {
     expect(problem).toMatchObject({ status: 400, code: 'malformed-key' });
   });
 
-  it('requires an upgraded primary only for requests that release 0.2.0 would misinterpret, such as delayed jobs', async () => {
+  it('requires a primary newer than release 0.2.0 only for new features such as delayed jobs', async () => {
     const job = { op: 'enqueue', key: '{jobs}/', value: 'x' };
     const transact = (...writes: object[]) => post('/v1/txn', {}, JSON.stringify({ do: writes }));
     await enqueue('x');
@@ -302,7 +302,7 @@ describe('a long poll that waits to claim a job from a queue', () => {
     expect((await other).status).toBe(204);
   });
 
-  it('restarts its internal watch after missing events, and finds a job that was enqueued in the meantime', async () => {
+  it('still finds a newly enqueued job after a gap in the change notifications for the queue', async () => {
     const reply = claim(waiting);
     const { sink } = await watching();
     sink.gone();

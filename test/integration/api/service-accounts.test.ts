@@ -75,14 +75,14 @@ it('a worker accepts a token once its `nbf` (not before) time has passed, even i
   expect((await put('shop/1', token)).status).toBe(201);
 });
 
-it('a worker receives the whole body of a request whose token must be verified first', async () => {
+it('a worker loses no part of a large request body while it verifies the token of the request', async () => {
   const large = 'x'.repeat(300_000);
   const response = await api.put('shop%2Flarge', large, bearer(await tokenIssuer.token('shop/cart')));
   expect(response.status).toBe(201);
   expect(api.store.writes.map(({ value }) => value.length)).toEqual([large.length]);
 });
 
-it('a worker authorizes every operation of a batch after verifying a new token', async () => {
+it('a worker rejects a whole batch if one operation is not permitted, even on the first request with a token', async () => {
   const operations = ['shop/1', 'blog/1'].map((key) => ({ op: 'put', key, value: 'x' }));
   const requested = await api.fetch('/v1/batch', {
     method: 'POST',
@@ -124,7 +124,7 @@ it('a worker closes a watch when its token expires or the signing key of the tok
   expect(api.store.watches[0]?.isStopped).toBe(true);
 });
 
-it('a worker closes existing unauthenticated watches when enforcement is enabled', async () => {
+it('a worker closes the watches of unauthenticated clients when it starts to enforce authentication', async () => {
   gate.adopt({ mode: 'disabled', grants: [], issuers: [] });
   const response = await watching('nobody');
   gate.adopt({ ...rules, mode: 'permissive' });
@@ -150,7 +150,7 @@ it('a worker limits the number of new tokens verified per second', async () => {
   expect(requested.filter((code) => code === 'overloaded')).toHaveLength(30);
 });
 
-it('a worker does not let forged tokens from one address exhaust the verification budget of others', async () => {
+it('a worker that receives many forged tokens throttles token verification only for the IP address that sent them', async () => {
   const forger = await FakeTokenIssuer.create();
   const codeOf = (token: string, address: string) => {
     try {

@@ -122,7 +122,7 @@ describe('status endpoints', () => {
     expect(slots.reduce((sum, { failed }) => sum + failed, 0)).toBe(3);
   });
 
-  it('report the placement of a key given as a query parameter, without normalizing path segments such as ".."', async () => {
+  it('report where a key is stored even if the key contains `..`, when it is passed as a query parameter', async () => {
     for (const key of ['..', 'a/../b', 'a+b c'])
       expect(await read('/v1/explain', `/v1/explain?key=${encodeURIComponent(key)}`)).toMatchObject({ key });
     for (const path of ['/v1/explain', '/v1/explain?key=', '/v1/explain/a?key=a'])
@@ -137,7 +137,7 @@ describe('status endpoints', () => {
     },
   );
 
-  it('log an internal error without revealing its message', async () => {
+  it('write the message of an internal error to the log, but omit it from the 500 response', async () => {
     await api.stop();
     const failing = (): never => {
       throw new Error('a secret');
@@ -209,7 +209,7 @@ describe('the OpenAPI specification', () => {
     expect([...new Set(names)].sort()).toEqual(defined.sort());
   });
 
-  it('declares every path that the index links to', async () => {
+  it('declares every path listed in the response to GET /', async () => {
     const index = (await read('/')) as { links: string[] };
     for (const link of index.links) {
       expect(Object.keys(openApiDocument.paths)).toContain(link);
@@ -255,7 +255,7 @@ describe('metrics', () => {
     expect(again).toContain('kvorum_requests_total{method="PUT",code="201"} 1');
   });
 
-  it("report the coordinator's counters as of the scrape", async () => {
+  it('report the current counts of forwarded and in-flight requests at each scrape', async () => {
     const metrics = new Metrics();
     const zero = { forwarded: 0, forwardFailures: 0, retried: 0, overloaded: 0, timedOut: 0 };
     const counts = { inFlight: 3, ...zero, forwarded: 5 };

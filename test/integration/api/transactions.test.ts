@@ -32,7 +32,7 @@ const increment = (key: string, query: string, headers: Record<string, string> =
   api.fetch(`/v1/kv/${key}?${query}`, { method: 'POST', headers });
 
 describe('a transaction', () => {
-  it('writes all keys with one version, and reads the state before the writes', async () => {
+  it('gives all the keys that it writes the same version, and its reads return the values from before its writes', async () => {
     await api.put('%7Bt%7Dlines', 'two');
     const result = await done({
       if: [
@@ -122,7 +122,7 @@ describe('a transaction', () => {
     expect(await done(body)).toMatchObject({ incrementResults: [1] });
   });
 
-  it('is unavailable until the cluster has enabled a data format that supports transactions', async () => {
+  it('fails with 501 until the cluster upgrade to a data format with transaction support is finalized', async () => {
     api.store.formatVersion = 1;
     const problem = await parseProblem('POST', '/v1/txn', await transact({ do: [put('a')] }));
     expect(problem).toMatchObject({ status: 501, code: 'upgrade-not-finalized' });

@@ -70,7 +70,7 @@ describe('a TTL renewal', () => {
     expect(api.store.rows).toEqual(before);
   });
 
-  it('fails with 412 for a queue job that was overwritten after it was claimed', async () => {
+  it('fails with 412 for a claimed job in a queue if a plain put has since overwritten the job', async () => {
     await send('POST', keyTarget('{q}/', 'enqueue'), 'job');
     const { key = '' } = await send('POST', '/v1/claim?prefix={q}/&ttl=600', null);
     expect((await renew(key, 5)).claimExpiresIn).toBeGreaterThan(500);
@@ -128,7 +128,7 @@ describe('a retried put with a TTL', () => {
     expect((await retryAfterOverwrite('disabled'))[1].status).toBe(409);
   });
 
-  it('returns 409 ttl-expired if the put had acquired a lock that another client has since overwritten', async () => {
+  it('returns 409 ttl-expired if the first attempt acquired a lock that the client has since lost', async () => {
     const [, retry] = await retryAfterOverwrite('lost', { 'If-None-Match': '*' });
     expect(retry).toMatchObject({ status: 409, code: 'ttl-expired', applied: 'unknown' });
     const lock = () =>
@@ -138,7 +138,7 @@ describe('a retried put with a TTL', () => {
     expect((await lock()).results).toMatchObject([{ status: 409, code: 'ttl-expired' }]);
   });
 
-  it('restarts the TTL if the put had acquired a lock that the client still holds', async () => {
+  it('resets the TTL to its full length if the first attempt acquired a lock that the client still holds', async () => {
     const acquire = () => put('lock', 'ttl=600', { 'If-None-Match': '*', 'Idempotency-Key': 'held' });
     const first = await acquire();
     const later = Date.now() + 300_000;
@@ -237,7 +237,7 @@ describe('a transaction', () => {
     expect((await txn({ do: writes })).incrementResults).toEqual([6]);
   });
 
-  it('returns the original increment results when retried, even if its read results were too large to keep for the retry', async () => {
+  it('returns the original counter values on a retry, but omits large read results', async () => {
     await put('{t}large', '', {}, 'x'.repeat(100_000));
     const run = () =>
       txn({ do: [{ op: 'increment', key: '{t}n', by: 7 }], read: ['{t}large'] }, { 'Idempotency-Key': 'n' });
@@ -245,7 +245,7 @@ describe('a transaction', () => {
     expect(await run()).toEqual({ status: 200, version, incrementResults: [7], rows: [], truncated: true });
   });
 
-  it('fails with 412 if it makes a key depend on an owner key that it also deletes', async () => {
+  it('fails with 412 if it both writes a dependent key and deletes the owner of that key', async () => {
     await put('{t}owner');
     const writes = [
       { op: 'put', key: '{t}a', value: '', owner: '{t}owner' },

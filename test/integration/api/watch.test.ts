@@ -104,7 +104,7 @@ describe('a watch stream', () => {
     while (!watching.isStopped) await new Promise((resolve) => setTimeout(resolve, 5));
   });
 
-  it('first sends the current keys if initial=true, and then only changes that are newer than those keys', async () => {
+  it('with initial=true sends the current values first, and then skips changes that those values already reflect', async () => {
     for (const name of ['a', 'b', 'c']) await api.put(name, `first ${name}`);
     api.store.positions = new Map([[0, { epoch: 3, seq: 0 }]]);
     const [events, watching] = await open('prefix=&initial=true&values=true');

@@ -86,7 +86,7 @@ describe('the byte rate limit', () => {
     expect(secured.now).toBeLessThan(10_000);
   });
 
-  it('holds a throttled import until the limit allows more', async () => {
+  it('pauses an import that exceeds the limit, and resumes it later', async () => {
     const token = secured.limitedToken({ bytesPerSecond: 10_000 });
     const delays = jest.spyOn(secured.gate, 'delayMs');
     const response = secured.send(importOf(2, 100_000), token);
@@ -119,7 +119,7 @@ describe('the audit log', () => {
   });
 });
 
-it('an import does not store its buffered rows after its token is revoked', async () => {
+it('an import stops with 401 and stores no further rows if its token is revoked during the upload', async () => {
   const charges = jest.spyOn(secured.gate, 'charge');
   const request = importOf(1, 1);
   const text = serialize({ ...request, body: `${request.body}\n\n` }, secured.limitedToken({}));
@@ -132,7 +132,7 @@ it('an import does not store its buffered rows after its token is revoked', asyn
   expect(secured.store.writes).toEqual([]);
 });
 
-it('the 412 response for a missing owner key does not leak stored values, even if an older primary returns them', () => {
+it('the 412 response to a transaction that references a missing owner key reveals no stored values', () => {
   const row = { key: Buffer.from('a'), version: { epoch: 3, seq: 1 }, contentType: '' };
   const rows = [{ ...row, value: Buffer.from('canary') }];
   const outcome = {

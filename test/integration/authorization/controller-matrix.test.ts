@@ -90,7 +90,7 @@ describe.each([
     expect(routesWithoutEntry(controller.server.listeners('request')[0], entries)).toEqual([]);
   });
 
-  it('the controller’s status endpoints are public, and methods that are not in the test matrix are rejected', async () => {
+  it('the controller’s status endpoints need no token for reading, and reject unsupported HTTP methods', async () => {
     const before = backupsStarted;
     for (const { target } of [...views, ...backupViews])
       for (const method of methods) {

@@ -24,7 +24,7 @@ it('an export includes a dependent key with the expiry time of its owner key, ev
   );
 });
 
-it('an export omits and counts a dependent key whose owner key the client may not read', async () => {
+it('an export skips a dependent key if the client may not read its owner key, and reports it as omitted', async () => {
   const text = await exportAs('read');
   expect(text).toContain('{"end":true,"rows":0,"omitted":1}');
   expect(findLeaks(text, ['read'])).toEqual([]);

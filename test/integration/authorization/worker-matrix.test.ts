@@ -181,7 +181,7 @@ describe('authorization tests for every set of permissions', () => {
     if (isApplied) await checkDisconnect(entry);
   });
 
-  it('use a data leak detector that works: it finds the planted secret values in an unrestricted export', async () => {
+  it('use a leak detector that finds the planted secret values in an administrator’s export', async () => {
     secured.reset();
     const { text } = await secured.send({ method: 'GET', target: '/v1/export' }, admin);
     expect(findLeaks(text, [])).toEqual(['918273645', 'canary-b', 'canary-c']);

@@ -298,12 +298,12 @@ describeWith('helm')('the rendered chart', () => {
     expect(own('--is-upgrade')).toBeDefined();
   });
 
-  it('the Helm chart rejects the removed option plainStreams=true, but accepts plainStreams=false from older values', () => {
+  it('the Helm chart fails if the removed option plainStreams is true, and ignores it if it is false', () => {
     expect(() => template('--set', 'cluster.plainStreams=true')).toThrow('no longer supported');
     expect(template('--set', 'cluster.plainStreams=false')).toEqual(template());
   });
 
-  it('the Helm chart gives the operator no RBAC wildcards, no unrelated Secrets, and cluster-wide write access only to its CRDs', () => {
+  it('the Helm chart grants the operator minimal RBAC permissions, with no wildcards and no access to unrelated Secrets', () => {
     const roles = objects.filter(
       ({ kind, metadata }) => /^(Cluster)?Role$/.test(kind) && metadata.name.endsWith('-operator'),
     );

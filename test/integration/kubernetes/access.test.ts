@@ -124,7 +124,7 @@ it('the operator rejects an invalid KvorumAccess, reports the error in its statu
   expect(policyStatus(cluster, 'broken').message).toContain('spec.rules[0].keys[0]: "a*b" has a *');
 });
 
-it('the operator rejects a KvorumAccess with an ambiguous key pattern, and reports it to the workers until it is deleted', async () => {
+it('the operator rejects a KvorumAccess with an ambiguous key pattern, and includes the error in the access policy that it sends to workers', async () => {
   const cluster = await created();
   allow(cluster, 'teams', { rules: [{ keys: ['{namespace}-*'], verbs: ['read'] }] });
   allow(cluster, 'revoked', { subjects: [] });
@@ -174,7 +174,7 @@ it('the access policy keeps its version across an operator failover', async () =
   expect(names(cluster)).toEqual(['carts', 'orders']);
 });
 
-it('the operator replaces the access policy that workers kept from an earlier cluster on the same volumes', async () => {
+it('the operator replaces an access policy left on the workers by an earlier cluster, even if that policy has a higher version', async () => {
   const cluster = await created();
   const old = { version: 500, hash: 'of before', body: new Uint8Array(0) };
   for (const { metadata } of cluster.pods()) cluster.heldPolicies.set(metadata.name, old);

@@ -163,7 +163,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     expect(isNotFound(await send('GET', mapPath('meant')), 'meant')).toBe(true);
   });
 
-  it('the Kubernetes API server accepts the objects that the operator generates, but not a changed volume claim template', async () => {
+  it('the Kubernetes API server accepts the operator’s manifests, but rejects a change to the volumeClaimTemplates of a StatefulSet', async () => {
     const cluster = buildCluster({}, target.namespace);
     const input = {
       replicas: 0,

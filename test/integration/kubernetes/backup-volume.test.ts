@@ -3,7 +3,7 @@ import { expect, it } from '@jest/globals';
 import type { StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import { ModelCluster } from './model-cluster.js';
 
-it('the operator serves a backup PVC from a dedicated pod while the PVC is configured, without restarting workers', async () => {
+it('the operator runs a dedicated server pod only while a PVC is the backup target, and does not restart workers for it', async () => {
   const cluster = new ModelCluster();
   const reached = async (holds: () => boolean) => {
     if ((await cluster.time.runUntil(holds, 120_000)) < 0) throw new Error(cluster.log.slice(-20).join('\n'));

@@ -258,7 +258,7 @@ describe('KvorumBackupSchedule', () => {
     expect(measured.dueMs()).toBe(startOfTime + 1.1 * hourMs);
   });
 
-  it('does not prune backups based on an outdated cache of schedules after the operator regains leadership', async () => {
+  it('waits for an up-to-date list of schedules before it prunes backups after the operator regains leadership', async () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
     create('KvorumBackup', 'first', {});
     let canList = true;

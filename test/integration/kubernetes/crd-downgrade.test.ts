@@ -157,7 +157,7 @@ describe('while the KvorumCluster CRD is outdated', () => {
     await until(cluster, () => primary() !== failed);
   });
 
-  it('the operator changes no settings if it has no saved copy of the spec from which to recover pruned fields', async () => {
+  it('the operator keeps the current settings if the CRD prunes them from the spec and no saved copy of the spec exists', async () => {
     const cluster = await running('does not manage');
     const settings = observeSettings(cluster);
     killOperators(cluster);
@@ -207,7 +207,7 @@ describe.each(customResources)('the CRD of %s', (resource) => {
     return cluster;
   };
 
-  it('the operator creates a missing CRD at startup and reverts a downgrade, but does not recreate a CRD deleted later', async () => {
+  it('the operator creates the CRD at startup and undoes a later downgrade, but does not recreate the CRD if it is deleted', async () => {
     const cluster = await started(null);
     install(cluster, older(resource));
     await cluster.time.run(500);

@@ -183,7 +183,7 @@ describe('a running cluster', () => {
     expect(cluster.operators).toHaveLength(1);
   });
 
-  it('enforces authentication on request even if KvorumAccess objects cannot be listed', async () => {
+  it('starts to enforce authentication when its spec is changed to require it, even if the operator cannot list KvorumAccess objects', async () => {
     const cluster = await running(open, forbidding('kvorumaccesses'));
     cluster.patchSpec({ clients: { auth: 'enforce', tls: 'required' } });
     await until(cluster, () => policyOf(cluster)?.mode === 'enforce');
@@ -199,7 +199,7 @@ describe('a running cluster', () => {
     expect(requiresClusterKey(spec?.template?.spec)).toBe(true);
   });
 
-  it('falls back to enforcing authentication and TLS if the spec omits both and the operator’s saved copy of the spec is corrupt', async () => {
+  it('defaults to requiring authentication and TLS if those settings are missing from the spec and its saved copy is corrupt', async () => {
     const cluster = await running(open);
     killOperators(cluster);
     cluster.patchSpec({ clients: null });
@@ -246,7 +246,7 @@ describe('an invalid value is reported and never replaced by a weaker default', 
   );
 });
 
-it('the pods that serve and test backups require the cluster key even if client authentication is disabled', () => {
+it('the backup server pod and the test restore pod require the cluster key even if client authentication is disabled', () => {
   const cluster = buildCluster({ ...open, backup });
   const [, server] = desiredPvcServerObjects(cluster, {
     name: 'kv-backups',

@@ -146,7 +146,7 @@ describe('KvorumRestore', () => {
     expect(tracked.size).toBe(0);
   });
 
-  it('has a worker restore the keys, and reports the result', async () => {
+  it('is carried out by a worker, and reports its progress and result in its status', async () => {
     create('one', { onConflict: 'overwrite', targetTime: '2026-01-01T00:00:00Z' });
     const operator = new Operator();
     await reached(() => commandCount() === 1);

@@ -24,7 +24,7 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   );
 
   it(
-    'the operator reaches the desired state when it restarts with a stale cache early or late in the scenario',
+    'the operator reaches the desired state when it restarts with a stale cache, for both an early and a late restart',
     async () => {
       expect(
         await runVariants(scenario, [withStaleCache(300, 1_000), withStaleCache(6_000, 60_000)]),
@@ -34,7 +34,7 @@ describe.each(scenarios)('operator under faults: $name', (scenario) => {
   );
 
   it(
-    'the operator reaches the desired state when it is killed before or after a repeated write to a Kubernetes object',
+    'the operator reaches the desired state when it is killed just before or after its second or later write to a Kubernetes object',
     async () => {
       const variants = await killVariants(scenario, ['before', 'after'], 2, killsPerObjectMax);
       expect(await runVariants(scenario, variants)).toEqual([]);

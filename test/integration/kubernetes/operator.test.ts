@@ -171,7 +171,7 @@ describe('operator', () => {
     await reached(cluster, () => cluster.condition('Ready') === 'True');
   });
 
-  it('keeps a network volume while its pod waits for a node with capacity', async () => {
+  it('does not replace the network-attached volume of a worker whose pod cannot be scheduled because all nodes are full', async () => {
     const { cluster } = await created();
     const claim = () => cluster.api.find('api/v1/persistentvolumeclaims', 'data-kv-worker-1')?.metadata.uid;
     const [before, pod] = [claim(), cluster.pods().find(({ metadata }) => metadata.name === 'kv-worker-1')];
@@ -302,7 +302,7 @@ describe('operator', () => {
     expect(await reached(cluster, () => standby.operator.isActive)).toBeLessThan(2_000);
   });
 
-  it('does not take over leadership from a live operator just because that operator has no pod', async () => {
+  it('stays on standby while the active operator is alive, even if the active operator does not run in a pod', async () => {
     const { cluster } = await created();
     const standby = cluster.startOperator();
     await cluster.time.run(10_000);
@@ -318,7 +318,7 @@ describe('operator', () => {
     expect(operator.operator.isActive).toBe(false);
   });
 
-  it('completes pending reconfigurations before it releases the Lease', async () => {
+  it('finishes pending partition reconfigurations on shutdown before it gives up leadership', async () => {
     const { cluster, operator } = await created();
     const isBetween = () => cluster.ring()?.partitions.some(({ attempt, epoch }) => attempt > epoch) === true;
     cluster.patchSpec({ image: 'kvorum:2' });

@@ -32,7 +32,7 @@ function editStatefulSet(cluster: ModelCluster, edit: (copy: StatefulSet) => voi
   cluster.api.update(stored(cluster, statefulSets, 'kv-worker'), (copy) => edit(copy));
 }
 
-it('after an upgrade from 0.2.0, the operator adds the Velero label directly to new PVCs, because volumeClaimTemplates is immutable', async () => {
+it('after an upgrade from 0.2.0, the operator labels new PVCs for exclusion from Velero backups without changing the immutable volumeClaimTemplates', async () => {
   const cluster = await withoutOperator();
   editStatefulSet(cluster, ({ spec }) => {
     for (const claim of spec?.volumeClaimTemplates ?? [])
@@ -47,7 +47,7 @@ it('after an upgrade from 0.2.0, the operator adds the Velero label directly to 
   await until(cluster, () => claim().metadata.labels?.['velero.io/exclude-from-backup'] === 'true');
 });
 
-it('after an upgrade from 0.2.0, the operator secures a cluster that was unauthenticated by default, and it stays secured after a rollback', async () => {
+it('after an upgrade from 0.2.0, the operator enables authentication and TLS if the spec does not configure them', async () => {
   const cluster = await withoutOperator({ clients: { auth: 'open', tls: 'none' } });
   const ring = () => stored(cluster, 'api/v1/configmaps', 'kv-ring');
   for (const object of [ring(), ...cluster.pods()])
@@ -64,7 +64,7 @@ it('after an upgrade from 0.2.0, the operator secures a cluster that was unauthe
   );
 });
 
-it('after an upgrade from 0.2.0, the operator reports workers that accept plaintext peers until it has replaced them', async () => {
+it('after an upgrade from 0.2.0, the operator reports the cluster as insecure until it has replaced all workers that accept plaintext peer connections', async () => {
   const cluster = await withoutOperator({ plainStreams: true });
   const variable = { name: 'KVORUM_PLAIN_STREAMS', value: 'true' };
   for (const pod of cluster.pods())

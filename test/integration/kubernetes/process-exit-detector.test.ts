@@ -77,7 +77,7 @@ describe('watchProcessExit', () => {
     expect(reported).toBe(1);
   });
 
-  it('does not report an exit for a process that it never reached, because a firewall may be refusing the connections', async () => {
+  it('does not treat a refused connection as a process exit if it has never connected to that process', async () => {
     const server = await listening();
     const port = portOf(server);
     await new Promise((resolve) => server.close(resolve));

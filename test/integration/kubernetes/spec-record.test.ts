@@ -90,7 +90,7 @@ describe('an attacker with write access to ConfigMaps', () => {
   });
 });
 
-it('an operator that is forbidden to read the ConfigMap with its saved copy of the spec logs this and still performs failover', async () => {
+it('the operator logs an error and still performs failover if it may not read the ConfigMap that holds a copy of the spec', async () => {
   const cluster = await running({ clients: { auth: 'enforce', tls: 'required' } });
   killOperators(cluster);
   cluster.patchSpec({ clients: null });

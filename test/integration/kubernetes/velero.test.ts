@@ -15,7 +15,7 @@ async function reached(holds: () => boolean): Promise<void> {
   if ((await cluster.time.runUntil(holds, 120_000)) < 0) throw new Error(cluster.log.slice(-20).join('\n'));
 }
 
-it('the operator labels the ring ConfigMap and all volumes for exclusion from Velero backups, and tolerates a missing permission', async () => {
+it('the operator labels the ring ConfigMap and the PVCs so that Velero skips them, and keeps running if it may not patch PVCs', async () => {
   cluster = new ModelCluster();
   cluster.createCluster({});
   const operator = cluster.startOperator();

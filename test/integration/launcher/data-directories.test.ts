@@ -62,7 +62,7 @@ function quarantinedFiles(data: string): string[] {
 }
 
 describe('a data directory', () => {
-  it('is rejected by workers other than its owner, and a copy of all directories starts as an independent cluster', async () => {
+  it('is rejected by any worker other than the one that it belongs to, but the directories of all workers can be copied to start a separate cluster', async () => {
     const data = path.join(directory, 'kv');
     const first = await start('kv');
     await first.untilFullyReplicated();

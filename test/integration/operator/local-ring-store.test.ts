@@ -111,7 +111,7 @@ describe('LocalRingStore', () => {
     }
   });
 
-  it('reports an unknown outcome for an update while the file lock is held elsewhere, and succeeds once it is released', async () => {
+  it('reports the outcome of an update as unknown while another holder has the file lock, and can update once the lock is free', async () => {
     const store = new LocalRingStore(file, 30);
     const lock = ProcessLock.tryAcquire(`${file}.lock`);
     expect(lock).not.toBe(null);

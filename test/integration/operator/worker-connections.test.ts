@@ -91,7 +91,7 @@ describe('connections between the controller and workers', () => {
     expect(links.pidOf('m')).toBe(null);
   });
 
-  it('allow two controllers concurrently, and replace the connection of one that reconnects', async () => {
+  it('let two controllers connect to one worker, and close the old connection when a controller reconnects', async () => {
     const worker = await startWorker('m');
     const [one, two, again] = [startController('k1'), startController('k2'), startController('k1')];
     one.links.connect(members(worker));
@@ -129,7 +129,7 @@ describe('connections between the controller and workers', () => {
     expect(slow.taken).toBe(1);
   });
 
-  it("do not time out a connection because the controller's own event loop was blocked", async () => {
+  it('do not time out merely because the event loop of the controller was blocked', async () => {
     const worker = await slowWorker('s', 0);
     const { links, connected } = startController('k1');
     links.connect(members(worker));

@@ -107,7 +107,7 @@ describe('peer connections', () => {
     expect(a.inbox.disconnected).toEqual([]);
   });
 
-  it('tell a worker the boot count that the peer last recorded for it', async () => {
+  it('tell a connecting worker how many times it had started when its peer last saw it', async () => {
     const remembered = { storeId: 'store-b', bootCount: 7, runId: 'run-7' };
     const [a, b] = [await startWorker('a', { seen: remembered }), await startWorker('b')];
     join(a, b);
@@ -225,7 +225,7 @@ describe('peer handshakes', () => {
     expect(await worker.count('peer_connections_closed_total{reason="replaced"}')).toBe(2);
   });
 
-  it('discard messages left on the old connection when a worker reconnects with a different local store ID', async () => {
+  it('discard unread messages from the old connection when a worker reconnects with a different local database', async () => {
     const worker = await startWorker('m');
     const received: { store: string; claimed: string }[] = [];
     worker.inbox.peerMessages = (_peer, messages) => {

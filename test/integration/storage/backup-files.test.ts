@@ -185,7 +185,7 @@ describe('backup files', () => {
   });
 });
 
-it('the size limit of a backup file of log entries includes their idempotency keys', () => {
+it('idempotency keys count toward the size limit of a backup file that holds log entries', () => {
   const tail = new LogTailFileBuilder(10_000);
   for (let seq = 1; seq <= 50; seq += 1)
     tail.add(0, [entry(5, seq, { value: '', idempotencyKey: 'x'.repeat(200) })]);
@@ -211,7 +211,7 @@ it('a backup does not block a WAL checkpoint of the table while it uploads files
 });
 
 describe('a worker that backs up a partition', () => {
-  it('finishes a backup that has no consistent cut even though clients keep writing', async () => {
+  it('finishes under continuous client writes even if the controller specifies no log position at which the backup ends', async () => {
     const source = createHarness();
     source.write(0, {});
     source.apply(0);
@@ -255,7 +255,7 @@ describe('a worker that backs up a partition', () => {
     expect(await source.report('lost')).toMatchObject([{ partitions: [0] }]);
   });
 
-  it('abandons the partition if its table data was removed during the backup', async () => {
+  it('aborts the backup of the partition if its data is deleted from the worker in the meantime', async () => {
     const source = createHarness();
     for (let count = 0; count < 3; count += 1) source.write(0, {});
     source.apply(0, 1);
@@ -293,7 +293,7 @@ describe('a worker that backs up a partition', () => {
     expect(Object.keys(await restoredState(source, 0))).toHaveLength(50);
   });
 
-  it('produces a manifest that is rejected if a listed file has a different length', async () => {
+  it('produces no valid backup if a file size in the manifest differs from the size of the uploaded file', async () => {
     const source = createHarness();
     source.write(0, {});
     source.write(1, {});
@@ -311,7 +311,7 @@ describe('a worker that backs up a partition', () => {
     expect(await listBackups(source.target)).toEqual([]);
   });
 
-  it('produces a backup that fails to restore if the log entries written during the backup are missing', async () => {
+  it('produces a backup that cannot be restored without its file of replication log entries', async () => {
     const source = createHarness();
     source.write(1, {});
     for (let count = 0; count < 3; count += 1) source.write(0, { key: 'same' });

@@ -74,7 +74,7 @@ describe('local store built from a backup', () => {
     };
   };
 
-  it('replaces the worker’s empty local store, and gives all restored data versions in a new epoch', async () => {
+  it('replaces the worker’s empty local store with the restored data', async () => {
     const empty = await open(directory);
     await empty.close();
     const storeId = await buildLocalStore(
@@ -110,7 +110,7 @@ describe('local store built from a backup', () => {
     await store.close();
   });
 
-  it('is kept when a second restore starts, and can still be installed instead of the newer one', async () => {
+  it('can still be installed after a second restore has started', async () => {
     await (await open(directory)).close();
     const readOne = (partition: number) => Promise.resolve(partitionOf(partition));
     const first = await buildLocalStore(begin(), readOne, () => undefined);

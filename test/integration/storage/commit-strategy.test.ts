@@ -24,7 +24,7 @@ class Commits {
 }
 
 describe('CommitStrategy (chooses whether the log is committed on the main thread or a background thread)', () => {
-  it('assumes a slow disk until enough fast commits have been measured', () => {
+  it('uses the background thread until enough commits have shown that the disk is fast', () => {
     const commits = new Commits();
     expect(commits.commitsHere).toBe(false);
     commits.take(31, () => 0.2);
@@ -39,7 +39,7 @@ describe('CommitStrategy (chooses whether the log is committed on the main threa
     expect(commits.commitsHere).toBe(false);
   });
 
-  it('keeps committing on the main thread if some commits are fast, because the slow ones may be waiting for a CPU', () => {
+  it('keeps using the main thread as long as a fraction of the commits are fast', () => {
     for (const every of [3, 8]) {
       const commits = new Commits();
       commits.take(320, (index) => (index % every === 0 ? 0.4 : 6));
@@ -85,7 +85,7 @@ describe('CommitStrategy (chooses whether the log is committed on the main threa
     expect(commits.commitsHere).toBe(true);
   });
 
-  it('commits large batches on the background thread, and does not count their duration as disk latency unless it is extreme', () => {
+  it('commits large batches on the background thread even if the disk is fast', () => {
     const commits = new Commits();
     const { commitStrategy } = commits;
     commits.take(32, () => 0.2);

@@ -58,7 +58,7 @@ it('an encrypted backup can be decrypted with a private key given as text, as a 
   }
 });
 
-it('an encrypted backup exposes no keys or values in any file, and can be listed without the private key', async () => {
+it('the files of an encrypted backup contain no stored keys or values in plaintext', async () => {
   const source = await encryptedBackup();
   const directory = path.join(source.target.description, source.backupDirectory);
   const names = readdirSync(directory).sort();

@@ -46,8 +46,8 @@ function copy(source: TableFile, target: TableFile): void {
   expect(target.installSnapshot(1, 7)).toBe('installed');
 }
 
-describe('idempotency records, which the table stores in blocks', () => {
-  it('are stored as one row per batch and found by key', () => {
+describe('idempotency records (saved results of writes, stored on disk in blocks)', () => {
+  it('share one database row per batch of writes, and can be looked up individually', () => {
     const table = open();
     write(table, [keyed(1, 'a'), entry(5, 2), keyed(3, 'b')]);
     write(table, [entry(5, 4)]);
@@ -85,7 +85,7 @@ describe('idempotency records, which the table stores in blocks', () => {
     expect(entries.map(({ seq }) => seqOf(table, `id-${seq}`))).toEqual(entries.map(({ seq }) => seq));
   });
 
-  it('yield the latest record if an idempotency key occurs more than once', () => {
+  it('return the latest result if the same idempotency key was used more than once', () => {
     const table = open();
     write(table, [keyed(1, 'a'), keyed(2, 'b')]);
     write(table, [keyed(3, 'b', 5_090)]);
@@ -95,7 +95,7 @@ describe('idempotency records, which the table stores in blocks', () => {
     expect(['a', 'b', 'c'].map((key) => seqOf(table, key))).toEqual([null, 3, 5]);
   });
 
-  it('are found by idempotency key and data key, even if the value in the request differs', () => {
+  it('match a retried write by its idempotency key and target key, even if its value differs', () => {
     const table = open();
     const idOf = (key: string, value: string) =>
       idempotencyRecordIdOf({ ...put(key), value: Buffer.from(value), idempotencyKey: 'i' });
@@ -105,7 +105,7 @@ describe('idempotency records, which the table stores in blocks', () => {
     expect(ids.map((id) => seqOf(table, id))).toEqual([1, 2, null, 3]);
   });
 
-  it('are evicted when they are too old or too many, but never before their minimum retention time', () => {
+  it('are evicted by age or count, but only after a minimum retention time', () => {
     const table = open();
     for (let seq = 1; seq <= 50; seq += 1) write(table, [keyed(seq, `i${seq}`)]);
     write(table, [keyed(51, 'i51', 5_100)]);
@@ -175,7 +175,7 @@ describe('idempotency records, which the table stores in blocks', () => {
     ]);
   });
 
-  it('are rolled back when the disk is full', () => {
+  it('are not saved for a write that fails because the disk is full', () => {
     const table = open();
     table.database.pragma('max_page_count = 1');
     const large = entry(5, 1, { idempotencyKey: 'b', value: 'x'.repeat(20_000) });

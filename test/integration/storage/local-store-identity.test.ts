@@ -28,7 +28,7 @@ describe('data directory of another worker', () => {
     removeTempDirectory(directory);
   });
 
-  it('is rejected with the name of the worker that owns it, and left unchanged', async () => {
+  it('cannot be opened, and the error names the worker that owns it', async () => {
     await expect(open(directory, runOf('worker-1'))).rejects.toThrow('belongs to worker-2, not to worker-1');
     const store = await open(directory, runOf('worker-2'));
     expect(store.recovered.runs.map(({ bootCount }) => bootCount)).toEqual([1, 2]);
@@ -85,7 +85,7 @@ describe('the metadata that detects a disk rolled back to an earlier state', () 
     await second.close();
   });
 
-  it('records the last 64 worker starts and the deployment ID', () => {
+  it('includes the deployment ID and a record of the last 64 times the worker started', () => {
     const options = { clusterId: 'c', newStoreId: 'a1' };
     const file = path.join(directory, 'log.db');
     const log = new LogFile(file, options);

@@ -119,7 +119,7 @@ describe('a local store whose database files are locked by another process', () 
     await store.close();
   });
 
-  it('reports which process keeps the WAL growing by holding a read transaction, on Linux', async () => {
+  it('reports the ID of a process whose open read transaction blocks WAL checkpoints, on Linux', async () => {
     const held: LockedFile[] = [];
     const store = await open(directory, { walBytes: 4_096, onLocked: (found) => held.push(found) });
     await submitDone(store, [promise(1, 5), sync(1, 5)]);

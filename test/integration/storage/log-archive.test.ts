@@ -97,7 +97,7 @@ it('the log archive is encrypted with the same key as full backups', async () =>
   await expect(logged.restored(0, at)).rejects.toThrow('is encrypted');
 });
 
-it('log archiving resumes at the oldest available entry, and reports that position, if unarchived entries were compacted', async () => {
+it('log archiving resumes at the oldest remaining entry if log compaction deleted entries before they were archived', async () => {
   const logged = createHarness(1e6);
   const { source } = logged;
   for (let count = 0; count < 5; count += 1) source.write(0, {});

@@ -59,7 +59,7 @@ describe('LogBatchQueue', () => {
 });
 
 describe('LogCheckpoints (schedules SQLite WAL checkpoints of the log file)', () => {
-  it('requests one background checkpoint when the WAL grows, and the next only after the WAL has grown again', () => {
+  it('requests a background checkpoint each time the WAL has grown by a threshold amount', () => {
     let moves = 0;
     const checkpoints = new LogCheckpoints(100_000, () => (moves += 1));
     for (let commit = 0; commit < 30; commit += 1) checkpoints.onCommit(1);
@@ -83,7 +83,7 @@ describe('LogCheckpoints (schedules SQLite WAL checkpoints of the log file)', ()
     expect(moves).toBe(1);
   });
 
-  it('retries sooner if a reader blocked the checkpoint, and forces completion if the WAL keeps growing', () => {
+  it('retries a checkpoint sooner than usual if a reader blocked it', () => {
     let moves = 0;
     const checkpoints = new LogCheckpoints(100_000, () => (moves += 1));
     for (let commit = 0; commit < 15; commit += 1) checkpoints.onCommit(1);

@@ -83,7 +83,7 @@ describe('log block', () => {
     expect(() => readBlockHeader(intact.subarray(1))).toThrow('corrupt');
   });
 
-  it('marks entries as truncated for one partition without affecting others', () => {
+  it('can mark the entries of one partition as truncated without affecting the entries of other partitions', () => {
     const builder = new BlockBuilder();
     for (let seq = 1; seq <= 3; seq += 1)
       for (const partition of [1, 2]) builder.add(partition, entry(5, seq));
@@ -163,7 +163,7 @@ describe('a log record that spans several blocks', () => {
     expect(found(blocks)).toHaveLength(2);
   });
 
-  it('holds only as many entries as fit in the index in its first block', () => {
+  it('holds at most 96 entries, the capacity of its entry index', () => {
     const builder = new MultiBlockRecordBuilder();
     let count = 0;
     for (; builder.fits(entryOfSize(count + 1, 80)); count += 1) builder.add(1, entryOfSize(count + 1, 80));

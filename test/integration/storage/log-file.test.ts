@@ -173,7 +173,7 @@ describe('LogFile', () => {
     expect(seqs(open(database), 1, 601)).toHaveLength(900);
   });
 
-  it('still rejects older epochs for a partition after its replica is deleted', () => {
+  it('rejects a command with an outdated epoch even after the replica of that partition was deleted', () => {
     const database = new Database(':memory:');
     open(database).commit([...started, { type: 'delete', partition: 1, recordEpoch: 5 }]);
     const log = open(database);
@@ -192,7 +192,7 @@ describe('LogFile', () => {
     expect(statuses(log.commit([promise(1, 4)]))).toEqual(['done']);
   });
 
-  it('remembers across a restart that a replica lost its log, until the replica is synced from the leader again', () => {
+  it('keeps a replica marked as having lost its log, even after a restart, until the leader resyncs it', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...started, { type: 'loseLog', partition: 1 }]);

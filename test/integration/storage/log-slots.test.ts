@@ -56,7 +56,7 @@ describe('block storage in the replication log file', () => {
     expect(entriesAfterReopen(database, 2)).toEqual([[5, 6]]);
   });
 
-  it('splits a large entry across several blocks, and ignores leftover blocks of compacted entries', () => {
+  it('reads back entries that span several blocks, even after earlier entries are compacted', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([
@@ -192,7 +192,7 @@ describe('block storage in the replication log file', () => {
     },
   );
 
-  it('returns no entries when reading from a block that has since been reused', () => {
+  it('returns no entries for an outdated location whose block now holds other data', () => {
     const database = new Database(':memory:');
     const log = open(database);
     log.commit([...initialBoot, append(1, 5, entries(5, 1, 5))]);

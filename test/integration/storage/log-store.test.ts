@@ -50,7 +50,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     await store.close();
   });
 
-  it('the log store persists a commit position update even when no other command follows it', async () => {
+  it('the log store writes a new commit position to disk without waiting for another write', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 1))]);
     await submitDone(store, [{ type: 'note', commits: [{ partition: 1, seq: 1, acks: [] }] }]);

@@ -71,7 +71,7 @@ describe('a log entry in a new data format', () => {
     removeTempDirectory(directory);
   });
 
-  it('upgrades the file schema, which prevents a downgrade, only when the first such entry is written', () => {
+  it('triggers a schema upgrade of a database file when it is first written to that file', () => {
     const plain = { log: schemaOf(log), table: schemaOf(table) };
     expect(plain).toEqual({
       log: { number: logSchema, hasTable: false },
@@ -86,7 +86,7 @@ describe('a log entry in a new data format', () => {
     expect(() => new TableFile(path.join(directory, 'table.db'), identity)).toThrow('newer release');
   });
 
-  it('makes the previous release reject the files without modifying them', async () => {
+  it('prevents the previous release from opening the database files, which stay unchanged', async () => {
     log.commit([append(1, 5, [ofNextFormat(2)])]);
     closeBoth();
     const content = () => ({ ...directoryDigests(directory), 'lock.db': '' });

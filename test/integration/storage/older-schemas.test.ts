@@ -38,13 +38,13 @@ describe('a log file from an earlier release', () => {
     expect(directoryDigests(directory)).toEqual(before);
   });
 
-  it('in data format 1 is rejected as unsupported, not as corrupt, when its table file is missing', async () => {
+  it('is reported as unsupported rather than corrupt if it uses data format 1 and table.db is missing', async () => {
     await createOldStore(directory, format1);
     rmSync(path.join(directory, 'table.db'));
     await expect(open(directory)).rejects.toMatchObject({ name: 'StoreIdentityMismatchError' });
   });
 
-  it('in data format 1 cannot be restored from quarantine', async () => {
+  it('cannot be restored from quarantine if it uses the obsolete data format 1', async () => {
     await createOldStore(directory, { ...format1, isKilled: false });
     for (const name of ['log.db', 'table.db'] as const)
       renameSync(path.join(directory, name), path.join(directory, `${name}.disowned-1`));
@@ -56,12 +56,12 @@ describe('a log file from an earlier release', () => {
     expect(directoryDigests(directory)).toEqual(before);
   });
 
-  it('is rejected with upgrade instructions if its ring configuration is still in data format 1, despite a newer schema', async () => {
+  it('is rejected with upgrade instructions if the ring configuration in it uses the obsolete data format 1', async () => {
     await createOldStore(directory, { ...format1, schema: 4 });
     await expect(open(directory)).rejects.toThrow(upgradePath);
   });
 
-  it('opens without a ring configuration if release 0.2.0 created or restored it', async () => {
+  it('can be opened if it comes from release 0.2.0 and contains no ring configuration yet', async () => {
     await createOldStore(directory, { ...format1, ringFormat: null });
     const store = await open(directory);
     expect(store.recovered).toMatchObject({ storeId: 'a1', bootCount: 2 });
@@ -92,7 +92,7 @@ describe('idempotency records that release 0.2.0 stored as rows', () => {
     expect(database.prepare('SELECT * FROM replies').all()).toEqual([]);
   });
 
-  it('survive the upgrade if they are part of a snapshot that was received but not yet installed', () => {
+  it('survive an upgrade that happens between receiving a snapshot and installing it', () => {
     const copy = filledTable().openSnapshot(1);
     const target = new TableFile(new Database(':memory:'), options);
     target.stage(1, { number: 7, atSeq: copy.atSeq, chunk: 0, ...copy.read(1_000_000) });
@@ -103,7 +103,7 @@ describe('idempotency records that release 0.2.0 stored as rows', () => {
     expect(seqOf(table, 2)).toBe(2);
   });
 
-  it('are still detected as corrupt after the upgrade', () => {
+  it('are still checked for corruption after the upgrade', () => {
     const { database } = filledTable();
     revertToReplyRows(database);
     database.exec(

@@ -160,7 +160,7 @@ describe('openStore', () => {
     },
   );
 
-  it('does not create a local store next to the leftover WAL files of another', async () => {
+  it('refuses to create new database files if WAL files of deleted databases remain in the directory', async () => {
     const store = await open(directory);
     await fill(store);
     const image = imageOf(directory);
@@ -174,7 +174,7 @@ describe('openStore', () => {
     await (await open(image, { newStoreId: 'b2' })).close();
   });
 
-  it('keeps every quarantined local store', async () => {
+  it('leaves previously quarantined database files in place when it creates new ones', async () => {
     for (const newStoreId of ['a1', 'b2', 'c3']) {
       await (await open(directory, { newStoreId })).close();
       quarantineLocalStore(directory, 'c', '');
@@ -266,7 +266,7 @@ describe('openStore', () => {
     partly.close();
   });
 
-  it('reports table corruption found by the scrub', async () => {
+  it('reports a corrupt table row that the background corruption scan finds', async () => {
     const found: (number | null)[] = [];
     const store = await open(directory, {
       scrubRowsPerSecond: 10_000,
@@ -284,7 +284,7 @@ describe('openStore', () => {
     await store.close();
   });
 
-  it('reports log corruption as a failure, and discards the corrupt entries or the affected replica at the next start', async () => {
+  it('discards corrupt replication log entries when the database files are reopened', async () => {
     const failures: Error[] = [];
     const store = await open(directory, { onFailure: (error) => failures.push(error) });
     await fill(store);
@@ -312,7 +312,7 @@ describe('openStore', () => {
     await again.close();
   });
 
-  it('keeps the table rows of a replica whose log is corrupt until a snapshot replaces them', async () => {
+  it('keeps the stored keys of a replica whose log is corrupt until the replica is rebuilt from a snapshot', async () => {
     const store = await open(directory);
     await fill(store);
     const image = imageOf(directory);

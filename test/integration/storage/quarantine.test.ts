@@ -67,7 +67,7 @@ describe('recovery from a crash while a local store is being moved into or out o
     writeFileSync(path.join(directory, note), '');
   }
 
-  it('finishes moving both database files into quarantine, and keeps them marked as retained', async () => {
+  it('finishes moving both database files into quarantine', async () => {
     await fill('a1', 'b2');
     interrupt('log.db', 'log.db.kept-2', 'put-aside-kept-2');
     expect(await present()).toBe('new');
@@ -129,7 +129,7 @@ describe('restoring a local store from quarantine', () => {
     expect(await present()).toBe('b2');
   });
 
-  it('is deferred until the next start if the worker is running, and is not repeated if it fails', async () => {
+  it('is deferred until the next start if the worker is running', async () => {
     await fill('a1', 'b2', 'c3');
     const running = await open(directory);
     expect(requestUnquarantine(directory, 2)).toBe(2);

@@ -108,7 +108,7 @@ describe('recreateViewIfChanged for SQL views', () => {
     expect(shown(database)).toEqual([3]);
   });
 
-  it('does not modify a log file that belongs to another cluster', () => {
+  it('is not applied to a log database that belongs to another cluster', () => {
     const database = new Database(':memory:');
     const identity = { clusterId: 'c', newStoreId: 'a1' };
     new LogFile(database, identity);

@@ -43,7 +43,7 @@ describe('SharedReadTransaction', () => {
     writer.close();
   });
 
-  it('ends when log entries are applied, so that a read in the same event loop iteration sees them', async () => {
+  it('ends as soon as log entries are applied, so the next read sees the new values', async () => {
     const turn: (() => void)[] = [];
     const store = await open(directory, { endOfTurn: (run) => turn.push(run) });
     const submitted = submitDone(store, [sync(1, 5), append(1, 5, entries(5, 1, 2))]);

@@ -238,7 +238,7 @@ describe('TableFile', () => {
     expect(target.stage(1, { ...part, chunk: 2 })).toBe('malformed');
   });
 
-  it('drops a partition with its staged snapshot and reclaims the space', () => {
+  it('deletes the rows of a dropped partition, including those of a snapshot that is not yet installed', () => {
     const table = open();
     table.apply([{ partition: 1, entries: entries(5, 1, 10) }]);
     copyTo(table, table, 1, 4);

@@ -20,7 +20,7 @@ function tableOf(writes: readonly [partition: number, key: string][]): TableFile
   return table;
 }
 
-it('a range read of the table returns the same rows whether partitions are read together or separately', () => {
+it('reading a key range from several partitions in one query returns the same rows as reading each partition separately', () => {
   const write = fc.tuple(fc.constantFrom(...partitions.slice(1)), fc.constantFrom(...keys));
   const range = fc.record({
     start: fc.constantFrom(...keys, ''),

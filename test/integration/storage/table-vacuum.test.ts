@@ -93,7 +93,7 @@ describe('reclaiming free space in the table file', () => {
     table.close();
   });
 
-  it('waits while the disk has no space for the WAL or is below its reserve', () => {
+  it('is postponed while the disk is nearly full', () => {
     const table = openTable();
     fill(table, 100, 80);
     const vacuum = new TableVacuum(table.database, restMs);
@@ -143,7 +143,7 @@ describe('reclaiming free space in the table file', () => {
   });
 });
 
-describe('table file without incremental vacuum', () => {
+describe('a SQLite table file created without incremental vacuum', () => {
   const canShrink = () => {
     const database = new Database(file, { readonly: true });
     const mode = database.pragma('auto_vacuum', { simple: true });
@@ -168,7 +168,7 @@ describe('table file without incremental vacuum', () => {
     table.close();
   });
 
-  it('is rebuilt with incremental vacuum and the same contents', () => {
+  it('keeps its contents when it is rebuilt to enable incremental vacuum', () => {
     const before = contentsOf();
     expect(canShrink()).toBe(false);
     rebuildTableFile(file);

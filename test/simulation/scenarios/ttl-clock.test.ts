@@ -114,7 +114,7 @@ it.each(restarts)('the attempt count of a job survives %s', (_title, workers, co
   expect([...before, ...after]).toEqual([1, 2, 3, 4, 5, undefined]);
 });
 
-it('an idle partition stops writing timestamp entries to its log once its last key with a TTL has expired', () => {
+it('an idle partition appends nothing to its log after all its TTLs have expired', () => {
   scenario = new ScenarioCluster();
   run('cluster workers=3');
   timers.TTL.start();

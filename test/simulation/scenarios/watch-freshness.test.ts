@@ -74,7 +74,7 @@ describe('a watch on a primary that is cut off by a network partition', () => {
   });
 });
 
-it('idle watches stay open without making the primary renew its read lease', () => {
+it('idle watches stay open without causing continuous read lease renewals on the primary', () => {
   const { primary, other } = start();
   const watches = Array.from({ length: 20 }, () => watchOn(other.run));
   run('run 30000');
@@ -85,7 +85,7 @@ it('idle watches stay open without making the primary renew its read lease', () 
   expect(worker.inspect()[0]?.leader?.readAt).toBe(-Infinity);
 });
 
-it('a worker fails its readiness probe only while it can reach neither a controller nor a quorum', () => {
+it('a worker that has lost the controller stays ready as long as it can reach a quorum of workers', () => {
   const { primary } = start();
   const { worker } = primary.run;
   const peers = new Set(scenario.cluster.nodes.map(({ id }) => id));

@@ -257,7 +257,7 @@ describeWith('chromium')('the data browser', () => {
     expect(await valueOf('drafts/1')).toBe('one');
   });
 
-  it('the data browser links a key to the status page, which links back to the key', async () => {
+  it('the user can navigate from a key in the data browser to its partition on the status page and back', async () => {
     const { page } = await openBrowser(addressOf('users/42'));
     await page.getByRole('link', { name: 'View on ring' }).click();
     const { partition } = await cluster.explain('users%2F42');

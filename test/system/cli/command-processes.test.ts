@@ -105,7 +105,7 @@ describe('no process of the command outlives the lock', () => {
   });
 });
 
-it('on SIGTERM, `kvorum consume` stops the child processes of the current job and does not count the delivery attempt', async () => {
+it('on SIGTERM, `kvorum consume` stops the child processes of the running job and returns the job to the queue', async () => {
   await enqueue(kv, '{jobs}/', 'job');
   const consumer = cli('consume', '{jobs}/', '--', 'sh', '-c', 'sh loop job; true');
   const pid = await pidOf('job');

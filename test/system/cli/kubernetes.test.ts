@@ -83,7 +83,7 @@ describe('the CLI with a cluster in Kubernetes', () => {
     expect((await run(['get', 'large'])).stdout.equals(large)).toBe(true);
   });
 
-  it('prints the status from a worker and suggests a next command for the same cluster', async () => {
+  it('includes the namespace and cluster name in the follow-up command that `status` suggests', async () => {
     const { code, stdout } = await run(['status', '-n', 'two', '--cluster', 'second']);
     expect(code).toBe(0);
     expect(stdout.toString()).toContain(

@@ -55,7 +55,7 @@ describe('the kvorum CLI', () => {
     expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining('store 7 not found') });
   });
 
-  it('`start` runs the same launcher as `npm start`, with the same options', async () => {
+  it('accepts the same options for `kvorum start` as `npm start` does', async () => {
     const own = await kvorum(['start', '--help']);
     expect(own.code).toBe(0);
     expect(own.stdout.toString()).toContain('--workers');

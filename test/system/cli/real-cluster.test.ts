@@ -167,7 +167,7 @@ describe('the kvorum CLI with a real cluster', () => {
     expect((await claim(store, '{cli}/'))?.attempt).toBe(1);
   });
 
-  it('exits with 1 when jobs are moved to the dead-letter queue, and can list and redrive those jobs', async () => {
+  it('moves a repeatedly failing job to the dead-letter queue, and can list and requeue it', async () => {
     const key = (await run(['enqueue', '{dlq}/', 'poison', '--delay', '300ms'])).stdout.toString().trim();
     const options = ['--until-empty', '--max-attempts', '2', '--retry-after', '100ms'];
     const worked = await run([
@@ -227,7 +227,7 @@ describe('the kvorum CLI with a real cluster', () => {
     expect(await store.get('tm')).toBeDefined();
   });
 
-  it('restores an old version of a key from the log archive after it was compacted from the log', async () => {
+  it('restores an old version of a key from the log archive with `undo --archive`', async () => {
     const logged = new LogArchiveHarness(1e6);
     try {
       for (const value of ['old', 'wrong']) logged.source.write(0, { key: 'archived', value });
@@ -377,7 +377,7 @@ describe('the kvorum CLI with a real cluster', () => {
     }
   });
 
-  it('reports the impact of a worker failure and suggests the next command', async () => {
+  it('suggests reading the log of a killed worker in the output of `status` and `explain`', async () => {
     interface StatusOutput {
       workers: { id: string }[];
       findings: { nextStep: string }[];

@@ -34,7 +34,7 @@ it('`kvorum ui` serves the web UI and proxies reads and writes', async () => {
   expect((await fetchUi('/')).headers.get('location')).toBe('/ui/');
 });
 
-it('`kvorum ui` discovers the status page through a worker, and ignores a status page of another cluster', async () => {
+it('`kvorum ui` serves the status page that a worker points to only if that page belongs to the same cluster', async () => {
   const known = { ports: [1] };
   const controller = createServer((request, response) => {
     const workers = known.ports.map((port) => ({ url: `http://127.0.0.1:${port}` }));

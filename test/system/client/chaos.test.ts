@@ -81,7 +81,7 @@ async function anyCall(fetch: Fetch): Promise<{ name: string; reported: Reported
 }
 
 describe('on a network that drops and delays messages', () => {
-  it('the reported outcome of a write matches how often it was applied', async () => {
+  it('the client correctly reports whether each write was applied, and no write is applied twice', async () => {
     const network = new UnreliableNetwork();
     const calls: { name: string; reported: ReportedOutcome }[] = [];
     const call = async () => {

@@ -77,7 +77,7 @@ it('`consume` reports a job whose claim expired before it could be deleted', asy
   expect(failed).toMatchObject([{ key, attempt: 1, deadLettered: false }]);
 });
 
-it('`consume` counts every delivery attempt of a job whose handler releases it and then throws', async () => {
+it('`consume` counts a failed attempt even if the handler released the job before throwing', async () => {
   const kv = connect('http://store', { fetch: new MemoryStore().fetch });
   await enqueue(kv, queue, 'job');
   const attempts: number[] = [];
@@ -90,7 +90,7 @@ it('`consume` counts every delivery attempt of a job whose handler releases it a
   expect(attempts).toEqual([1, 2, 3]);
 });
 
-it('`consume` does not count the failure of a deleted job against a new job with the same key', async () => {
+it('`consume` starts a new job at attempt 1 even if an earlier job with the same key failed', async () => {
   const kv = connect('http://store', { fetch: new MemoryStore().fetch });
   const key = `${queue}own`;
   await kv.put(key, 'first');
@@ -123,7 +123,7 @@ function connectWithSlowFailure(store: MemoryStore) {
   return connect('http://store', { fetch });
 }
 
-it('`consume` runs a job even if its claim request was retried for longer than the claim TTL', async () => {
+it('`consume` runs a job even if claiming it took longer than the claim TTL because of retries', async () => {
   const store = new MemoryStore();
   await enqueue(connect('http://store', { fetch: store.fetch }), queue, 'job');
   const [handler, onError] = [jest.fn(), jest.fn<() => void>()];
@@ -133,7 +133,7 @@ it('`consume` runs a job even if its claim request was retried for longer than t
   expect([handler.mock.calls.length, onError.mock.calls]).toEqual([1, []]);
 });
 
-it('the callback of a lock runs even if the lock request was retried for longer than the lock TTL', async () => {
+it('`withLock` runs its callback even if acquiring the lock took longer than the lock TTL because of retries', async () => {
   expect(await withLock(connectWithSlowFailure(new MemoryStore()), 'lock', () => 'done')).toBe('done');
 });
 

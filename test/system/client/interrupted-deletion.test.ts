@@ -20,7 +20,7 @@ async function interrupted() {
   return { kv: connect('http://store', { fetch }), direct, version };
 }
 
-it('a conditional delete that conflicts on retry reports an unknown outcome, because the first try may have deleted dependent keys', async () => {
+it('a conditional delete reports an unknown outcome if its first attempt times out and its retry gets a conflict', async () => {
   const { kv, version } = await interrupted();
   const deletion = kv.delete('{s}', { ifMatch: version });
   await expect(deletion).rejects.toThrow(ConflictError);
@@ -33,7 +33,7 @@ it('a delete reports that nothing was applied if its first attempt fails the con
   await expect(direct.delete('{s}', { ifMatch: version })).rejects.toMatchObject({ applied: 'nothing' });
 });
 
-it('a transaction that deletes a key reports an unknown outcome, instead of rerunning, if it is interrupted and then conflicts', async () => {
+it('a transaction that deletes a key throws UnknownOutcomeError if its commit times out and the retry gets a conflict', async () => {
   const { kv } = await interrupted();
   const cleanup = transaction(kv, async (t) => {
     if ((await t.get('{s}'))?.value === 'idle') t.delete('{s}');
@@ -41,7 +41,7 @@ it('a transaction that deletes a key reports an unknown outcome, instead of reru
   await expect(cleanup).rejects.toThrow(UnknownOutcomeError);
 });
 
-it('a transaction that deletes no key is rerun if it is interrupted and then conflicts', async () => {
+it('a transaction without deletes runs again if its commit times out and the retry gets a conflict', async () => {
   const { kv } = await interrupted();
   await transaction(kv, async (t) => t.put('{s}', `was ${(await t.get('{s}'))?.value}`));
   expect((await kv.get('{s}'))?.value).toBe('was active');

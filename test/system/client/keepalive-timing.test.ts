@@ -18,7 +18,7 @@ const after = (monotonicMs: number, wallMs = monotonicMs) => ({
 describe('the keepalive timing of a lock', () => {
   const timing = startKeepaliveTiming(since, 15_000);
 
-  it('measures the TTL from when the request was sent, and treats the lock as expired 10% early', () => {
+  it('treats the lock as expired once 90% of the TTL has passed since the request was sent', () => {
     expect(remainingLockTimeMs(timing, after(0))).toBe(13_500);
     expect(remainingLockTimeMs(timing, after(13_400))).toBe(100);
     expect(remainingLockTimeMs(timing, after(14_000))).toBe(0);

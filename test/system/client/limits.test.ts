@@ -156,7 +156,7 @@ describe('a client library call', () => {
     await connect('http://store', { fetch, token: 'from a file\n' }).put('key', 'value');
   });
 
-  it('is not retried once its idempotency key may have expired, for example after the host was suspended', async () => {
+  it('is not retried if the host was suspended for so long that the idempotency key may have expired', async () => {
     const now = jest.spyOn(Date, 'now');
     const { fetch, requested } = storeBeside(() => {
       now.mockReturnValue(performance.timeOrigin + performance.now() + 60_000);

@@ -76,7 +76,7 @@ describe('the client’s retry policy after a failed attempt', () => {
     expect(after(read, [later], { remainingMs: 900 })).toEqual({ type: 'fail', applied: 'nothing' });
   });
 
-  it('gives up on a write that is known not to have been applied when too little time remains for a retry', () => {
+  it('reports a rejected write as not applied, instead of retrying it, when the deadline is near', () => {
     expect(after(write, [noQuorum], { remainingMs: 4_900 })).toEqual({ type: 'fail', applied: 'nothing' });
     expect(after(write, [broken, noQuorum], { remainingMs: 4_900 })).toMatchObject({ type: 'repeat' });
     expect(after(read, [noQuorum], { remainingMs: 4_900 })).toMatchObject({ type: 'repeat' });
@@ -86,7 +86,7 @@ describe('the client’s retry policy after a failed attempt', () => {
     expect(after(read, [rejected, rejected], late)).toMatchObject({ type: 'repeat' });
   });
 
-  it('retries immediately after the first broken connection, and with backoff and a retry budget after later ones', () => {
+  it('retries immediately after the first broken connection, and backs off after the second', () => {
     expect(after(write, [broken])).toEqual({ type: 'repeat', pauseMs: 0, switchEndpoint: true, cost: 0 });
     expect(after(write, [broken], { credit: 0 })).toMatchObject({ type: 'repeat' });
     expect(after(write, [broken, broken])).toMatchObject({ type: 'repeat', pauseMs: 100, cost: 1 });
@@ -124,7 +124,7 @@ describe('the `applied` field of a client error after a request got no response'
     expect(after(write, [rejected, outcome])).not.toMatchObject({ applied: 'unknown' });
   });
 
-  it('is "nothing" if the write requires a specific version and its retry fails with a version conflict', () => {
+  it('is `nothing` (not applied) if the retry of a conditional write fails with a version conflict', () => {
     const call = { ...write, hasVersionCondition: true };
     expect(after(call, [broken, conflict])).toEqual({ type: 'fail', applied: 'nothing' });
   });
@@ -136,7 +136,7 @@ describe('the `applied` field of a client error after a request got no response'
 });
 
 describe('a client', () => {
-  it('has a retry budget of ten, which regains one retry per ten requests and one per second', () => {
+  it('has a budget of ten retries, which refills with time and with each request', () => {
     const budget = new RetryBudget();
     for (let request = 0; request < 1_000; request += 1) budget.recordRequest();
     expect(budget.available(0)).toBe(10);
@@ -148,7 +148,7 @@ describe('a client', () => {
     expect(budget.available(60_000)).toBe(10);
   });
 
-  it('starts at a random endpoint, and advances only once for concurrent failures', () => {
+  it('starts at a random endpoint, and switches endpoints only once when several calls fail together', () => {
     expect([0, 0.4, 0.99].map((chance) => initialEndpointIndex(3, chance))).toEqual([0, 1, 2]);
     expect(failoverEndpointIndex(2, 2, 3)).toBe(0);
     expect(failoverEndpointIndex(0, 2, 3)).toBe(0);

@@ -70,7 +70,7 @@ describe('a client session with read-your-writes consistency', () => {
     }
   });
 
-  it('still reads from the primary after a failed write, even if an earlier read completes in the meantime', async () => {
+  it('reads a key from the primary after a failed write, even if the response to an older read arrives in between', async () => {
     const { session, reads, instead, store } = storeOf();
     await session.put('key', 'old');
     const { fetch, give } = delayed(store);
@@ -96,7 +96,7 @@ describe('a client session with read-your-writes consistency', () => {
     expect(reads).toEqual([...versions, primary, primary]);
   });
 
-  it('reads a key from the primary after a delete has found that key missing', async () => {
+  it('reads a key from the primary after trying to delete it and finding it already deleted', async () => {
     const { session, others, reads } = storeOf();
     await session.put('key', 'value');
     await others.delete('key');
@@ -106,7 +106,7 @@ describe('a client session with read-your-writes consistency', () => {
     expect(reads).toEqual([primary, primary]);
   });
 
-  it('reads a key from the primary once it has seen the key missing, even if an older response arrives late', async () => {
+  it('keeps reading a deleted key from the primary even if a delayed response still contains its old value', async () => {
     const { session, others, reads, instead, store } = storeOf();
     await others.put('key', 'value');
     const { fetch, give } = delayed(store);
@@ -120,7 +120,7 @@ describe('a client session with read-your-writes consistency', () => {
     expect(reads).toEqual([anyReplica, anyReplica, primary]);
   });
 
-  it('reads untracked keys from the primary once it has seen more keys than it can track', async () => {
+  it('falls back to reading from the primary when it has seen too many keys to remember their versions', async () => {
     const { session, reads } = storeOf();
     for (let key = 0; key <= 1_000; key += 1) await session.get(`key ${key}`);
     reads.length = 0;

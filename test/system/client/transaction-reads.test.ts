@@ -43,8 +43,8 @@ describe('a transaction callback that throws', () => {
   });
 });
 
-describe('an undecodable value that a conflicting writer stores during a transaction', () => {
-  it('is decoded only when the transaction callback reads it, which avoids an unhandled promise rejection', async () => {
+describe('a stored value that a transaction cannot decode', () => {
+  it('causes no decoding error until the transaction callback reads it', async () => {
     const { kv } = await accounts();
     const events: string[] = [];
     const decode = (bytes: Uint8Array) => (events.push('decode'), json().decode(bytes));
@@ -59,7 +59,7 @@ describe('an undecodable value that a conflicting writer stores during a transac
     expect(events).toEqual(['get', 'decode', 'get', 'decode']);
   });
 
-  it('raises an error that the callback can catch before overwriting the value', async () => {
+  it('can be overwritten by a transaction callback that catches the decoding error', async () => {
     const { kv, numbers } = await accounts();
     await kv.put('a', 'not JSON');
     await transaction(numbers, async (t) => {

@@ -105,7 +105,7 @@ describe('a watch in the client library', () => {
     await expect(changes.next()).rejects.toThrow(AccessError);
   });
 
-  it('does not deliver a value from the initial listing twice if the first poll returns no changes', async () => {
+  it('does not repeat an initial value as a change event if the first poll returns no changes', async () => {
     let polls = 0;
     const { kv, far } = twoWays(async (url, deliver) => {
       if (url.pathname === '/v1/keys') await kv.put('a', 'listed');
@@ -145,7 +145,7 @@ describe('a watch in the client library', () => {
     expect(events).toEqual(Array.from({ length: writes }, (_, index) => String(index + 1)));
   });
 
-  it('lists the keys again after a history-compacted error if `initial` is set, and otherwise throws the error', async () => {
+  it('with the `initial` option reloads all keys if the changes that it needs have been compacted', async () => {
     let isGone = false;
     const { kv, far } = twoWays(async (url, deliver) => {
       if (!isGone || !url.searchParams.has('since')) return deliver();
@@ -175,8 +175,8 @@ describe('a watch in the client library', () => {
   });
 });
 
-describe('a client-side mirror of keys', () => {
-  it('reports when it is stale, and keeps its old contents until they are completely reloaded', async () => {
+describe('`mirror` (an in-memory copy of keys that a watch keeps up to date)', () => {
+  it('reports a failed watch, and keeps its old contents until it has reloaded all keys', async () => {
     let isRefused = false;
     const { kv, far } = twoWays(async (_url, deliver) => {
       const reply = await deliver();
@@ -202,7 +202,7 @@ describe('a client-side mirror of keys', () => {
   });
 });
 
-describe('a value that the codec rejects', () => {
+describe('a stored value that the client cannot decode', () => {
   async function flagsWithInvalidValue() {
     const { kv } = twoWays((_url, deliver) => deliver());
     await kv.put('flags/a', 'True');
@@ -219,7 +219,7 @@ describe('a value that the codec rejects', () => {
     expect((await changes.next()).value).toMatchObject({ type: 'put', key: 'c' });
   });
 
-  it('is listed as invalid by a client-side mirror until it is corrected, while other keys stay current', async () => {
+  it('is listed as invalid by `mirror` until it is corrected, while other keys keep updating', async () => {
     const { kv, flags } = await flagsWithInvalidValue();
     const stopping = new AbortController();
     const mirrored = await mirror(flags, { signal: stopping.signal });
@@ -232,7 +232,7 @@ describe('a value that the codec rejects', () => {
     stopping.abort();
   });
 
-  it('is named in the error of a listing, or skipped on request', async () => {
+  it('makes `list` throw an error that names the key, unless `onInvalid` is set to skip it', async () => {
     const { flags } = await flagsWithInvalidValue();
     await expect(list(flags).next()).rejects.toThrow('"flags/a"');
     const skipped: unknown[] = [];
@@ -240,7 +240,7 @@ describe('a value that the codec rejects', () => {
     expect([value?.key, skipped]).toEqual(['b', ['a']]);
   });
 
-  it('makes a batch fail with an unknown outcome, because the writes of the batch may have been applied', async () => {
+  it('makes a batch that reads it fail with an unknown outcome, because the batch’s writes may have been applied', async () => {
     const { flags } = await flagsWithInvalidValue();
     const operations = [{ op: 'delete', key: 'b' } as const, { op: 'get', key: 'a' } as const];
     await expect(batch(flags, operations)).rejects.toMatchObject({ key: 'a', applied: 'unknown' });

@@ -91,7 +91,7 @@ it('a backup can be started only with a token that may read all keys', async () 
     expect(await eventually(url, async () => (await fetch(url)).text())).not.toContain('canary');
 });
 
-it('the CLI does not send a token in plaintext to the remote controller of a cluster with TLS', () => {
+it('the CLI refuses to send a token to a remote controller over HTTP when the cluster uses HTTPS', () => {
   const remote = ['--endpoint', 'https://kv.example:7401', '--controller', 'http://kv.example:7400'];
   expect(command(admin, 'backup', ...remote)).toMatchObject({
     status: 2,

@@ -208,7 +208,7 @@ describe('restoring from and verifying a backup target', () => {
     expect(ranges[0]?.ranges.map(({ fromMs, toMs }) => fromMs === toMs)).toEqual([true, false]);
   });
 
-  it('accepts the path of a cluster directory, a timeline directory, a single backup or a renamed copy of a backup', async () => {
+  it('accepts the path of any directory level, from a cluster’s directory down to a single backup', async () => {
     const { folder, clusterId, timeline, backups } = archives.encrypted;
     const backup = path.join(folder, timeline, 'backups', backups.newer);
     const ofBackup = await restore(folder, { backup: backups.newer });
@@ -250,7 +250,7 @@ describe('restoring from and verifying a backup target', () => {
       expect(await problems(options)).toEqual([expect.stringContaining('is missing')]);
   });
 
-  it('restores the same data from a copy of one backup and its archived log as from the original', async () => {
+  it('restores the same data from a copy that contains only one backup and its archived log', async () => {
     const { folder, files } = archives.encrypted;
     for (const desired of [{}, { at: files.mark.intactMs }]) {
       const copy = fs.mkdtempSync(path.join(work, 'point-'));
@@ -269,7 +269,7 @@ describe('a worker that restores from a backup', () => {
       clock: { now: () => now } as Clock,
     });
 
-  it('fails permanently on a corrupt backup, and can then restore the recovery point that the error suggests', async () => {
+  it('rejects a corrupt backup with an error that suggests a recovery point that it can restore', async () => {
     const directory = await corruptedCopy(
       archives.plaintext,
       'log segment',
@@ -326,7 +326,7 @@ describe('command line', () => {
     output: expect.stringContaining(text) as unknown,
   });
 
-  it('fails to restore from a corrupt log archive, and restores the recovery point that the error suggests', async () => {
+  it('refuses to restore from a corrupt log archive, and suggests a recovery point that is still intact', async () => {
     const directory = await corruptedCopy(archives.encrypted, 'log segment', corruptions.truncated);
     const dataDir = path.join(work, 'restored');
     const failed = await start('cli/local/restore.js', ['--from', directory, '--data-dir', dataDir]).ended;
@@ -340,7 +340,7 @@ describe('command line', () => {
     );
   });
 
-  it('keeps decrypted files private, and removes them when it is interrupted', async () => {
+  it('makes decrypted temporary files readable only by their owner, and deletes them on SIGINT', async () => {
     const directory = recorded.copyOf(archives.encrypted.folder, work);
     const temporary = fs.mkdtempSync(path.join(work, 'tmp-'));
     // Verification stalls at a file that it cannot finish reading.

@@ -58,14 +58,14 @@ describeWith('bash')('a backup with non-default limits', () => {
   });
   afterAll(() => host.close());
 
-  describe('a cluster restored with the default value size limit and a lower key size limit', () => {
+  describe('a restored cluster with lower size limits than the original', () => {
     let cluster: HostCluster;
     beforeAll(async () => {
       cluster = await restored('lower', '', '--max-key-bytes 32');
     });
     afterAll(() => host.stopClusters(1));
 
-    it('has all the data and idempotency records of the original cluster, including oversized ones', async () => {
+    it('keeps all keys and idempotency records, even if a key or value exceeds the new limits', async () => {
       await increment(cluster);
       expect(await cluster.contents()).toEqual(contents);
     });
@@ -91,7 +91,7 @@ describeWith('bash')('a backup with non-default limits', () => {
       },
     );
 
-    it('can list the archived versions of a key that exceeds the lower key size limit', async () => {
+    it('lists the archived versions of a key that is too long for the new limit', async () => {
       const listed = await host.run(
         `npx kvorum history ${longKey} --archive /backups --endpoint ${cluster.url}`,
       );
@@ -99,21 +99,21 @@ describeWith('bash')('a backup with non-default limits', () => {
     });
   });
 
-  it('a restore applies the --idempotency-ttl option to the restored idempotency records', async () => {
+  it('`npm run restore` discards idempotency records that are older than --idempotency-ttl', async () => {
     const cluster = await restored('forgetful', `--idempotency-ttl ${shortIdempotencyMs}ms`, '');
     await increment(cluster);
     expect((await cluster.request('GET', '/v1/kv/counter')).bytes.toString()).toBe('2');
     await host.stopClusters(1);
   });
 
-  it('a backup of a cluster with non-default size limits passes verification and a test restore', async () => {
+  it('passes `kvorum verify`, including a test restore', async () => {
     await host.run('npx kvorum backup');
     await host.run('npx kvorum verify /backups --all');
     const report: unknown = JSON.parse(await host.run('npx kvorum verify /backups --restore --output json'));
     expect(report).toMatchObject({ keys: Object.keys(contents).length });
   });
 
-  it('a backup of a cluster with non-default size limits can be restored into that cluster and used by `kvorum undo`', async () => {
+  it('restores deleted keys and earlier versions into the cluster that it was taken from', async () => {
     await source.delete(...Object.keys(contents));
     await host.run(`npx kvorum restore '' --from /backups`);
     expect(await source.contents()).toEqual(contents);

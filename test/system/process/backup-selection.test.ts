@@ -89,7 +89,7 @@ it('`kvorum verify` only warns about a partial backup, but fails if that backup 
     expect((await verify({ all, backup: newest.manifest.id })).problems).toEqual(partial);
 });
 
-it('a warning is printed for a partial backup that is newer than the latest recovery point', async () => {
+it('a restore warns if an incomplete backup is newer than the point in time being restored', async () => {
   const id = formatBackupId(formatTimestamp(lastRestorePoint.wallMs + 300_000));
   const times = {
     begunAtMs: lastRestorePoint.wallMs + 300_000,
@@ -111,13 +111,13 @@ it('a warning is printed for a partial backup that is newer than the latest reco
   expect(await warningsOf({ at: lastRestorePoint.wallMs })).not.toContain('partial');
 });
 
-it('a manifest of another program in a directory named "backups" is skipped', async () => {
+it('backup verification skips a manifest.json written by another program, with a warning', async () => {
   await target.put('other/backups/monday/manifest.json', Buffer.from('{"version":1}'));
   const warnings = [expect.stringContaining('skipped other/backups/monday')];
   expect(await verify({})).toMatchObject({ problems: [], warnings });
 });
 
-it('selecting a restore point that has no base backup fails with an error that suggests an earlier, usable one', async () => {
+it('a restore to a point in time that no full backup covers fails, and suggests an earlier time', async () => {
   const last = await readRestorePoint(target, lastRestorePoint);
   const [number, wallMs] = [last.number + 1, last.wallMs + 60_000];
   const partitions = last.partitions.map(([epoch, seq]): [number, number, number] => [

@@ -112,7 +112,7 @@ it('a backup captures a consistent point in time, with all earlier writes and no
   expect(await kvorum('verify', place)).toMatchObject({ code: 1 });
 });
 
-it('a backup completes when a worker is killed, and rejects a directory that the requester cannot write to', async () => {
+it('a backup completes even if a worker is killed while it runs', async () => {
   const making = kvorum('backup', '--to', path.join(directory, 'two'), '--endpoint', cluster.workerUrl(0));
   process.kill(await cluster.pidOf('worker-2'), 'SIGKILL');
   expect(await making).toMatchObject({ code: 0 });

@@ -10,7 +10,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-it('a cluster that confirms reads with a quorum serves reads on every worker without a read lease', async () => {
+it('with --read-mode quorum, every read is confirmed by a quorum instead of a read lease', async () => {
   cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '8', '--read-mode', 'quorum']);
   const urls = [0, 1, 2].map((index) => cluster?.workerUrl(index) ?? '');
   const keys = Array.from({ length: 10 }, (_, index) => `/v1/kv/key-${index}`);

@@ -130,7 +130,7 @@ describe.each([...plainBackups, ...encryptedBackups])('%s', (name) => {
 });
 
 describe.each(encryptedBackups)('%s', (name) => {
-  it('an encrypted backup from an earlier release can be restored into a running cluster, without expired keys or job claims', async () => {
+  it('an encrypted backup from an earlier release can be restored into a running cluster, and its expired keys are omitted', async () => {
     const { folder, record, environment, succeed } = await unpack(name);
     const worker = await start(['--workers', '1', '--partitions', '2'], null, undefined, environment);
     await succeed('restore', '', '--from', folder, '--endpoint', worker);

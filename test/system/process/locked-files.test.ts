@@ -19,7 +19,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-it('a worker hands over its primaries while its database files are locked, and recovers without a restart', async () => {
+it('a worker transfers leadership of its partitions while its database files are locked, and regains it once they are unlocked', async () => {
   const running = await ProcessCluster.start(['--workers', '3', '--partitions', '16', '--no-restart']);
   cluster = running;
   const pids = await running.pids();

@@ -122,7 +122,7 @@ it('a cluster takes a new base backup when only the backup manifests are deleted
   await becomesRestorable('before-loss', 'after-deletion');
 });
 
-it('a restore needs only the new private key after the encryption recipients change', async () => {
+it('after the backup encryption key is rotated, a restore needs only the new private key', async () => {
   for (const key of ['first-key', 'second-key']) {
     const { recipient, identity } = await generateAgeKeyPair();
     await cluster.interrupt();

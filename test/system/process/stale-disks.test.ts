@@ -34,7 +34,7 @@ async function readAll(worker: number): Promise<string[]> {
   return Promise.all(keys.map(async (key) => (await running.request(worker, key))[1]));
 }
 
-it('a cluster loses no data when a volume is rolled back while the only other up-to-date replica is down', async () => {
+it('a cluster loses no data when one worker restarts from an old disk snapshot while the worker with the latest data is down', async () => {
   await fill(1, 'before the snapshot');
   running.snapshot('worker-2', 'snapshot');
   await running.kill('worker-3');

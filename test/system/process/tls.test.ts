@@ -44,7 +44,7 @@ it('a cluster with TLS serves the CLI and clients that trust its CA, and rejects
   expect((await fetch(`${cluster.workerUrl(0)}/v1/kv/greeting`)).status).toBe(403);
 });
 
-it('a cluster with TLS explains key placement and reports HTTPS worker URLs', async () => {
+it('a cluster with TLS serves /v1/explain on every worker and reports HTTPS worker URLs', async () => {
   for (const worker of [0, 1, 2])
     await eventually('the view of the primary', async () => {
       const seen = (await (await request(worker, '/v1/explain/greeting')).json()) as Record<string, unknown>;
@@ -54,7 +54,7 @@ it('a cluster with TLS explains key placement and reports HTTPS worker URLs', as
   expect(workers.map((worker) => worker.url)).toEqual([0, 1, 2].map(url));
 });
 
-it('a cluster keeps serving after it rejects a new certificate, and reports the problem until it is corrected', async () => {
+it('a worker reports an invalid TLS certificate update in the status and metrics until it is corrected', async () => {
   const keyFile = path.join(cluster.directory, 'tls/tls.key');
   const key = readFileSync(keyFile);
   const reported = async () =>

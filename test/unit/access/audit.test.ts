@@ -88,7 +88,7 @@ describe('the audit log', () => {
     expect(JSON.stringify(read())).not.toMatch(/kv_|secret/);
   });
 
-  it('records requests that would be denied in observe mode', () => {
+  it('records the requests that permissive mode allows but enforcement would deny', () => {
     const { gate, request, read } = audited('denied', 'permissive');
     request({ type: 'deleteRange', range });
     request(put, { ...visit, authorization: null });
@@ -100,7 +100,7 @@ describe('the audit log', () => {
     expect(gate.permissiveDenials).toEqual({ unauthenticated: 1, forbidden: 1, limited: 0 });
   });
 
-  it('drops and counts records of denied requests when its output is backed up, but keeps records of allowed writes', () => {
+  it('drops records of denied requests, but not of successful writes, when its output cannot keep up', () => {
     const { request, read, output } = audited('writes');
     output.backlogBytes = 2 * 1024 * 1024;
     request({ type: 'deleteRange', range });

@@ -12,7 +12,7 @@ function overlap(one: string, other: string): boolean {
   return one === other || covers(one, other) || covers(other, one);
 }
 
-it('valid key patterns with a {namespace} placeholder never give two Kubernetes namespaces access to the same key', () => {
+it('an access rule with a {namespace} placeholder never gives two Kubernetes namespaces access to the same key', () => {
   const suffixes = pieces.flatMap((a) => pieces.flatMap((b) => [a + b, `${a}${b}*`]));
   const accepted = suffixes
     .map((suffix) => namespacePlaceholder + suffix)

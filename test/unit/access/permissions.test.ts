@@ -22,7 +22,7 @@ describe('permissions', () => {
     expect(other.filter((key) => mayRead(rights, key))).toEqual([]);
   });
 
-  it('for a key range require the whole range to be covered, by any combination of rules', () => {
+  it('allow reading a key range only if the rules together cover all of it', () => {
     const rights = rightsOf('a*', 'b*', 'd/*');
     expect(['a', 'ab', 'b', 'd/', 'd/x'].filter((prefix) => !mayList(rights, prefix))).toEqual([]);
     expect(['', 'c', 'd'].filter((prefix) => mayList(rights, prefix))).toEqual([]);
@@ -33,7 +33,7 @@ describe('permissions', () => {
     expect(mayList(rightsOf('*'), '')).toBe(true);
   });
 
-  it('for keys are independent of cluster-wide permissions', () => {
+  it('to read all keys do not include the cluster-wide `view` permission, and vice versa', () => {
     const view = [{ verb: 'view', keys: null }] as const;
     expect(rightsOf('*').findMissing(view)).toEqual(view[0]);
     const viewer = new Permissions([{ verbs: ['view'], keys: [] }]);

@@ -80,7 +80,7 @@ describe('fuzzing the access policy parser', () => {
     expect(parsePolicyDocuments(`${'['.repeat(10_000)}${']'.repeat(10_000)}`).rejected).toHaveLength(1);
   });
 
-  it('with KvorumAccess objects shows that workers can parse every object that the operator accepts', async () => {
+  it('shows that workers can parse every KvorumAccess object that the operator accepts', async () => {
     const spec = { cluster: 'kv', subjects, rules, limits };
     const check = (text: string) => {
       const { rules: policy, skipped: leftOut } = parsePolicy(
@@ -93,7 +93,7 @@ describe('fuzzing the access policy parser', () => {
     expect(await failedMutations(spec, check)).toEqual([]);
   });
 
-  it('with compiled policies causes no errors other than validation errors', async () => {
+  it('with the serialized policies that workers receive causes only validation errors', async () => {
     const policy = JSON.parse(compiled({ subjects, rules, limits }, [tokenIssuer.known])) as object;
     const document = { ...policy, audit: 'all', rejected: 'x' };
     const check = async (text: string) => {
@@ -139,7 +139,7 @@ describe('fetching the OIDC discovery document and key set (JWKS) of a token iss
     return authenticated(parsePolicy(compiled({ subjects, rules }, issuers)).rules);
   }
 
-  it('causes no errors other than validation errors when the documents are fuzzed', async () => {
+  it('throws only validation errors for randomly mutated responses', async () => {
     const keySet = { keys: [tokenIssuer.publicKey] };
     expect(await check(discovery, keySet)).toBe(2);
     expect(await failedMutations(discovery, (text) => check(JSON.parse(text), keySet))).toEqual([]);

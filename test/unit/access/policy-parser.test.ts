@@ -113,7 +113,7 @@ describe('the serialized access policy', () => {
     expect(parsePolicy(text).rules).toMatchObject({ mode, audit: 'none' });
   });
 
-  it('skips a grant with unknown fields from a newer release, instead of granting access', () => {
+  it('is parsed without any grant that contains unknown fields, such as those of a newer release', () => {
     const grant = { name: 'later', spec: { subjects: [{ face: 'kind' }], rules: [{ verbs: ['view'] }] } };
     const { rules: read, skipped: leftOut } = parsePolicy(JSON.stringify({ mode: 'later', grants: [grant] }));
     expect(read).toEqual({ mode: 'enforce', grants: [], issuers: [] });

@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { ClientRateLimiter } from '../../../node/rest/auth/token-bucket.js';
 
-it('the rate limiter divides the limit among the workers, and blocks a client that exceeds it until its tokens refill', () => {
+it('the rate limiter blocks a client that exceeds this worker’s share of the rate limit until its token bucket refills', () => {
   let now = 0;
   const allowance = new ClientRateLimiter(
     { requestsPerSecond: 8, bytesPerSecond: 4_000 },

@@ -39,7 +39,7 @@ const chunked = (text: string, sizes: number[] = [], lengthMax = 1_000) => {
 };
 
 describe('an HTTP request body of known length', () => {
-  it('consumes exactly its length, in pieces of any size', () => {
+  it('is read up to exactly that length, however the input is split', () => {
     const pieces = fc.array(fc.integer({ min: 1, max: 50 }), { maxLength: 20 });
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 300 }), pieces, (value, sizes) => {
@@ -52,7 +52,7 @@ describe('an HTTP request body of known length', () => {
     );
   });
 
-  it('charges the memory budget for received bytes, not for the declared length', () => {
+  it('counts only the bytes received so far against the memory limit', () => {
     const budget = counting();
     const body = new FixedLengthBody(1_000_000, budget);
     body.push(Buffer.alloc(10));
@@ -97,7 +97,7 @@ describe('a chunked body', () => {
     expect(() => chunked(input)).toThrow(/chunked body is malformed/);
   });
 
-  it('is rejected at the size line of the chunk that would exceed the limit', () => {
+  it('is rejected as soon as a chunk header announces more data than the size limit allows', () => {
     expect(() => chunked('5\r\nabcde\r\n6\r\n', [], 10)).toThrow(/too large/);
     expect(chunked('5\r\nabcde\r\n5\r\nfghij\r\n0\r\n\r\n', [], 10)).toMatchObject({ text: 'abcdefghij' });
   });

@@ -7,7 +7,7 @@ async function* body(bytes: number): AsyncGenerator<Uint8Array> {
   await new Promise(() => undefined);
 }
 
-it('at the limit of concurrent imports, a stalled import is evicted, but never one that is sending data', async () => {
+it('when the limit of concurrent imports is reached, a new import replaces a stalled one but not an active one', async () => {
   let now = 0;
   const places = new ImportLimiter(() => now);
   const ends: Promise<unknown>[] = [];

@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { KeyChangeWaiter } from '../../../node/service/key-change-waiter.js';
 
-it('a blocking read returns immediately instead of waiting if the client’s permission is revoked while the key is being read', () => {
+it('a long-polling read does not wait for a change if the client’s permission was revoked during the initial read', () => {
   const reads: ((result: { type: string }) => void)[] = [];
   const listeners: (() => void)[] = [];
   const results: string[] = [];

@@ -15,7 +15,7 @@ it('stored keys that exceed the current length limit can be read and deleted, bu
   expect(() => call('PUT')).toThrow('longer than 100 bytes');
 });
 
-it('an existing key that exceeds the current key length limit accepts `renew` and `release` requests, but not `increment`', () => {
+it('a key that is longer than the current length limit can still be renewed and released, but not incremented', () => {
   const limits = { ...defaultLimits, maxKeyBytes: 100 };
   const post = (query: string) => {
     const lines = [`POST /v1/kv/${'k'.repeat(200)}?${query} HTTP/1.1`, 'Host: x', 'If-Match: "1-1"'];

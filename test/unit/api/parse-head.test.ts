@@ -19,7 +19,7 @@ function codeOf(run: () => unknown): string {
 }
 
 describe('the head of a request', () => {
-  it('is parsed into the relevant header fields', () => {
+  it('is parsed into the method, the request target and the header fields that the server uses', () => {
     const { head, keepAlive: isKept } = lines(
       'PUT /v1/kv/a?b HTTP/1.1',
       'HOST:x',

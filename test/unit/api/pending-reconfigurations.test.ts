@@ -5,7 +5,7 @@ import { expect, it } from '@jest/globals';
 import { PendingReconfigurations } from '../../../node/telemetry/status/status-providers.js';
 import { buildRing } from '../../support/ring-builder.js';
 
-it('the age of a pending reconfiguration is measured from its first attempt, and resets when a new epoch is confirmed', () => {
+it('the reported age of an unfinished partition reconfiguration is not reset by a retry, only by its completion', () => {
   const attempts = new PendingReconfigurations();
   const ring = buildRing(7, 3, 'a');
   const show = (change: { epoch?: number; attempt?: number }, now: number) => {

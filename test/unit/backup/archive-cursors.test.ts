@@ -34,7 +34,7 @@ it('log compaction removes the entire log if no backup or archiver is reading it
   expect(compactedSeq(() => undefined)).toBe(lastSeq);
 });
 
-it('log compaction retains the entries that the slowest archiver has not read', () => {
+it('log compaction retains the entries that the slowest running backup has not read yet', () => {
   expect(compactedSeq((follow) => [7, 4].forEach((seq) => void follow(seq)))).toBe(4);
 });
 

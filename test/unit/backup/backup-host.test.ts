@@ -51,7 +51,7 @@ class PlannerFixture {
 }
 
 describe('partitions assigned to a worker for backup', () => {
-  it('are all reported to the controller as failed when the worker’s backup process exits, even those not yet started', () => {
+  it('are all reported as failed if the worker’s backup process exits', () => {
     const fixture = new PlannerFixture();
     fixture.archive('r', [0, 1, 2]);
     fixture.children[0]?.report({ type: 'follow', partition: 0 });

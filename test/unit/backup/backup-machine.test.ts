@@ -175,7 +175,7 @@ describe('a backup', () => {
     expect(scenario.target.fault(partitionCount)).not.toBe('');
   });
 
-  it('is marked as partial if a partition has no primary, so that no consistent point in time can be established', () => {
+  it('is marked as partial if a partition has no primary', () => {
     const scenario = new Scenario();
     scenario.rejectsRestorePoint = 'partition 3 has no primary';
     expect(scenario.toItsEnd()).toBe('Partial');

@@ -11,7 +11,7 @@ const startMs = Date.UTC(2026, 0, 1, 3, 0);
 const minuteMs = 60_000;
 const madeAt = (begunAtMs: number) => ({ outcome: 'good', begunAtMs }) as BackupSummary;
 
-it('the backup scheduler starts backups when due, prunes only after a success, and reports an overdue backup', () => {
+it('the backup scheduler starts backups on schedule, and deletes old backups only after a new one succeeds', () => {
   const timers = new ManualTimers(startMs);
   const startedAt: number[] = [];
   const surveys: (RetentionCounts | null)[] = [];

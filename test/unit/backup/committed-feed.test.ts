@@ -76,7 +76,7 @@ it('the feed of committed entries for backups sends the entries of all partition
   expect(logs.reads).toBe(4);
 });
 
-it('the feed of committed entries for backups drops unsent entries of a partition that is restarted at a new log position', () => {
+it('the reader that streams log entries to a backup drops a partition’s unsent entries when it is moved to a new log position', () => {
   const logs = new BusyLogs();
   logs.waiting = [];
   const { feed, sent } = fed(logs, 10);

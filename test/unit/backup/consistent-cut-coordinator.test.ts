@@ -153,7 +153,7 @@ describe('the time limit for pausing writes while a backup takes a consistent cu
     expect(new Set(takeOverSlowLinks(10, 'run.rpo', 'b').limits)).toEqual(new Set([writePauseMs]));
   });
 
-  it('is not extended for workers of an older release that does not support longer pauses', () => {
+  it('is not extended if the workers run an older release', () => {
     expect(new Set(takeOverSlowLinks(300, 'run').limits)).toEqual(new Set([writePauseMs]));
   });
 });

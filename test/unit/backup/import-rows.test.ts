@@ -56,7 +56,7 @@ describe('keys restored from a backup into a running cluster', () => {
     expect(returned(partition, '').rows).toHaveLength(3);
   });
 
-  it('keep the remaining delay of a delayed job, while a claimed job becomes unclaimed', () => {
+  it('include delayed jobs with their remaining delay, and claimed jobs without their claims', () => {
     const partition = new Partition();
     const record = { at: logTime + 30_000, ttlMs: 60_000, version: { epoch: 7, seq: 3 } };
     for (const [key, owner] of [

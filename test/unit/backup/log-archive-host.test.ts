@@ -72,7 +72,7 @@ it('a worker continues log archiving across a controller failover, and reports i
   expect(child?.isOver).toBe(true);
 });
 
-it('a worker discards its buffered log archive entries after a confirmed data loss, and replaces the archiver process', () => {
+it('a worker restarts its log archiver process after an administrator has confirmed a data loss', () => {
   const fixture = new PlannerFixture();
   fixture.follow('first', 'one');
   fixture.host.controllerDisconnected('first');

@@ -200,7 +200,7 @@ it('log archiving keeps the latest restore point younger than the configured int
   expect(Math.max(...ages)).toBeLessThan(spec.everyMs);
 });
 
-it('log archiving reports a missed recovery point objective as long as its restore points have no base backup', () => {
+it('log archiving reports that the recovery point objective is missed until a base backup exists', () => {
   const scenario = new Scenario();
   scenario.log.configure(spec);
   scenario.advance(300);

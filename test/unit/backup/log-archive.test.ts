@@ -142,7 +142,7 @@ describe('the log archive', () => {
     );
   });
 
-  it('starts a new sequence of restore points after a confirmed data loss or a rollback of the cluster', () => {
+  it('starts a new sequence of restore points after the cluster has lost data or was rolled back', () => {
     const scenario = new Scenario();
     scenario.goOn(40);
     const { length } = scenario.logs.restorePoints;

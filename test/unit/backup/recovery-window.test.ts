@@ -56,12 +56,12 @@ describe('the window for point-in-time recovery', () => {
     ]);
   });
 
-  it('provides the closest earlier recovery point for a time outside the window', () => {
+  it('offers the closest earlier time that can be restored when the requested time is outside the window', () => {
     const before = (wallMs: number) => lastRecoveryPointBefore(backups, ranges, wallMs)?.wallMs;
     expect([11, 17, 22, 30, 44, 99].map(before)).toEqual([undefined, 15, 20, 25, 40, 50]);
   });
 
-  it('resolves a requested time to the latest backup and the latest restore point before that time', () => {
+  it('selects the latest backup and the latest restore point at or before the requested time', () => {
     const at = (wallMs: number) => {
       const found = findRecoveryPointAtTime(backups, ranges, wallMs);
       return found === null
@@ -90,7 +90,7 @@ describe('the window for point-in-time recovery', () => {
     expect(newestAfter(backup(60), ranges)).toMatchObject({ wallMs: 60, restorePoint: null });
   });
 
-  it('covers only the time of a backup itself once the log entries that follow that backup are pruned', () => {
+  it('shrinks to a single point in time for a backup whose subsequent log entries were pruned', () => {
     const { last, ...pruned } = range(0, 35, 40, 50);
     expect(
       listRecoveryWindows([backup(38), backup(12)], [{ ...pruned, last: { ...last, first: 1 } }]),
@@ -115,7 +115,7 @@ describe('the window for point-in-time recovery', () => {
   });
 });
 
-it('a recovery point, which consists of a backup and an optional restore point, round-trips through serialization', () => {
+it('a recovery point (a backup plus an optional restore point) can be serialized and parsed back', () => {
   const { directory } = backup(12);
   const name = 'shop/life/log/marks/15.json';
   const restorePoint = { name, number: 15, wallMs: 15 };

@@ -160,7 +160,7 @@ describe('restoring a cluster from a backup', () => {
     expect(beginning.commands.size).toBe(0);
   });
 
-  it('waits and reports the reason if a worker cannot read the backup or the clock is behind', () => {
+  it('waits and reports the reason if a worker cannot read the backup or the controller’s clock is behind', () => {
     const beginning = new Beginning();
     beginning.step();
     beginning.answer((id) => (id === 'b' ? { failed: 'There is no folder /backups.' } : {}));

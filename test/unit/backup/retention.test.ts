@@ -67,7 +67,7 @@ describe('backup retention', () => {
     expect(left([backup(1)], emptyRetentionCounts)).toEqual([]);
   });
 
-  it('counts only successful backups, so that partial ones displace none', () => {
+  it('does not count partial backups toward the number of backups to keep', () => {
     fc.assert(
       fc.property(someBackups, someKeep, (backups, keep) => {
         const good = backups.filter(({ outcome }) => outcome === 'good');
@@ -133,7 +133,7 @@ describe('backup retention', () => {
     expect(checkAll).toThrow();
   });
 
-  it('keeps the archived log back to the last backup before the start of the retention period', () => {
+  it('keeps all archived log entries since the last backup that precedes the retention period', () => {
     const archive = { endMs: start + 10 * dayMs, ranges: [] };
     expect(logRetentionCutoffMs([backup(1), backup(5), backup(9)], 3 * dayMs, archive)).toBe(
       start + 5 * dayMs,
@@ -168,7 +168,7 @@ describe('backup retention', () => {
     expect(planRetention(all, emptyRetentionCounts, endMs, 7 * dayMs, { endMs, ranges })).toEqual(['day-2']);
   });
 
-  it('deletes the data files of a backup only two days after its manifest is gone', () => {
+  it('waits two days after deleting the manifest of a backup before deleting its data files', () => {
     const input = { hasManifest: false, expiredAtMs: 100, newestAtMs: 50 };
     expect(isBackupDeletionDue(input, 100 + deletionGracePeriodMs - 1)).toBe(false);
     expect(isBackupDeletionDue(input, 100 + deletionGracePeriodMs)).toBe(true);

@@ -19,7 +19,7 @@ const key = new TextEncoder().encode('session');
 const deadline = { at: 5_000, ttlMs: 700, version: { epoch: 3, seq: 9 } };
 
 describe('rewriting versions to a new epoch during a restore', () => {
-  it('updates the versions stored in the TTL metadata of keys and job claims', () => {
+  it('updates the key version that is recorded with each TTL and job claim', () => {
     const value = rewriteExpiryRecordEpoch(expiryRecordKey(key), formatExpiryRecord(deadline), 80);
     expect(parseExpiryRecord(value)).toEqual({ ...deadline, version: { epoch: 80, seq: 9 } });
     const owned = { ...deadline, owner: 'user-1 x' };

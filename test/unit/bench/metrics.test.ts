@@ -15,7 +15,7 @@ function workerMetrics(flushes: number, commits: number, entries: number): strin
   ].join('\n');
 }
 
-it('the benchmark sums batching counters over the workers and reports them per operation', async () => {
+it('the benchmark sums the flush and commit counters of all workers, and divides them by the number of operations', async () => {
   const server = createServer((_request, response) => response.end(workerMetrics(300, 200, 3_000)));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   try {

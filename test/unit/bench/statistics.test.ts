@@ -9,7 +9,7 @@ describe('the summary of benchmark rounds', () => {
     expect(summarize([4, 1, 2, 9])).toEqual({ median: 3, min: 1, max: 9 });
   });
 
-  it('computes ratios per round, so that a slow period does not penalize one system', () => {
+  it('compares two systems within each round, so that a round that is slow for both does not change their ratio', () => {
     // Both systems are twice as fast in the second round, so the ratio has no spread.
     expect(summarizeRatios([100, 200], [50, 100])).toEqual({ median: 2, min: 2, max: 2 });
     expect(summarizeRatios([100, 300, 100], [100, 100, 200])).toEqual({ median: 1, min: 0.5, max: 3 });

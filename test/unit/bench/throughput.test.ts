@@ -55,7 +55,7 @@ describe('throughput benchmark goals', () => {
     ]);
   });
 
-  it('use the worst result across the tested numbers of clients, and are skipped if one of those results is missing', () => {
+  it('are evaluated at the client count with the worst result, and only if every client count was measured', () => {
     const gets = (endpoint: string, clients: number, rate: number) => [
       { endpoint, workload: 'GET, 256-byte values', clients, ...sample(rate) },
     ];

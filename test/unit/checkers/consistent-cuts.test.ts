@@ -15,7 +15,7 @@ function cut(...seqs: number[]): ConsistentCut {
 }
 
 describe('the checker that verifies that a backup’s cut across partitions is consistent', () => {
-  it('accepts a cut that, for each write it includes, also includes all writes acknowledged before that write', () => {
+  it('accepts a cut in which no included write is missing an earlier write', () => {
     expect(checkConsistentCuts(history, [cut(0, 0), cut(1, 0), cut(1, 1), cut(2, 1)])).toBeUndefined();
   });
 

@@ -51,7 +51,7 @@ describe('the replica equality checker', () => {
     expect(check(replica('w1'), replica('w2', { entryAt: (seq) => `other ${seq}` }))).toMatch(/differ at 2/);
   });
 
-  it('finds tables at different applied positions', () => {
+  it('detects replicas that have applied the log up to different positions', () => {
     const behind = replica('w2', { table: { appliedSeq: 2, rows: replica('w2').table.rows } });
     expect(check(replica('w1'), behind)).toMatch(/tables of w1 and w2 are at 3 and 2/);
   });
@@ -104,7 +104,7 @@ describe('the checker for eventually consistent and minVersion reads', () => {
     ).toBeUndefined();
   });
 
-  it('detects a read that returns an uncommitted value, even if the read is linearizable', () => {
+  it('detects a read that returns an uncommitted value, whichever consistency level the read requested', () => {
     const seen = read(6, 7, ['c', at(3)]);
     const onlyTwo = (_partition: number, { seq }: { seq: number }) => seq <= 2;
     expect(checkRelaxedReads(history(...writes, relaxed(seen, null)), onlyTwo)).toMatch(/not committed/);

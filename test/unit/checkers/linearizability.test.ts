@@ -177,7 +177,7 @@ describe('the linearizability checkers', () => {
     expect(verdicts(calls)).toEqual([undefined, undefined]);
   });
 
-  it('report a violation when the search exceeds its step limit', () => {
+  it('fail the check if no valid order of operations is found within the step limit', () => {
     const calls = history(first(), read(2, 3, ['a', at(1)]), read(4, 5, ['a', at(1)]));
     expect(checkBySearch(calls, 1)).toMatch(/found in 1 steps/);
   });

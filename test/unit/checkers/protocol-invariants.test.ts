@@ -78,7 +78,7 @@ const state: ReplicaMemoryState = {
 };
 
 describe('the protocol invariant checker', () => {
-  it('accepts a partition that is written, applied, served and reconfigured', () => {
+  it('accepts a normal sequence of writes, commits and reconfigurations of a partition', () => {
     const checker = committedTwo();
     expect(checker.committedSeq(0)).toBe(2);
     expect(checker.isCommitted(0, { epoch: 1, seq: 2 })).toBe(true);

@@ -92,7 +92,7 @@ describe('the checkers of watch histories', () => {
     ]);
   });
 
-  it('reject a watch that delivers a change late or never, unless the cluster was unhealthy or the watch was already closed', () => {
+  it('reject an open watch that delivers a change late or never while the cluster is healthy', () => {
     const silent = session([event(1), event(2)]);
     const slow = session([event(1), event(2), event(3, { at: 60_000 })]);
     expect(rejectedBy({ writes, watches: [silent] })).toEqual(['watch freshness']);
@@ -106,7 +106,7 @@ describe('the checkers of watch histories', () => {
     expect(rejectedBy({ watches: [session([], { liveAt: Infinity })] })).toEqual(['watch freshness']);
   });
 
-  it('reject a local copy with a stale, missing or deleted key', () => {
+  it('reject a run in which a watcher’s final copy of the keys differs from the stored keys', () => {
     const finalState = new Map(Object.entries({ k1: 'new', other: 'x' }));
     const check = (values: Record<string, string>) =>
       rejectedBy({
@@ -148,7 +148,7 @@ describe('TTL checkers', () => {
     expect(rejectedBy({ writes, watches: [session([event(1), expiry])] })).toEqual(['TTL early']);
   });
 
-  it('count a renewal only if it was acknowledged', () => {
+  it('expect a renewal to extend the TTL only if the renewal was acknowledged', () => {
     const reads = [read(12_000, null)];
     expect(rejectedBy({ writes: [created, renewal], reads })).toEqual(['TTL early']);
     expect(rejectedBy({ writes: [created, { ...renewal, outcome: 'unknown' }], reads })).toEqual([]);
@@ -162,7 +162,7 @@ describe('TTL checkers', () => {
     );
   });
 
-  it('reject a key that is reported as having no TTL, unless a write removed its TTL', () => {
+  it('report a violation if a key loses its TTL although no write removed it', () => {
     const reads = [read(3_000, 2, { expires: false })];
     expect(rejectedBy({ writes: [created, put(2, { keepsExpiry: true })], reads })).toEqual(['TTL dropped']);
     expect(rejectedBy({ writes: [created, put(2)], reads })).toEqual([]);
@@ -215,7 +215,7 @@ describe('the checker of mutual exclusion for locks', () => {
     expect(rejectedBy({ holds: [other, second] })).toEqual(['lock exclusion']);
   });
 
-  it('tolerates two lock holders only while the first is paused and briefly after, and only if it reports losing the lock', () => {
+  it('allows two holders of a lock to overlap only if the first was paused and then reports that it lost the lock', () => {
     const check = (first: Hold, actor = 'a') =>
       rejectedBy({ holds: [first, second], pauses: [{ actor, start: 50, end: 150 }] });
     expect(check(hold('a', 1, 0, 160))).toEqual([]);
@@ -267,8 +267,8 @@ describe('the checkers of job queue histories', () => {
   });
 });
 
-describe('write checkers', () => {
-  it('reject a client error that says "applied: nothing" if the written value was observed', () => {
+describe('the checkers of recorded client reads and writes', () => {
+  it('report a violation if the client says that a write was not applied, but its value was read', () => {
     expect(rejectedBy({ writes: [failed(1, 'unknown')], reads: [read(2_000, 1)] })).toEqual([]);
     expect(rejectedBy({ writes: [failed(1, 'nothing')], reads: [read(2_000, 1)] })).toEqual([
       'applied field',
@@ -278,7 +278,7 @@ describe('write checkers', () => {
     ]);
   });
 
-  it('reject a server response that says "applied: nothing" to a retry of an applied write', () => {
+  it('report a violation if the server responds “not applied” to the retry of a write that was applied', () => {
     const check = (sentAt: number, fields: Partial<Write> = {}, applied = 'nothing') =>
       rejectedBy({
         writes: [failed(1, 'unknown', fields)],
@@ -292,7 +292,7 @@ describe('write checkers', () => {
     expect(check(3_000, {}, 'unknown')).toEqual(['applied field']);
   });
 
-  it('reject lost, doubled and conflicting increments', () => {
+  it('report a violation if a counter increment is lost or applied twice, or if two increments return the same value', () => {
     const increment = (outcome: Write['outcome'], count = 0): Write => {
       return { kind: 'increment', key: 'n', start: 0, end: 1, outcome, count };
     };
@@ -303,12 +303,12 @@ describe('write checkers', () => {
     expect(check('2', [...writes, increment('applied', 1)])).toEqual(['counters']);
   });
 
-  it('reject a transaction that saw only one side of a transfer between two keys', () => {
+  it('report a violation if a transaction reads a half-applied transfer between two keys', () => {
     expect(rejectedBy({ balances: [[5, -5]] })).toEqual([]);
     expect(rejectedBy({ balances: [[5, 0]] })).toEqual(['transactions']);
   });
 
-  it('reject a value that survives a later range delete', () => {
+  it('report a violation if a value is still readable after a range delete that covers its key', () => {
     const check = (start: number, end: number) =>
       rejectedBy({ writes: [put(1)], reads: [read(5_000, 1)], rangeDeletes: [{ prefix: 'k', start, end }] });
     expect(check(2_000, 3_000)).toEqual(['range delete']);
@@ -316,14 +316,14 @@ describe('write checkers', () => {
     expect(check(2_000, Infinity)).toEqual([]);
   });
 
-  it('reject a stale read of a register', () => {
+  it('report a violation if a read returns a value that was overwritten before the read started', () => {
     const key = `${prefixes.registers}1`;
     const writes = [put(1, { key }), put(2, { key })];
     expect(rejectedBy({ writes, reads: [read(2_005, 1, {}, key)] })).toEqual([]);
     expect(rejectedBy({ writes, reads: [read(3_000, 1, {}, key)] })).toEqual(['linearizability']);
   });
 
-  it('reject an error that no injected fault explains', () => {
+  it('report a violation if a client receives an unexpected error, such as a TypeError', () => {
     expect(rejectedBy({ unexpectedErrors: ['TypeError'] })).toEqual(['client error']);
   });
 });

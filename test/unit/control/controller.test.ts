@@ -240,7 +240,7 @@ describe('the count of under-replicated partitions', () => {
     return { underReplicated, settling };
   };
 
-  it('attributes all under-replication during a worker drain to that planned change', () => {
+  it('reports all under-replication as planned while a worker is being drained', () => {
     const cluster = settledCluster();
     let settling = 0;
     cluster.desiredState('w2', 'remove');
@@ -267,7 +267,7 @@ describe('the count of under-replicated partitions', () => {
   });
 });
 
-describe('desired worker state and worker health', () => {
+describe('replica placement by the controller', () => {
   it('a worker marked for restart hands over its primaries and keeps its replicas', () => {
     const cluster = settledCluster();
     const held = countVoterRoles(cluster, 'w1');
@@ -326,7 +326,7 @@ describe('desired worker state and worker health', () => {
     expectIntact(cluster);
   });
 
-  it('a corrupt replica is not primary until it is rebuilt', () => {
+  it('a corrupt primary is replaced, and its partition is reported as under-replicated until the replica is repaired', () => {
     const cluster = settledCluster();
     const partition = cluster.document?.partitions.findIndex(({ primary }) => primary.id === 'w1') ?? -1;
     cluster.worker('w1').corrupt.add(partition);

@@ -32,7 +32,7 @@ describe('the clock-based epoch allocator of a new controller', () => {
     expect(clockAt(today + 1_000).next(41)).toBeGreaterThan(used);
   });
 
-  it('reads the wall clock again when the ring configuration has been replaced by an older one', () => {
+  it('derives the next epoch from the current wall clock time after it is reset', () => {
     const epochs = clockAt(today);
     epochs.next(41);
     epochs.setTime(dayMs, today + dayMs);
@@ -42,7 +42,7 @@ describe('the clock-based epoch allocator of a new controller', () => {
   });
 });
 
-it('restoring the same backup a second time uses higher epochs than any that the first restored cluster used', () => {
+it('a second restore of the same backup gets higher epochs than the first restored cluster used', () => {
   const highest = clockToday - 100;
   const first = initialEpochAfterRestore(highest, today);
   const later = today + 600_000;
@@ -52,7 +52,7 @@ it('restoring the same backup a second time uses higher epochs than any that the
 });
 
 describe('the clock-based epoch allocator, when the stored epoch is ahead of the wall clock', () => {
-  it('jumps to the clock value plus a multiple of 2^32 if the stored epoch is far ahead', () => {
+  it('skips ahead to the current clock value plus a multiple of 2^32 if the stored epoch is far ahead', () => {
     const rebuilt = turn + 73;
     const epochs = clockAt(today);
     expect(epochs.next(rebuilt)).toBe(turn + clockToday + 1);
@@ -64,7 +64,7 @@ describe('the clock-based epoch allocator, when the stored epoch is ahead of the
     );
   });
 
-  it('does not jump by another 2^32 at later controller starts, even over decades', () => {
+  it('adds the offset of 2^32 only once, not at every controller start', () => {
     let counter = turn + 73;
     for (let year = 0; year < 40; year += 1) {
       const passedMs = year * 365 * dayMs;
@@ -108,7 +108,7 @@ it('the epoch counter never decreases, and stays far below Number.MAX_SAFE_INTEG
 });
 
 describe('partition reconfigurations, each of which uses a new clock-based epoch', () => {
-  it('are throttled when the epochs get ahead of the wall clock, planned ones sooner than failovers', () => {
+  it('are throttled if they use up epochs faster than the clock advances, with a higher allowance for failovers', () => {
     const epochs = clockAt(today);
     epochs.next(41);
     expect(epochs.canAllocate(clockToday + 15, true)).toBe(true);
@@ -129,7 +129,7 @@ describe('partition reconfigurations, each of which uses a new clock-based epoch
 });
 
 describe('a newly created or recovered ring configuration', () => {
-  it('lets the controller allocate epochs immediately, even if its epoch counter has jumped by 2^32', () => {
+  it('lets the controller allocate epochs immediately, even if its epoch counter is far ahead of the clock', () => {
     const epochs = clockAt(today);
     const known = epochs.next(clockToday + 3);
     const { epochCounter } = epochs.countersAbove({ version: 9, epochCounter: known });
@@ -138,14 +138,14 @@ describe('a newly created or recovered ring configuration', () => {
     expect(epochs.canAllocate(epochCounter, false)).toBe(true);
   });
 
-  it('starts at version 1 when the clock is unset and no earlier ring is known', () => {
+  it('starts at version 1 if the wall clock reads zero and there is no earlier ring configuration', () => {
     expect(clockAt(0).countersAbove({ version: 0, epochCounter: 0 })).toEqual({
       version: 1,
       epochCounter: 0,
     });
   });
 
-  it('gets a clock-based version and epoch counter that exceed any that the previous ring configuration may have used', () => {
+  it('gets a higher version and epoch counter than the previous ring configuration', () => {
     const created = clockAt(today).countersAbove({ version: 0, epochCounter: 0 });
     expect(created).toEqual({ version: clockToday + 1, epochCounter: clockToday });
     const again = clockAt(today + 10_000).countersAbove(created);
@@ -153,7 +153,7 @@ describe('a newly created or recovered ring configuration', () => {
     expect(again.epochCounter).toBeGreaterThanOrEqual(created.epochCounter + recoveryEpochSafetyMargin);
   });
 
-  it('jumps its epoch counter by 2^32 instead of running slightly ahead of the clock, so that a restore cannot reuse epochs', () => {
+  it('adds 2^32 to its clock-based epoch counter if the clock has not advanced since the previous ring configuration was created', () => {
     const created = clockAt(today).countersAbove({ version: 0, epochCounter: 0 });
     const again = clockAt(today).countersAbove(created);
     expect(again.epochCounter).toBe(turn + clockToday);

@@ -58,7 +58,7 @@ describe('the controller’s failure detector', () => {
     });
   });
 
-  it('grants a grace period if all workers miss their heartbeats, until shortly after the first one responds again', () => {
+  it('gives workers extra time to reconnect if all of them miss their heartbeats at once', () => {
     const fixture = watched('a', 'b', 'c');
     fixture.silence(2 * heartbeatTimeoutMs);
     for (const id of ['a', 'b', 'c']) {

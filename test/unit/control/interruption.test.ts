@@ -48,8 +48,7 @@ function swapsInScenario(): number {
 describe('the controller, when its updates of the ring configuration are interrupted', () => {
   const swaps = swapsInScenario();
 
-  it('makes more than 20 such updates in the test scenario, so that the tests cover many interruption points', () =>
-    expect(swaps).toBeGreaterThan(20));
+  it('is tested with a scenario that contains more than 20 updates', () => expect(swaps).toBeGreaterThan(20));
 
   for (const outcome of ['conflict', 'lost', 'doneUnanswered'] as SwapOutcome[]) {
     it(`reaches the desired state when any one update has the outcome ${outcome}`, () => {
@@ -170,7 +169,7 @@ describe('a controller crash', () => {
     expect(unfinished).toBeGreaterThan(0);
   }, 300_000);
 
-  it('during a reconfiguration costs only one additional epoch, even with slow disks', () => {
+  it('during a reconfiguration makes the next controller retry it only once, even with slow disks', () => {
     const cluster = settledCluster({ partitionCount: 16, workers: 4 });
     for (const worker of cluster.workers.values()) worker.syncMs = () => 700;
     cluster.worker('w1').leaving = true;
@@ -313,7 +312,7 @@ describe('the persisted ring configuration', () => {
     expectFullyReplicated(cluster);
   });
 
-  it('is not updated by a new controller until a worker has reported, because the stored copy may be stale', () => {
+  it('is not modified by a new controller until at least one worker has reported its state', () => {
     const cluster = settledCluster(small);
     for (const id of cluster.workers.keys()) cluster.worker(id).kill();
     cluster.stopController('c1');

@@ -50,22 +50,22 @@ it('the controller allows a worker with a newly created local store to vote', ()
   expect(answerTo(() => undefined)).toEqual({ distrustReason: '', isOfAnotherCluster: false });
 });
 
-it('the controller treats an unknown local store whose epochs predate the cluster as left over from an earlier cluster', () => {
+it('the controller treats a worker’s unknown data directory as left over from an earlier cluster if its epochs predate this cluster', () => {
   expect(answerTo(served)).toEqual({
     distrustReason: 'it was left over from an earlier cluster',
     isOfAnotherCluster: true,
   });
 });
 
-it('the controller trusts an unknown local store whose data came from an aborted reconfiguration of this cluster', () => {
+it('the controller trusts a worker’s unknown data directory if its epochs were issued by this cluster', () => {
   expect(answerTo(served, 4)).toEqual({ distrustReason: '', isOfAnotherCluster: false });
 });
 
-it('the controller decides whether a worker’s local store may vote only after the worker has reported all its replicas', () => {
+it('the controller waits for a worker to report all its replicas before deciding whether to trust the data on its disk', () => {
   expect(answerTo((fixture) => (fixture.worker('c').complete = false))).toBeNull();
 });
 
-it('the controller does not decide whether a worker’s local store may vote while its ring configuration may be outdated', () => {
+it('the controller postpones validating a worker’s disk while its own copy of the ring configuration may be outdated', () => {
   const alone = (fixture: PlannerFixture) => {
     served(fixture);
     fixture.dead('b', 1_000);

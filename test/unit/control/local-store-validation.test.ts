@@ -85,7 +85,7 @@ function responses(readAt: number): string[] {
 }
 
 describe('the controller’s check of a restarted worker for a rolled-back disk', () => {
-  it('waits until the ring configuration is reloaded, because another controller may have updated it', () => {
+  it('waits until the controller has reloaded the ring configuration', () => {
     register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }));
     receiveReport(reportOf(2), 100);
     expect(responses(99)).toEqual([]);
@@ -93,7 +93,7 @@ describe('the controller’s check of a restarted worker for a rolled-back disk'
     expect(responses(100)).toEqual([expect.stringContaining('known boot is missing')]);
   });
 
-  it('does not record the worker’s reported state until the check has passed', () => {
+  it('keeps the previous record of the worker’s disk until the check has passed', () => {
     register.inherit(notesOf({}));
     receiveReport(reportOf(2), 100);
     expect(register.buildMetadata(record).stores).toEqual(notesOf({}).stores);
@@ -111,7 +111,7 @@ describe('the controller’s check of a restarted worker for a rolled-back disk'
     expect(responses(100)).toEqual([distrustReason === '' ? '' : expect.stringContaining(distrustReason)]);
   });
 
-  it('compares the disk with the latest state recorded in any version of the ring configuration', () => {
+  it('compares the disk with its most recent known state, even if an older record is loaded later', () => {
     register.inherit(notesOf({}));
     register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }, { position: 24 }));
     expect(register.buildMetadata(record).stores).toEqual(notesOf({}).stores);
@@ -129,7 +129,7 @@ describe('the controller’s check of a restarted worker for a rolled-back disk'
   });
 });
 
-it('after an administrator confirms a data loss, the controller tells all workers to trust the surviving local store', () => {
+it('confirming a data loss makes the controller trust the surviving disk again and notify all workers', () => {
   const worker = receiveReport(reportOf(3, { votes: true }), 100);
   worker.distrustReason = 'its disk is stale';
   const fixture = new PlannerFixture();
@@ -170,7 +170,7 @@ describe('the controller’s metadata about the local stores of workers', () => 
     expect(register.buildMetadata(record).stores).toEqual(notesOf({ position: 30 }).stores);
   });
 
-  it('still marks a local store as eligible to vote when an older report arrives late', () => {
+  it('is not reverted to “not a voter” by an older worker report that arrives late', () => {
     receiveReport(reportOf(3, { votes: true }), 100);
     expect(receiveReport(reportOf(3), 101).store?.report.votes).toBe(true);
   });

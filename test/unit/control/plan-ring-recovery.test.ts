@@ -83,7 +83,7 @@ describe('recovery of the ring configuration from the workers', () => {
     expect(plan([...holders, holder('a')]).missing).toEqual([]);
   });
 
-  it('proceeds after an interrupted failover if that failover cannot have added a voter', () => {
+  it('does not wait for a worker that lost its disk if an interrupted failover cannot have changed the set of voters', () => {
     const cut = { promised: epoch + 1 };
     const three = ring({ partitions: ring().partitions.slice(0, 1) });
     const holders = [holder('b', { ...cut, ring: three }), holder('c', { ...cut, ring: three })];
@@ -95,7 +95,7 @@ describe('recovery of the ring configuration from the workers', () => {
     expect(plan([...holders, joined], { expected: [...expected, 'd'] }).missing).toEqual(['a']);
   });
 
-  it('with replication factor two proceeds without one of the two voters, unless a newer configuration may exist', () => {
+  it('can proceed with one of a partition’s two replicas lost if the other workers rule out a newer configuration', () => {
     const partitions = [
       ['a', 'b'],
       ['c', 'd'],
@@ -115,7 +115,7 @@ describe('recovery of the ring configuration from the workers', () => {
     expect(plan([gone, ...['b', 'c', 'd'].map((id) => holder(id, single))]).missing).toEqual(['a']);
   });
 
-  it('does not trust a possibly rolled-back disk to confirm which ring configuration is the latest', () => {
+  it('ignores a disk that may have been rolled back when deciding which ring configuration is the latest', () => {
     const newer = ring({}, 's', [epoch, epoch + 2]);
     const cut = { ring: newer, promised: epoch + 1 };
     const holders = [holder('b', cut), holder('c', cut)];
@@ -165,7 +165,7 @@ describe('during recovery of the ring configuration, local stores from another d
     expect(plan([...copies, holder('d')]).missing).toEqual(['a', 'b', 'c']);
   });
 
-  it('are adopted as a relocated cluster if all workers have responded and none has data from the current deployment', () => {
+  it('are used if every worker has responded and none has data from the current deployment', () => {
     const moved = ['a', 'b', 'c'].map((id) => holder(id, there));
     expect(plan(moved).missing).toEqual(['d']);
     const { missing, homes } = planRingRecovery({

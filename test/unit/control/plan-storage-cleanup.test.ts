@@ -129,7 +129,7 @@ describe('a local store that the controller distrusts because its disk was rolle
     expect(ordersFor(apart, report)).toHaveLength(1);
   });
 
-  it('is kept while recovery from a data loss is pending, because it may have the most data', () => {
+  it('is not quarantined while the cluster is recovering from a data loss', () => {
     const begins = (fixture: PlannerFixture) => {
       distrusted(fixture);
       Object.assign(fixture.partition, { epoch: 0 });

@@ -33,7 +33,7 @@ function settlement(done: boolean): ReconfigurationOutcome {
 }
 
 describe('the reconfiguration timeout', () => {
-  it('starts doubled if the previous controller left a reconfiguration pending, doubles after each failure, and resets on success', () => {
+  it('doubles after each failed or interrupted attempt, and resets on success', () => {
     const memory = memoryAfter(5, 7);
     expect(memory.timeoutFactor(0)).toBe(2);
     memory.taskEnded(settlement(false), 0);

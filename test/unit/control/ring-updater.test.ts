@@ -33,7 +33,7 @@ function setUp() {
   return { document, record, worker, workers, read, stored: () => stored, token: () => token };
 }
 
-it('once the controller knows that the stored ring configuration is outdated, reloading it does not make it trusted again', () => {
+it('the controller keeps treating an outdated ring configuration as outdated after reloading it from storage', () => {
   const { document, record, worker, read, stored, token } = setUp();
   // The counter jumps to the clock value, skipping over an epoch that a worker has promised.
   document.epochs.setTime(1, Date.UTC(2027, 0));
@@ -72,7 +72,7 @@ it('an implausibly high epoch from a single worker does not make the controller 
   expect(report(other?.id ?? '', later)).toBe(false);
 });
 
-it('a higher epoch from a worker that has not identified itself yet does not make the controller distrust its ring configuration', () => {
+it('the controller ignores an unexpectedly high epoch from a worker that has not identified itself yet', () => {
   const { document, record, worker } = setUp();
   const runId = worker.runId;
   worker.runId = '';

@@ -3,7 +3,7 @@ import { OutOfSyncPartitionTracker } from '../../../core/control/status/out-of-s
 import { defaultLimits } from '../../../core/limits.js';
 import { report, PlannerFixture } from './planner-fixture.js';
 
-it('after a reconfiguration, a partition counts as about to serve for a few heartbeat intervals until its new primary reports', () => {
+it('after a reconfiguration, the controller waits a grace period for the new primary’s heartbeat before reporting the partition as leaderless', () => {
   const settling = new OutOfSyncPartitionTracker();
   const fixture = new PlannerFixture((initial) => initial.worker('a').replicas.set(0, report(false)));
   const view = fixture.view();

@@ -66,7 +66,7 @@ describe('a request whose primary is on the worker that received it', () => {
     },
   );
 
-  it('that is rejected until its deadline fails as "not applied", with the reason for the last rejection', () => {
+  it('fails as “not applied”, with the last rejection reason, if the primary rejects it until the deadline', () => {
     workers.publish(buildRing(1, 4, 'a'));
     write();
     for (let passed = 0; passed < workers.limits.requestDeadlineMs; passed += 50) {
@@ -318,7 +318,7 @@ describe('an idempotency key', () => {
     expect(written).toEqual([notApplied('idempotencyConflict')]);
   });
 
-  it('does not turn an unknown write outcome into "not applied" when all retries are rejected', () => {
+  it('leaves the outcome of a write “unknown” if the first attempt got no response and all retries are rejected', () => {
     breakAndRecover().done(notApplied('moving'));
     for (let passed = 0; passed < workers.limits.requestDeadlineMs; passed += 50) {
       workers.pass(50);

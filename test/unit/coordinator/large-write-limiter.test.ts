@@ -41,7 +41,7 @@ describe('forwarding writes over a congested peer connection', () => {
     expect(workers.wire).toHaveLength(2);
   });
 
-  it('rejects a large write as overloaded if the connection has no capacity well before the request deadline', () => {
+  it('rejects a waiting large write as overloaded before its deadline if the connection stays congested', () => {
     write({ value: large });
     write({ value: large });
     workers.pass(workers.limits.requestDeadlineMs - 1_000);
@@ -125,7 +125,7 @@ describe('a primary that receives more writes than its disks can handle', () => 
   });
 });
 
-it('a primary with slow commits rejects queued writes early, but lets one through to detect when commits are fast again', () => {
+it('while commits are slow, a primary rejects queued writes early but admits one write as a probe', () => {
   const { requestDeadlineMs } = defaultLimits;
   const value = new Uint8Array(1024 * 1024);
   workers = new CoordinatorHarness();

@@ -60,7 +60,7 @@ it('a retried put with a TTL is deduplicated even if a worker of release 0.2.0 f
   ]);
 });
 
-it('a worker does not forward a condition that a primary of release 0.2.0 would misread', () => {
+it('a worker does not forward a conditional write to a primary whose older release (0.2.0) would misinterpret the condition', () => {
   const operation = () => putWithTtl({ type: 'ifNoneMatch', versions: [{ epoch: 1, seq: 1 }] });
   expect(forward(operation(), true).received).toHaveLength(1);
   expect(forward(operation(), false)).toMatchObject({

@@ -157,7 +157,7 @@ it('a dependent key is deleted when its owner key finally expires, unless it was
   expect(['{s}', '{s}a', '{s}b'].map((name) => primary.has(name))).toEqual([false, false, true]);
 });
 
-it('a primary expires many keys that are due at once, even before the first deletions are applied to the table', () => {
+it('a primary deletes all keys of a large batch that expires at the same time', () => {
   const primary = new Primary(4_000);
   const names = Array.from({ length: 900 }, (_, at) => `{s}${at}`);
   for (let at = 0; at < names.length; at += 300)
@@ -196,7 +196,7 @@ it('a dependent key that is written during the write pause of a backup is still 
   expect(['{s}', '{s}a'].map((name) => primary.has(name))).toEqual([false, false]);
 });
 
-it('a transaction that deletes an owner key and requires one of its dependent keys to exist is rejected without deleting anything', () => {
+it('a transaction is rejected if it deletes a key but also requires a key that would be deleted with it to exist', () => {
   const primary = new Primary();
   primary.open(60_000);
   primary.tie('{s}a', '{s}b');
@@ -212,7 +212,7 @@ it('a transaction that deletes an owner key and requires one of its dependent ke
   expect(['{s}', '{s}a', '{s}b'].filter((name) => primary.has(name))).toEqual([]);
 });
 
-it('a transaction whose reads are too large does not delete dependent keys', () => {
+it('a transaction that fails because it reads too much data deletes neither its target key nor that key’s dependent keys', () => {
   const primary = new Primary();
   primary.open(60_000);
   primary.tie('{s}a');

@@ -20,7 +20,7 @@ it.each(customResources)('the revision of %s is up to date (if not, run `npm run
   });
 });
 
-it('the KvorumCluster CRD has a status field for every schema revision so far, which older operators use to check the CRD', () => {
+it('the status schema of the KvorumCluster CRD has one marker field for each revision of the CRD', () => {
   const { kvorumclusters } = definitions;
   const markers = schemaOf(kvorumclusters).properties?.status?.properties?.schema?.properties ?? {};
   const expected = Array.from({ length: crdRevision(kvorumclusters) }, (_, index) => `revision${index + 1}`);

@@ -40,7 +40,7 @@ function templateOf(spec: object): Template {
   return (body as { spec: { template: Template } }).spec.template;
 }
 
-describe('the generated objects of a cluster', () => {
+describe('the Kubernetes objects that the operator generates for a cluster', () => {
   it('have the documented names, labels and owner references', () => {
     const cluster = buildCluster({});
     const input = {
@@ -178,7 +178,7 @@ describe('the generated objects of a cluster', () => {
     });
   });
 
-  it('change the pod template only for fields that affect the pods', () => {
+  it('keep the same pod template when a spec field that does not affect pods changes', () => {
     const before = JSON.stringify(templateOf({}));
     const same = [
       { workers: 9 },

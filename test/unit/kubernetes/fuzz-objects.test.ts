@@ -144,7 +144,7 @@ it('any fuzzed report of a test restore can be read without an exception', async
   expect(failures).toEqual([]);
 });
 
-it('the planner bounds the worker count that it infers from the StatefulSet, pods and PVCs', () => {
+it('the operator ignores or caps absurdly high worker counts implied by the StatefulSet, pod names or PVC names', () => {
   const statefulSet = { ...base.statefulSet, spec: { replicas: 2 ** 31 - 1 } };
   expect(planCluster({ ...base, statefulSet }).expected).toHaveLength(1_000);
   const pods = [...base.pods, { metadata: { name: 'kv-worker-999999' } }];

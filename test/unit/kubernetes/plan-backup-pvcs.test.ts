@@ -25,7 +25,7 @@ function serverOf(name: string, claimName: string): StatefulSet {
 }
 
 describe('a backup PVC', () => {
-  it('is served by one pod while the spec references it', () => {
+  it('is mounted by one file server pod as long as the cluster spec references it', () => {
     expect(served({})).toEqual({});
     expect(served({ spec: { backup: claimed('nightly') } })).toEqual({ 'kv-backups': 'nightly 1' });
     const left = [serverOf('kv-backups', 'nightly')];

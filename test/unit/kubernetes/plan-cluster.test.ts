@@ -57,7 +57,7 @@ describe('the scaling plan for a cluster', () => {
     ]);
   });
 
-  it('keeps terminating workers as ring members, because they may still relay messages', () => {
+  it('keeps a terminating worker in the list of expected workers, marked for removal', () => {
     const workers: StateDescription['workers'] = [{}, {}, {}, { holds: false, pod: 'terminating' }];
     const { expected, scale, view } = planCluster(
       buildObservedState({ spec: { workers: 3 }, workers, replicas: 3 }),

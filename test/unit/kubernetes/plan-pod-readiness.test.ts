@@ -60,7 +60,7 @@ describe('the operator marking the pods of dead workers as not ready', () => {
     ).toHaveLength(1);
   });
 
-  it('does not cause a rolling update to delete a marked pod immediately', () => {
+  it('does not make a rolling update delete such a pod immediately, as it does with other unready pods', () => {
     const steps = (pod: 'withdrawn' | 'unready') =>
       planCluster(
         buildObservedState({ workers: [{}, {}, {}, { state: 'unreachable', pod, outdated: true }] }),

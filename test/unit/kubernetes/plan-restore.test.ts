@@ -31,7 +31,7 @@ describe('the restore source of a KvorumCluster', () => {
     expect(buildCluster({ restore }).spec.restore).toBeNull();
   });
 
-  it('has its Secrets mounted in the pods only until the cluster has a ring configuration', () => {
+  it('has its Secrets mounted in the pods only until the cluster is initialized', () => {
     const before = { spec: { restore: fromBucket }, workers: [], replicas: null, noRing: true };
     const credentials = expect.objectContaining({ secret: { secretName: 'kv-backup', optional: true } });
     expect(templateOf(before).spec.volumes).toContainEqual(credentials);
@@ -43,7 +43,7 @@ describe('the restore source of a KvorumCluster', () => {
     expect(after).toEqual(templateOf({ spec: {}, workers: [{}, {}, {}, {}] }));
   });
 
-  it('is not applied to the pods until the operator knows that the cluster has no ring configuration yet', () => {
+  it('is passed to the pods only after the operator has confirmed that the cluster is uninitialized', () => {
     const observation = buildObservedState({
       spec: { restore: fromBucket },
       workers: [{}, {}, {}, {}],

@@ -28,7 +28,7 @@ function statusOf(overrides: Partial<StateDescription>) {
 }
 
 describe('the KvorumCluster status', () => {
-  it('is not degraded by partitions that are catching up after a planned change', () => {
+  it('does not report Degraded while replicas are catching up after a planned change', () => {
     expect(statusOf({ underReplicated: 3, settling: 3 })).toMatchObject({
       phase: 'Running',
       replicated: '8/8',

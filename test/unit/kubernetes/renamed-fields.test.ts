@@ -147,12 +147,12 @@ describe('the operator’s saved copy of the spec', () => {
   };
   const record = updateLastCompleteSpec(emptyLastCompleteSpec, objectOf(spec, 1, { revision4: true }), 4);
 
-  it('preserves renamed fields when the older CRD of release 0.2.0 prunes them from the object', () => {
+  it('supplies the fields that an outdated CRD has pruned from the custom resource', () => {
     const object = objectOf({ clients: {}, backup: { target: {} } }, 2, {});
     expect(effectiveSpec(updateLastCompleteSpec(record, object, 4), object)).toEqual(spec);
   });
 
-  it('does not override a field that the object sets under its old name', () => {
+  it('does not override a field that the custom resource sets under its deprecated name', () => {
     const object = objectOf({ clients: { localDoor: true }, backup: { target: claim } }, 2, {});
     expect(updateLastCompleteSpec(record, object, 4).retained).toEqual({});
   });

@@ -42,7 +42,7 @@ describe('the replication factor of a local cluster', () => {
     expect(factor(9)).toMatchObject({ replicationFactor: 3, replicationFactorChosen: false });
   });
 
-  it('grows with the workers if the user did not set it', () => {
+  it('rises to three when there are enough workers, unless the user set it explicitly', () => {
     for (const replicationFactor of [1, 2]) {
       const note = agreed({ replicationFactor }, {});
       expect(note).toMatchObject({ replicationFactor: 3, replicationFactorChosen: false });
@@ -58,7 +58,7 @@ describe('the replication factor of a local cluster', () => {
     });
   });
 
-  it('makes startup fail if there are fewer workers than replicas', () => {
+  it('causes a startup error if it exceeds the number of workers', () => {
     expect(agreed({}, { workers: 2 })).toMatch(
       /^the cluster in here requires 3 replicas, but --workers is 2/,
     );

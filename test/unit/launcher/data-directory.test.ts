@@ -37,7 +37,7 @@ describe('restoring a backup into a local data directory', () => {
     writeFileSync(path.join(directory, 'controller', 'ring.json'), '{}');
   };
 
-  it('can resume only with the same backup, and is rejected once the directory contains a cluster', () => {
+  it('rejects a different backup while a restore is unfinished, and any backup once it has finished', () => {
     recordRestoreSource(directory, 'one');
     makeWorkers(4);
     expect(() => checkRestoreAllowed(directory, 'another')).toThrow('unfinished restore of another backup');
@@ -53,7 +53,7 @@ describe('restoring a backup into a local data directory', () => {
 });
 
 describe('opening the data directory of a local cluster', () => {
-  it('defaults to four workers, or more if more workers have data', () => {
+  it('defaults to four workers, or to the number of existing worker directories if that is higher', () => {
     expect(opened()).toMatchObject({ workers: 4, replicationFactor: 3 });
     makeWorkers(1);
     expect(opened()).toMatchObject({ workers: 4 });

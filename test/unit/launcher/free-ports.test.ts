@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { findFreeBasePort } from '../../../cli/local/port-check.js';
 
-it('concurrent restores are not all given the same free port before any of them has bound it', async () => {
+it('the search for a free port does not always return the same port, so concurrent restores rarely collide', async () => {
   const chosen = new Set<number>();
   for (let restore = 0; restore < 5; restore += 1)
     chosen.add(await findFreeBasePort('127.0.0.1', (port) => [{ port, purpose: 'test' }]));

@@ -68,7 +68,7 @@ describe('the launcher’s welcome message', () => {
     );
   });
 
-  it('is followed by a suggestion to try a failover by killing a worker once there are three replicas', () => {
+  it('suggests killing a worker to try a failover once the data is fully replicated', () => {
     expect(formatFullyReplicatedNotice(processes(3))).toContain('No data is lost:\n\n  kill -9 101');
   });
 });

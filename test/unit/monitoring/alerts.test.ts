@@ -98,7 +98,7 @@ describe('alerts', () => {
     expect(new Set(alerts.map(({ name }) => name)).size).toBe(alerts.length);
   });
 
-  it('each have exactly one test case that fires and one that does not', () => {
+  it('each have an entry in the table of alert test cases', () => {
     expect(Object.keys(cases).sort()).toEqual(alerts.map(({ name }) => name).sort());
   });
 
@@ -193,7 +193,7 @@ describe('shortening the durations of alerting rules for tests', () => {
     expect(rule?.annotations.description).toBe('for 10m');
   });
 
-  it('parses Prometheus duration strings', () => {
+  it('relies on a parser that converts Prometheus durations such as 1h30m to seconds', () => {
     expect(['30s', '5m', '1h30m', '14d'].map(parsePrometheusDuration)).toEqual([30, 300, 5_400, 1_209_600]);
     expect(() => parsePrometheusDuration('5 minutes')).toThrow('not a duration');
   });

@@ -23,7 +23,7 @@ it('the runbooks and guides mention only declared metrics', () => {
   expect(mentioned.filter((name) => !declared.includes(name))).toEqual([]);
 });
 
-it('the runbooks and guides search only for declared log events', () => {
+it('every log event that the runbooks and guides search for is defined in the code', () => {
   const declarations = readRepositoryFile('core/log-event.ts');
   const searched = [...text.matchAll(/"event":"\(?([\w|]+)/g)].flatMap(([, names = '']) => names.split('|'));
   expect(searched.length).toBeGreaterThan(0);

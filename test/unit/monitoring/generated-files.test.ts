@@ -56,7 +56,7 @@ for (const { name, type, labels, perPartition } of [
 }
 
 describe('the dashboards directory of the chart', () => {
-  it('contains exactly the current dashboards, all of which the kustomization lists', () => {
+  it('contains one file per Grafana dashboard, each listed in kustomization.yaml', () => {
     const names = dashboards.map(({ uid }) => `${uid}.json`).sort();
     const chart = path.join(root, 'charts/kvorum');
     expect(readdirSync(path.join(chart, 'dashboards')).sort()).toEqual(names);

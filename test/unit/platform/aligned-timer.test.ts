@@ -4,7 +4,7 @@ import { msUntilNextAlignedTick, startAlignedTimer } from '../../../platform/tim
 import { Ticker } from '../../../platform/time/ticker.js';
 
 describe('msUntilNextAlignedTick', () => {
-  it('returns the delay until the next multiple of the period that is at least a quarter period away', () => {
+  it('returns the time until the next multiple of the period, skipping one that is less than a quarter period away', () => {
     for (let wall = 1_000_000; wall < 1_000_500; wall += 1) {
       const wait = msUntilNextAlignedTick(250, wall);
       expect((wall + wait) % 250).toBe(0);

@@ -62,7 +62,7 @@ describe('readConfiguration', () => {
     expect(other.format).toBe('json');
   });
 
-  it('accepts each limit by its long and its short name', () => {
+  it('accepts a duration flag with or without the -ms suffix', () => {
     expect(limitsFromSettings(valuesOf([])).limits).toEqual(defaultLimits);
     for (const name of ['--replacement-delay', '--replacement-delay-ms']) {
       expect(valuesOf([name, '7s']).replacementDelayMs).toBe(7_000);
@@ -72,7 +72,7 @@ describe('readConfiguration', () => {
     expect(valuesOf(['--config', 'c'], {}, { c: 'replacementDelayMs: 8000' }).replacementDelayMs).toBe(8_000);
   });
 
-  it('raises buffer limits to a minimum that still fits values written under an earlier, higher size limit', () => {
+  it('raises a configured buffer limit that is too low to 32 MiB', () => {
     const lowered = ['--max-peer-queue-bytes', '200KiB', '--max-value-bytes', '64KiB'];
     expect(limitsFromSettings(valuesOf(lowered))).toMatchObject({
       limits: { maxPeerQueueBytes: 32 * 1024 * 1024, maxValueBytes: 64 * 1024 },

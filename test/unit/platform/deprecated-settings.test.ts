@@ -69,7 +69,7 @@ describe.each(Object.entries(deprecatedSettings))('%s', (key, deprecated) => {
     }
   });
 
-  it('a renamed setting is passed to pods under both its new and its deprecated name without causing a warning', () => {
+  it('a renamed setting causes no warning when its new and deprecated environment variables have equivalent values', () => {
     const variables = addDeprecatedEnvAliases({ [environmentVariableName(name)]: text });
     expect(variables[environmentVariableName(configFileKeys(deprecated.key)[0] ?? '')]).toBe(oldText);
     expect(read([], variables)).toMatchObject({ values, warnings: [], deprecations: [] });

@@ -162,7 +162,7 @@ describe('OutgoingFrames', () => {
     expect(found).toBe(2);
   });
 
-  it('does not reuse a buffer that is still being written', () => {
+  it('does not overwrite a buffer that the socket is still sending', () => {
     const outgoing = new OutgoingFrames();
     const held: Uint8Array[] = [];
     for (let count = 0; count < 3; count += 1) {

@@ -43,7 +43,7 @@ describe('EndOfTickScheduler', () => {
     expect(order).toEqual(['work', 'more work', 'flush']);
   });
 
-  it('runs `last` callbacks after all `flush` callbacks, and then runs the work that they schedule', async () => {
+  it('runs callbacks in the order `defer`, `flush`, `last`, including when a `last` callback schedules more', async () => {
     const endOfTick = new EndOfTickScheduler();
     const order: string[] = [];
     endOfTick.last(() => {
@@ -74,7 +74,7 @@ describe('EndOfTickScheduler', () => {
     while (runs < 1_000) await waitIterations(1);
   });
 
-  it('postpones its callbacks for a limited number of event loop iterations while sockets keep delivering data', async () => {
+  it('delays its callbacks while socket data keeps arriving, but only for a few event loop iterations', async () => {
     const endOfTick = new EndOfTickScheduler();
     const ended: string[] = [];
     endOfTick.flush(() => ended.push('first'));

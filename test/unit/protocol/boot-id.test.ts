@@ -16,7 +16,7 @@ describe('the boot ID of a worker', () => {
     expect([parseDeploymentId(runId), hasCapability(runId, 'cfg')]).toEqual(['d7c1-77', true]);
   });
 
-  it('always advertises the capabilities that release 0.2.0 checks', () => {
+  it('always includes the capability flags that release 0.2.0 expects', () => {
     expect(formatBootId('3f9c', '', [])).toBe('3f9c.orders.format2.ask.backup.acl');
   });
 
@@ -39,7 +39,7 @@ describe('the boot ID of a worker', () => {
     },
   );
 
-  it('matches only the same deployment ID, except that an empty deployment ID matches any', () => {
+  it('contains a deployment ID, which matches another only if they are equal or either is empty', () => {
     expect(isSameDeployment('a', 'a')).toBe(true);
     expect(isSameDeployment('a', 'b')).toBe(false);
     expect([isSameDeployment('a', ''), isSameDeployment('', 'b')]).toEqual([true, true]);

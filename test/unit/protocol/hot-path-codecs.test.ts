@@ -96,7 +96,7 @@ const messages: Record<string, fc.Arbitrary<PeerMessage>> = {
 };
 
 describe.each(Object.entries(messages))('%s', (_type, message) => {
-  it('the hand-optimized codec encodes like the schema-based codec and round-trips', () => {
+  it('the optimized message codec produces the same bytes as the reference codec, and decodes them correctly', () => {
     fc.assert(
       fc.property(message, (sent) => {
         const written = encode(peerMessageCodec, sent);
@@ -122,7 +122,7 @@ describe.each(Object.entries(messages))('%s', (_type, message) => {
   });
 });
 
-it('the hand-optimized codecs replace message kinds and add none', () => {
+it('the optimized message codec rejects a message type that the protocol does not define', () => {
   const firstUnusedKind = Object.keys(peerMessageCodecs).length;
   expect(() => decode(peerMessageCodec, Uint8Array.of(firstUnusedKind))).toThrow('unknown message kind');
 });

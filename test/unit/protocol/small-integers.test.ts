@@ -40,7 +40,7 @@ describe('V8’s small integer representation', () => {
     expect(isSmall(toV8SmallInteger(float))).toBe(true);
   });
 
-  it('preserves the numeric value', () => {
+  it('is requested with toV8SmallInteger, which returns a number equal to its input', () => {
     const any = fc.oneof(fc.integer(), fc.maxSafeNat(), fc.double({ noNaN: true }));
     fc.assert(fc.property(any, (value) => expect(toV8SmallInteger(value) === value).toBe(true)));
     for (const value of [2 ** 31 - 1, 2 ** 31, -(2 ** 31), 2 ** 32, 2 ** 53 - 1, 0.5, -0.5, Infinity])

@@ -31,7 +31,7 @@ describe('committed log entries', () => {
     expect(a.applied).toHaveLength(1);
   });
 
-  it('are applied before the delay ends if this worker’s turn in the staggered apply schedule comes first', () => {
+  it('are applied at the worker’s scheduled time slot, even if the batching delay has not elapsed', () => {
     const a = new ScriptedWorker({}, { applyDelayMs: 2_000 });
     a.serve(epoch);
     // The clock started at the beginning of one of this worker's apply slots.
@@ -54,14 +54,14 @@ describe('committed log entries', () => {
     expect(many.applied).toHaveLength(10);
   });
 
-  it('are applied immediately when they are large, well before writes are rejected', () => {
+  it('are applied without the batching delay once their total size reaches a threshold', () => {
     const a = committed(20, { ...longApplyDelay, maxApplyLagBytes: 4_000 });
     a.pass(tickIntervalMs);
     expect(a.applied).toHaveLength(20);
     expect(a.write('another')).toEqual([]);
   });
 
-  it('are applied without the usual delay if a large backlog remains after the previous batch', () => {
+  it('are applied without the batching delay if the previous batch left a large backlog', () => {
     const a = committed(10, { ...longApplyDelay, maxApplyLagEntries: 60 });
     a.pass(tickIntervalMs);
     for (let number = 11; number <= 25; number += 1) a.write(String(number));
@@ -124,7 +124,7 @@ describe('freeing the memory of applied log entries', () => {
     ]);
   });
 
-  it('completes before the worker becomes idle or requests a checkpoint', () => {
+  it('finishes before the worker requests a checkpoint or reports itself idle', () => {
     const a = committed(25, inSteps);
     a.pass(tickIntervalMs);
     a.endTick();
@@ -137,7 +137,7 @@ describe('freeing the memory of applied log entries', () => {
     expect(a.checkpoints).toHaveLength(1);
   });
 
-  it('keeps in memory only those versions of a frequently written key that are not applied yet', () => {
+  it('drops the applied versions of a frequently written key and keeps the unapplied ones', () => {
     const a = committed(30, inSteps, () => 'counter');
     for (let number = 31; number <= 50; number += 1) a.write('counter');
     a.settle();

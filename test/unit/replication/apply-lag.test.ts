@@ -50,7 +50,7 @@ describe('a follower that has reached its limit of log bytes not yet applied to 
   });
 });
 
-it('a primary rejects large writes but accepts small ones while its backlog of unapplied log entries exceeds half the limit', () => {
+it('a primary with a large backlog of unapplied log entries rejects large writes but accepts small ones', () => {
   const a = new ScriptedWorker();
   for (let at = 1; at <= count / 2; at += 1) follow(a, 0, [large(at)]);
   a.serve(2);

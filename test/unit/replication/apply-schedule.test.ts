@@ -36,7 +36,7 @@ describe('the staggered schedule for applying log entries', () => {
     expect(gaps).toEqual([500, 500, 500]);
   });
 
-  it('assigns a time slot even to a worker that is not in the ring configuration or has not received one', () => {
+  it('assigns a time slot even to a worker that is not yet a cluster member', () => {
     expect(turnsWithin('x', ringOf('a', 'b'))).toHaveLength(1);
     expect(turnsWithin('a', null)).toHaveLength(1);
   });

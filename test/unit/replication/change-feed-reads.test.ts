@@ -32,7 +32,7 @@ it('a watch wrongly resumes from an overwritten log entry when the safety rule p
 
 afterEach(enableAllRules);
 
-it('historical log reads, such as those of a backup, return only committed entries', () => {
+it('reading past log entries, as a backup does, returns only committed entries', () => {
   const tail = entries(1, 1, 3);
   const epochs = [{ epoch: 1, firstSeq: 1 }];
   const found = { syncedEpoch: 1, epochStarts: epochs, lastSeq: 3, baseSeq: 0, commitSeq: 1, appliedSeq: 0 };

@@ -22,7 +22,7 @@ describe('a primary whose host was suspended', () => {
     expect(suspended(readLeaseMarginMs / 4).hasLease).toBe(true);
   });
 
-  it('records a clock jump in its statistics only for a long suspension, not for a small clock adjustment', () => {
+  it('counts a clock jump in its statistics only if the suspension was long', () => {
     expect(suspended(readLeaseMarginMs).jumps).toBe(0);
     expect(suspended(leaseMs).jumps).toBe(1);
   });
@@ -54,7 +54,7 @@ describe('a primary whose monotonic and wall clocks both paused', () => {
     expect(hasLeaseAfter(100, 100 + readLeaseMarginMs / 4)).toBe(true);
   });
 
-  it('ignores a read lease granted for a request sent before the pause', () => {
+  it('ignores a read lease that it had requested before the clocks paused', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     const theirs = a.appendMessage({ epoch: 1, previousSeq: 0, commitSeq: 0 });

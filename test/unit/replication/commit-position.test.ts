@@ -21,8 +21,8 @@ function syncTo(a: ScriptedWorker): void {
   a.from('b', { type: 'sync', partition: 0, ...positions, entries, last: true, epochStarts });
 }
 
-describe('a follower that receives a commit position from the leader of a new epoch', () => {
-  it('applies the newly committed entries only after its log has been durably reconciled with the leader’s', () => {
+describe('a follower whose log diverges from the log of a new leader', () => {
+  it('applies newly committed entries only after the leader’s entries have replaced its own on disk', () => {
     const a = backup();
     a.settle();
     syncTo(a);
@@ -41,7 +41,7 @@ describe('a follower that receives a commit position from the leader of a new ep
     ]);
   });
 
-  it('does not commit its old, divergent entries if reconciling its log fails on a full disk', () => {
+  it('does not commit its divergent entries if a full disk prevents it from replacing them', () => {
     const a = backup();
     a.settle();
     syncTo(a);
@@ -55,7 +55,7 @@ describe('a follower that receives a commit position from the leader of a new ep
   });
 });
 
-it('a new primary still waits for a quorum for new writes if it earlier saw a commit position beyond the end of every log', () => {
+it('a new primary does not use a commit position from an earlier epoch to commit new writes without a quorum', () => {
   const a = backup();
   a.settle();
   a.from('b', a.appendMessage({ epoch: 1, previousSeq: 3, commitSeq: 9 }));
@@ -69,7 +69,7 @@ it('a new primary still waits for a quorum for new writes if it earlier saw a co
   expect(outcome).toMatchObject([{ type: 'applied', version: { epoch: 2, seq: 4 } }]);
 });
 
-it('a follower does not apply uncommitted entries of a new epoch because of a higher commit position from an earlier epoch', () => {
+it('a follower does not use a commit position from an earlier epoch to apply the entries of a new epoch', () => {
   const a = backup();
   a.from('b', a.appendMessage({ epoch: 1, previousSeq: 3, commitSeq: 9 }));
   a.from('b', a.appendMessage({ epoch: 2, previousSeq: 4, commitSeq: 3 }));

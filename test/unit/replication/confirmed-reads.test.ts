@@ -13,7 +13,7 @@ function leased(reads: 'lease' | 'quorum'): ScriptedWorker {
 }
 
 describe('a primary that confirms each read with a quorum', () => {
-  it('responds to reads only after a follower acknowledges a later request', () => {
+  it('responds to a read only after a follower acknowledges a message sent after the read arrived', () => {
     const a = leased('quorum');
     const responses = [a.startRead('x'), a.startRead('y'), a.startRead('z')];
     const before = a.ackMessage(2, 0, a.replica.leader?.round);

@@ -68,7 +68,7 @@ describe('a replica that is removed from the ring configuration', () => {
     expect(a.dropped).toEqual(dropped);
   });
 
-  it('learns from the primary up to which position their logs match', () => {
+  it('can ask the primary for the last position at which their logs match', () => {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq: 3 });
     a.serve(2);
     a.worker.peerConnected({ id: 'd', storeId: 'store-d', bootCount: 1, runId: 'run-d' });

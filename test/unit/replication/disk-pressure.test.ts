@@ -34,7 +34,7 @@ function outcomeOf(a: ScriptedWorker, key: string): string | undefined {
 }
 
 describe('a primary that is low on disk space', () => {
-  it('rejects writes while free space is below the reserve, but still persists a new epoch during a failover', () => {
+  it('rejects client writes but can still persist a new epoch for a failover', () => {
     const a = serving();
     measure(a, reserve);
     expect(outcomeOf(a, 'before')).toBeUndefined();
@@ -54,7 +54,7 @@ describe('a primary that is low on disk space', () => {
     expect(outcomeOf(a, 'after')).toBeUndefined();
   });
 
-  it('reserves 5% of a small disk', () => {
+  it('rejects writes when less than 5% of a small disk is free', () => {
     const a = serving();
     const total = gibibyte / 16;
     measure(a, total / 10, { totalBytes: total });
@@ -88,7 +88,7 @@ describe('a primary that accepts only deletes because its disk is nearly full', 
     expect(outcomeOf(a, 'after')).toBeUndefined();
   });
 
-  it('needs free pages in the log file to accept deletes, and also in the table file to accept new keys', () => {
+  it('accepts deletes if the log file has free pages, but new keys only if the table file has some too', () => {
     const a = holdingOld();
     const freeBytes = 0.4 * reserve;
     measure(a, freeBytes);
@@ -103,7 +103,7 @@ describe('a primary that accepts only deletes because its disk is nearly full', 
     expect(outcomeOf(a, 'new')).toBeUndefined();
   });
 
-  it('accepts new keys again if the table file has enough free pages, even though disk space is still below the reserve', () => {
+  it('accepts new keys again once the table file has enough reusable free pages', () => {
     const a = holdingOld();
     measure(a, reserve - 1);
     expect(outcomeOf(a, 'new')).toBe('full');
@@ -133,7 +133,7 @@ describe('deletes while the followers are low on disk space', () => {
     return outcomes;
   };
 
-  it('are replicated to those followers, together with the earlier entries that were withheld from them', () => {
+  it('are sent to those followers, along with the earlier writes that the followers lack', () => {
     const a = holdingOld();
     a.sent.length = 0;
     a.from('b', { type: 'disk', full: true });
@@ -156,7 +156,7 @@ describe('deletes while the followers are low on disk space', () => {
     expect(a.take('b', 'append').flatMap(({ entries }) => entries)).toHaveLength(1);
   });
 
-  it('are rejected until a quorum has stored the previous delete', () => {
+  it('are rejected if the followers refused the previous delete, until a quorum has stored it', () => {
     const a = holdingOld();
     for (const peer of ['b', 'c']) a.from(peer, { type: 'disk', full: true });
     expect(deletionOf(a)).toEqual([]);
@@ -167,7 +167,7 @@ describe('deletes while the followers are low on disk space', () => {
     expect(deletionOf(a)).toEqual([]);
   });
 
-  it('are accepted if the followers have all entries, even if they recently rejected a message', () => {
+  it('are accepted if the followers are caught up, even if they recently responded that they were busy', () => {
     const a = holdingOld();
     const rejection = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2, round: 0 } as const;
     for (const peer of ['b', 'c']) {
@@ -329,7 +329,7 @@ describe('a follower that is the only replica with a full disk', () => {
     return offers;
   }
 
-  it('is offered a snapshot transfer after lagging for a long time', () => {
+  it('is offered a snapshot after it has lagged behind the primary for a long time', () => {
     const a = serving();
     a.from('b', { type: 'disk', full: true });
     a.write('key');
@@ -342,8 +342,8 @@ describe('a follower that is the only replica with a full disk', () => {
   });
 });
 
-describe('a write that does not reach a quorum among the followers that have free disk space', () => {
-  it('is also sent to followers that are low on space after a short delay', () => {
+describe('a write that is still waiting for a quorum', () => {
+  it('is sent after a short delay to the followers that reported a full disk', () => {
     const a = serving();
     a.from('b', { type: 'disk', full: true });
     expect(outcomeOf(a, 'key')).toBeUndefined();

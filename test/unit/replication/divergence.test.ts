@@ -24,7 +24,7 @@ it.each([
   expect(findLastCommonPosition(leader, receiver)).toBe(shared);
 });
 
-it('log reconciliation wrongly keeps follower entries that the leader never had when the safety rule divergence-two-sided is disabled', () => {
+it('a follower wrongly keeps entries that the leader never had when the safety rule `divergence-two-sided` is disabled', () => {
   disableRule('divergence-two-sided');
   expect(findLastCommonPosition(leader, log({ 1: 1, 2: 3 }, 6))).toBe(4);
 });

@@ -39,7 +39,7 @@ describe('heartbeats of an idle worker', () => {
     expect(found.length).toBeLessThanOrEqual(20);
   });
 
-  it('are not postponed by unscheduled heartbeats', () => {
+  it('keep their regular interval when the controller requests extra heartbeats', () => {
     const found = pauses(
       () => 0,
       (a, tick) => {
@@ -52,7 +52,7 @@ describe('heartbeats of an idle worker', () => {
     expect(Math.max(...found)).toBeLessThanOrEqual(heartbeatIntervalMs);
   });
 
-  it('include the state of the local store again when the controller requests a full report', () => {
+  it('omit the worker’s unchanged storage status unless the controller requests a full report', () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('controller', formatBootId('run', '', []));
     a.pass(4 * heartbeatIntervalMs);

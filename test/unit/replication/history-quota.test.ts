@@ -2,7 +2,7 @@ import { expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { historyQuotaPerLog } from '../../../core/replication/state/history-quota.js';
 
-it('large logs get the share of the history size budget that small logs leave unused, without exceeding the total', () => {
+it('the disk quota for log history is shared between partitions, so large logs can use the space that small logs do not', () => {
   expect(historyQuotaPerLog([10, 20, 30], 60)).toBe(Infinity);
   expect(historyQuotaPerLog([0, 0, 0, 1_000], 100)).toBe(100);
   expect(historyQuotaPerLog([500, 10, 1_000], 100)).toBe(45);

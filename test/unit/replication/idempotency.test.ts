@@ -113,7 +113,7 @@ describe('idempotency on a primary during a rolling upgrade', () => {
     expect(primary.lastRecord).toMatchObject(unscoped);
   });
 
-  it('still deduplicates retries recorded in the old format, and uses the per-key format once all workers are upgraded', () => {
+  it('still deduplicates the retry of an earlier write after the last worker is upgraded', () => {
     const primary = new Primary();
     primary.connect('c', 'previous');
     primary.submit(operation);
@@ -122,7 +122,7 @@ describe('idempotency on a primary during a rolling upgrade', () => {
     expect(primary.submit(operation, ...later)).toEqual(['replayed', 'applied', 'applied']);
   });
 
-  it('deduplicates a retry by its per-key record even if an old-format record of another key has the same idempotency key', () => {
+  it('deduplicates a retry even if a write to another key has reused its idempotency key', () => {
     const primary = new Primary();
     primary.submit(operation);
     primary.connect('c', 'previous');

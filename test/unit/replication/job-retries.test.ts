@@ -100,7 +100,7 @@ describe('the delivery attempt count of a job', () => {
     expect(storedKeys(queue)).toHaveLength(1);
   });
 
-  it('does not increase when the consumer cancels a delivery, even on the last allowed attempt', () => {
+  it('does not increase when the consumer cancels the delivery, so the job can be claimed again', () => {
     const queue = new Queue();
     const job = queue.append();
     queue.claim(1_000, { maxAttempts: 1 });
@@ -225,7 +225,7 @@ describe('the dead-letter queue', () => {
     },
   );
 
-  it('is not delivered to consumers of a prefix that contains it, but can be consumed under its own prefix', () => {
+  it('delivers its jobs only to consumers that request it explicitly, not to consumers of a parent prefix', () => {
     const queue = new Queue();
     queue.append();
     const dead = deadLetter(queue);
@@ -242,7 +242,7 @@ describe('the dead-letter queue', () => {
     expect(queue.claim()).toBe(`${name}é`);
   });
 
-  it('keeps two failed jobs that had the same key, and redrives one only if its original key is unused', () => {
+  it('keeps two failed jobs that had the same key, and requeues a job only while that key is unused', () => {
     const queue = new Queue();
     const job = `${name}own`;
     const dead = [1, 2].map(() => {
@@ -273,7 +273,7 @@ describe('the dead-letter queue', () => {
     expect(leftMs(job)).toBe(inDeadLetters);
   });
 
-  it('does not accept a job that has an owner key; that job stays in its queue with the maximum backoff', () => {
+  it('does not receive a failed job whose lifetime is tied to another key', () => {
     const queue = new Queue();
     const job = `${name}own`;
     queue.put('{jobs}:owner');

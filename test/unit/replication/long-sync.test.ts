@@ -16,7 +16,7 @@ function leading(): ScriptedWorker {
 }
 
 describe('a follower that is too far behind to catch up with one message', () => {
-  it('receives the remaining entries in several messages if it already has the latest snapshot', () => {
+  it('receives the missing entries in several messages, without a new snapshot, if it already has a recent one', () => {
     const a = leading();
     a.from('b', a.reportMessage(2, { staged: { number: 1, atSeq: 10 } }));
     const parts = a.take('b', 'sync');

@@ -26,7 +26,7 @@ describe('a follower that lost entries it acknowledged in the current epoch', ()
     expect(progress).toMatchObject({ synced: true, matchSeq: 3, state: 'inSync' });
   });
 
-  it('is considered in sync again once it has recovered those entries, even if it then reports a gap after them', () => {
+  it('stays in sync after recovering those entries, even if it then misses a newer message', () => {
     const a = written(3);
     a.from('b', a.reportMessage(2, {}), a.ackMessage(2, 3));
     const rejection = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2 } as const;
@@ -96,7 +96,7 @@ function leaveBehind(a: ScriptedWorker): void {
 }
 
 describe('a primary’s heartbeats to the controller', () => {
-  it('report a follower as out of sync once when it falls far behind, and as in sync once when it catches up', () => {
+  it('report a follower’s sync status only when it changes, on falling far behind and on catching up', () => {
     const a = reporting();
     leaveBehind(a);
     a.pass(2 * defaultLimits.heartbeatIntervalMs);

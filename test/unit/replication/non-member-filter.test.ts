@@ -50,7 +50,7 @@ describe('a worker that is not a member of the ring configuration', () => {
     expect(a.worker.stats.nonMemberRejections).toBe(2);
   });
 
-  it('has its messages accepted once it is added to the ring configuration', () => {
+  it('can send ring updates to other workers once it has been added as a member', () => {
     const { a, ring } = settled();
     const place = { host: 'x', peerPort: 1, clientPort: 2, zone: '', state: 'active' } as const;
     a.from('b', changed(ring, { members: { ...ring.members, x: place } }));
@@ -58,7 +58,7 @@ describe('a worker that is not a member of the ring configuration', () => {
     expect(a.worker.ring()?.version).toBe(ring.version + 20);
   });
 
-  it('can still request the ring configuration, and can send one to a worker that has none yet', () => {
+  it('can still fetch the ring configuration from a member', () => {
     const { a, ring } = settled();
     a.from('x', { type: 'ringVersion', version: 0 });
     expect(a.take('x', 'ring')).toHaveLength(1);
@@ -72,7 +72,7 @@ describe('a worker that is not a member of the ring configuration', () => {
 describe('a worker that receives an implausibly high epoch or boot count', () => {
   const impossible = Number.MAX_SAFE_INTEGER;
 
-  it('rejects the controller’s request to fence the partition with that epoch, and reports the reason', () => {
+  it('rejects a fencing request that carries such an epoch, and reports the reason to the controller', () => {
     const { a } = settled();
     const head = { type: 'fence', requestId: 7, ringVersion: impossible } as const;
     a.worker.controllerRequest('controller', { ...head, epoch: impossible, partitions: [0] });
@@ -106,7 +106,7 @@ describe('a worker that receives an implausibly high epoch or boot count', () =>
     expect(a.replica.promisedEpoch).toBe(3);
   });
 
-  it('accepts the epoch once the controller sends a ring configuration that contains it, even if the local clock is behind', () => {
+  it('accepts such an epoch once it appears in a ring configuration from the controller', () => {
     const { a, ring } = settled();
     // The local clock shows February 2026, while the rest of the cluster is in December.
     a.suspendedMs = Date.UTC(2026, 1, 1) - 1_700_000_000_000;

@@ -67,7 +67,7 @@ it('the partition log reverts to its durable state if a log sync fails', () => {
   expect(log).toMatchObject({ syncedEpoch: 1, lastSeq: 3 });
 });
 
-it('the partition log keeps all durable entries when it is reset after a failed sync with the leader', () => {
+it('the partition log keeps all durable entries when it rolls back a failed reconciliation with the leader’s log', () => {
   const log = logWith(3);
   log.markDurable(3);
   log.sync(sync(3, [], { number: 7, atSeq: 3 }));
@@ -78,7 +78,7 @@ it('the partition log keeps all durable entries when it is reset after a failed 
   expect(log.lastSeq).toBe(4);
 });
 
-it('the partition log keeps applied entries in memory until a sync with the leader is durable', () => {
+it('the partition log keeps applied entries in memory until its reconciliation with the leader’s log is on disk', () => {
   const log = logWith(3);
   applyAll(log, 2);
   const command = sync(3, []);
@@ -110,7 +110,7 @@ it('the partition log lowers the commit position when a new epoch overwrites ent
   expect(log.commitSeq).toBe(1);
 });
 
-it('the partition log compacts only entries that a table checkpoint covers', () => {
+it('the partition log refuses to compact entries beyond the last checkpoint', () => {
   const log = logWith(4);
   applyAll(log, 4);
   log.markCheckpointed(2);

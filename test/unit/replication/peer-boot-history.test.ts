@@ -7,8 +7,8 @@ function run(storeId: string, bootCount: number) {
   return { id: 'b', storeId, bootCount, runId: `${storeId} ${bootCount}` };
 }
 
-describe('a worker that reconnects to a peer with a local store that it used earlier', () => {
-  it('receives the highest boot count that the peer has seen for that store, so that it can detect a rolled-back disk', () => {
+describe('a worker that reconnects to a peer after switching back to its previous disk', () => {
+  it('is sent the highest boot count that the peer has seen for that disk, so that it can detect a disk rollback', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.worker.peerConnected(run('store-b', 5));
@@ -20,7 +20,7 @@ describe('a worker that reconnects to a peer with a local store that it used ear
     expect(a.take('b', 'remembered')).toEqual([remembered]);
   });
 
-  it('counts toward the quorum if its boot count is higher than any that the peer has seen for that store', () => {
+  it('counts toward the write quorum if the peer has not seen a later boot from that disk', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     a.worker.peerConnected(run('fresh', 9));

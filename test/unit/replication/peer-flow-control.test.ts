@@ -66,14 +66,14 @@ describe('flow control for replicas that share a peer connection', () => {
     expect(share.take(first, 1, 1)).toBe(true);
   });
 
-  it('counts bytes that were just granted but are not in the send queue yet', () => {
+  it('counts bytes that a replica has reserved but not yet queued for sending', () => {
     const share = new PeerFlowControl(() => 0);
     expect(share.take(createReplica(1), muchBytes, 5)).toBe(true);
     expect(share.take(createReplica(2), 1, 5)).toBe(false);
     expect(share.next(6)?.partition).toBe(2);
   });
 
-  it('gives priority to a log sync that has already started over a new one', () => {
+  it('lets a follower’s ongoing catch-up continue, but starts no new one, while the send queue is long', () => {
     const share = new PeerFlowControl(() => 5 * 1024 * 1024);
     expect([share.takeSync(1, true, 0), share.takeSync(1, false, 0)]).toEqual([false, true]);
   });

@@ -106,7 +106,7 @@ describe('an access policy that a restarted worker loads from its disk', () => {
   });
 });
 
-it('a worker sends the access policy once to a peer that lacks it', () => {
+it('a worker sends the access policy only once to a peer that repeatedly reports having none', () => {
   const { a, fromController } = started(null);
   expect(a.take('b', 'accessVersion')).toEqual([]);
   fromController(5);

@@ -40,14 +40,14 @@ describe('quarantining a local store', () => {
   const compared = { type: 'compared', ...self, distrustReason: 'its disk is stale' } as const;
   const giveUp = { type: 'quarantine', ...self, reason: 'its disk is stale' } as const;
 
-  it('marks it as deletable if it belongs to this cluster and other replicas have its data', () => {
+  it('does not protect it from later deletion if it belongs to this cluster and no data was lost', () => {
     const a = new ScriptedWorker();
     a.worker.controllerRequest('c', { ...compared, isOfAnotherCluster: false, losses: [] });
     a.worker.controllerRequest('c', giveUp);
     expect(a.stops).toEqual([expect.not.stringContaining('(kept)')]);
   });
 
-  it('because of a corrupt table happens only after the worker has reported the corruption and the controller commands it', () => {
+  it('happens only on the controller’s command, even if the worker has detected corruption', () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('c', 'controller');
     a.worker.foundCorruption(null);
@@ -59,7 +59,7 @@ describe('quarantining a local store', () => {
     expect(a.stops).toEqual([expect.stringContaining(distrustReason)]);
   });
 
-  it('marks it as permanently retained if it belongs to another cluster', () => {
+  it('protects it from automatic deletion if it belongs to another cluster', () => {
     const a = new ScriptedWorker();
     a.worker.controllerRequest('c', { ...compared, isOfAnotherCluster: true, losses: [] });
     a.worker.controllerRequest('c', giveUp);
@@ -92,7 +92,7 @@ describe('a local store whose disk was rolled back to an earlier state', () => {
     expect(a.storeReports.at(-1)).toMatchObject({ distrustReason: '', votes: true });
   });
 
-  it('stays ineligible to vote if the controller’s command to trust it names a different boot or local store', () => {
+  it('is still reported as stale if the controller approves only another worker or an earlier run of this worker', () => {
     const a = distrusted();
     const others = [
       { ...own, runId: 'an earlier run' },

@@ -12,7 +12,7 @@ describe('a job queue', () => {
     expect([queue.claim(), queue.claim(), queue.claim(), queue.claim()]).toEqual([...jobs, undefined]);
   });
 
-  it('preserves job claims across a failover, whether or not they were applied to the table', () => {
+  it('does not redeliver claimed jobs after a failover', () => {
     const queue = new Queue();
     const jobs = [queue.append(), queue.append(), queue.append()];
     queue.claim();
@@ -56,7 +56,7 @@ describe('a job queue', () => {
     expect(queue.claim()).toBe(job);
   });
 
-  it('treats the release of a job as a no-op if the job was overwritten while it was claimed', () => {
+  it('ignores a consumer’s release of a claimed job that has since been overwritten', () => {
     const queue = new Queue();
     const job = queue.append();
     queue.claim();
@@ -129,7 +129,7 @@ describe('a job queue', () => {
     });
   });
 
-  it('does not reuse a job key after a restore or after the same job is imported again', () => {
+  it('generates unique job keys even after a restore or a repeated import', () => {
     const [original, restored] = [new Queue(), new Queue()];
     restored.lead();
     const issued = [original.append(), restored.append()];

@@ -79,7 +79,7 @@ describe('a follower with unapplied entries', () => {
 });
 
 describe('a follower of a newly elected leader that is not yet confirmed as primary', () => {
-  it('reports growing staleness for its reads, because that leader may lack acknowledged writes', () => {
+  it('reports its reads as increasingly stale, even though that leader keeps sending it messages', () => {
     const a = backup(3);
     for (let passed = 0; passed < 1_000; passed += 100) {
       a.pass(100);

@@ -21,8 +21,8 @@ function staging(): ScriptedWorker {
   return a;
 }
 
-describe('a learner that is removed during a snapshot transfer', () => {
-  it('deletes the snapshot rows that it has received so far', () => {
+describe('a learner that is receiving a snapshot', () => {
+  it('deletes the partial snapshot when it is removed from the partition', () => {
     const a = staging();
     expect(a.dropped).toEqual([]);
     a.publish({ epoch: 2, primary, voters: others, learners: [] });
@@ -32,7 +32,7 @@ describe('a learner that is removed during a snapshot transfer', () => {
     expect(a.replica).toMatchObject({ promisedEpoch: 2, stagedRows: false, deleting: false });
   });
 
-  it('deletes its partly received snapshot only once', () => {
+  it('deletes the partial snapshot only once if it is notified twice of its removal', () => {
     const a = staging();
     a.publish({ epoch: 2, primary, voters: others, learners: [] });
     a.settle();
@@ -64,7 +64,7 @@ describe('log compaction after a worker starts', () => {
     return a.waiting().filter((type) => type === 'trim');
   }
 
-  it('compacts a log that exceeds the size limit at the first checkpoint, even if followers lag', () => {
+  it('compacts an oversized log as soon as the first checkpoint completes', () => {
     expect(trims(defaultLimits.maxLogBytesPerPartition + 1)).toEqual(['trim']);
   });
 

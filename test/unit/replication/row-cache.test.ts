@@ -63,7 +63,7 @@ describe('a primary', () => {
     expect(a.lookups).toBe(requested);
   });
 
-  it('returns the applied version of a key while a newer write is uncommitted', () => {
+  it('returns the last committed value of a key while a newer write is uncommitted', () => {
     const a = primary();
     a.write('k');
     commit(a);
@@ -127,14 +127,14 @@ describe('RowCache', () => {
     expect(known.get(generation, 'k')).toEqual({ version: { epoch: 1, seq: 9 }, row: null });
   });
 
-  it('caches only the version of a large value', () => {
+  it('stores the version number of a large value, but not the value itself', () => {
     const known = new RowCache(20_000);
     const generation = known.newGeneration();
     known.read(generation, 'k', row(3_000));
     expect(known.get(generation, 'k')).toEqual({ version: { epoch: 1, seq: 1 }, row: null });
   });
 
-  it('does not return rows that were cached before the cache generation changed', () => {
+  it('does not return a row that was cached under a different generation number', () => {
     const known = new RowCache(20_000);
     const first = known.newGeneration();
     known.read(first, 'k', row(1));
@@ -142,7 +142,7 @@ describe('RowCache', () => {
     expect(known.get(first, 'k')?.row?.value.length).toBe(1);
   });
 
-  it('caches applied values only for keys that have been read', () => {
+  it('stores a newly written value only if its key has been read before', () => {
     const known = new RowCache(20_000);
     const generation = known.newGeneration();
     const version = { epoch: 1, seq: 2 };
@@ -155,7 +155,7 @@ describe('RowCache', () => {
     expect(known.get(generation, 'read')).toEqual({ version: null, row: null });
   });
 
-  it('retains the latest version of a key whose row was evicted', () => {
+  it('still returns the version number of a key after its value has been evicted', () => {
     const known = new RowCache(20_000);
     const generation = known.newGeneration();
     known.applied(generation, 'k', { epoch: 1, seq: 1 }, () => row(1));

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { ScriptedWorker } from './harness.js';
 
-it('a snapshot receiver requests the next chunk before the leader times out, however low the rate limit', () => {
+it('a replica that receives a heavily throttled snapshot still requests the next chunk before the leader times out', () => {
   const a = new ScriptedWorker({}, { maxTransferRate: 1_000 });
   const shared = { partition: 0, epoch: 2, number: 7 };
   a.fence(2);

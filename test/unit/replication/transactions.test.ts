@@ -86,7 +86,7 @@ it('a transaction is rejected if reading the same large value repeatedly would e
   expect(outcomeOf(transactionItemsMax)).toEqual(['tooLarge', 0]);
 });
 
-it('an enqueue does not generate a job key that the same transaction also writes', () => {
+it('a job that is enqueued in a transaction gets a key that differs from the other keys that the transaction writes', () => {
   const queue = Buffer.from('{q}/');
   const puts = [0, 2].map(
     (last) => ({ ...plain, type: 'put', key: jobKey(queue, { epoch: 1, seq: 2 }, last) }) as const,

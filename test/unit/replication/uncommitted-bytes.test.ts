@@ -2,7 +2,7 @@
 import { expect, it } from '@jest/globals';
 import { ScriptedWorker } from './harness.js';
 
-it('a primary admits one write that exceeds the limit of uncommitted bytes, and rejects others until it is committed', () => {
+it('a primary accepts a single write that is larger than its limit on uncommitted data, but then rejects the next write', () => {
   const worker = new ScriptedWorker({}, { maxUncommittedBytes: 40 });
   worker.serve(2);
   const lastSeq = worker.replica.log.lastSeq;

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { TransactionMemoryBudget } from '../../../node/replica/transaction-memory-budget.js';
 
-it('partitions share one byte budget for large values, but a stalled partition does not block the others', () => {
+it('a stalled partition that has used up the shared memory budget for transactions blocks other partitions only temporarily', () => {
   let now = 0;
   const budget = new TransactionMemoryBudget({ now: () => now }, (run) => run());
   const isAdmitted = (partition: number) =>

@@ -75,7 +75,7 @@ describe('when no controller is available to check a restarted worker for a roll
 });
 
 describe('a local store that is eligible to vote', () => {
-  it('loses that eligibility when a peer has seen a later boot of the same store, which indicates a rolled-back disk', () => {
+  it('stops voting when a peer’s record of a later boot shows that the disk was rolled back', () => {
     const a = new ScriptedWorker();
     expect(votes(a)).toBe(true);
     const run = { storeId: 'store-a', bootCount: 9, runId: 'a later run' };
@@ -104,7 +104,7 @@ describe('a worker that checks a peer for a rolled-back disk', () => {
     expect(answersTo(a, own)).toEqual([expect.stringContaining('known boot is missing')]);
   });
 
-  it('records the peer’s boot count at its first acknowledgment, so that a stale copy of the disk cannot vote later', () => {
+  it('persists the peer’s boot count when the peer first acknowledges a replication message', () => {
     const a = new ScriptedWorker();
     a.serve(2);
     connect(a);
@@ -115,7 +115,7 @@ describe('a worker that checks a peer for a rolled-back disk', () => {
     expect(a.waiting()).toContain('peerRun');
   });
 
-  it('reports the disk as stale if the peer restarts with a lower write counter than it had reported before', () => {
+  it('reports a rollback if the peer’s write counter is lower after a restart than before it', () => {
     const a = new ScriptedWorker();
     answersTo(a, { ...own, position: 6 });
     // An older report that arrives out of order.
@@ -125,7 +125,7 @@ describe('a worker that checks a peer for a rolled-back disk', () => {
   });
 });
 
-it('a local store records its deployment ID when it is first allowed to vote, so that a clone of it can be detected', () => {
+it('a worker persists its deployment ID once the controller has verified its disk, so that a cloned disk can be detected', () => {
   const self = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run.@here' };
   const context = new ReplicaContext(self, 'c', defaultLimits, checksum);
   const { storeId, runId } = self;

@@ -26,8 +26,8 @@ function pausedPrimary(): ScriptedWorker {
 
 const position = { partition: 0, epoch: 2, seq: 1 };
 
-describe('a primary that pauses writes so that a backup can take a consistent cut', () => {
-  it('appends no writes until the controller ends the pause, and then confirms the log position at which it paused', () => {
+describe('a primary that pauses writes to give a backup a consistent log position', () => {
+  it('holds new writes until the controller ends the pause, and then confirms that position', () => {
     const a = pausedPrimary();
     expect(a.marks).toEqual([
       { type: 'mark', requestId: 1, step: 'held', refused: '', positions: [position] },
@@ -46,7 +46,7 @@ describe('a primary that pauses writes so that a backup can take a consistent cu
     expect(pausedPrimary().startRead('before')).toMatchObject([{ type: 'found' }]);
   });
 
-  it('resumes writes after a timeout, and then refuses to confirm its log position', () => {
+  it('resumes writes when the pause times out, and reports the position as invalid', () => {
     const a = pausedPrimary();
     a.write('meanwhile');
     a.pass(writePauseMs + defaultLimits.tickIntervalMs);
@@ -103,7 +103,7 @@ describe('a primary that pauses writes so that a backup can take a consistent cu
     expect(a.marks.at(-1)?.refused).not.toBe('');
   });
 
-  it('wrongly confirms its log position without a read lease when the safety rule cut-needs-lease is disabled', () => {
+  it('wrongly confirms the position without a read lease when the safety rule `cut-needs-lease` is disabled', () => {
     disableRule('cut-needs-lease');
     const a = new ScriptedWorker();
     a.serve(2);
@@ -114,7 +114,7 @@ describe('a primary that pauses writes so that a backup can take a consistent cu
     expect(a.marks.at(-1)).toMatchObject({ step: 'confirmed', refused: '' });
   });
 
-  it('wrongly confirms its log position after the pause timed out when the safety rule cut-needs-write-pause is disabled', () => {
+  it('wrongly confirms the position after the pause timed out when the safety rule `cut-needs-write-pause` is disabled', () => {
     disableRule('cut-needs-write-pause');
     const a = pausedPrimary();
     a.pass(writePauseMs + defaultLimits.tickIntervalMs);

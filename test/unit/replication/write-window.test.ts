@@ -49,7 +49,7 @@ describe('the adaptive limit on the bytes of large writes in flight', () => {
     expect(window.fits(valueBytes)).toBe(true);
   });
 
-  it('shrinks only once for a group of slow commits, and resets after an idle period', () => {
+  it('is halved only once when several concurrent writes commit slowly', () => {
     const window = new WriteCongestionWindow(targetMs);
     const capacityAt = (now: number) => {
       let count = 0;

@@ -38,7 +38,7 @@ describe('links in the documentation', () => {
 });
 
 describe('commands in the documentation', () => {
-  it('are also checked in inline code', () => {
+  it('are checked for errors in inline code as well as in code blocks', () => {
     expect(faultsOf('Type `curl localhost:7401/v1/kv?key=a`.')).toEqual([expect.stringContaining('this ?')]);
   });
 

@@ -23,7 +23,7 @@ describe('the order of preferred workers for a partition on the hash ring', () =
     expect(preference.at(workers + 1_000)).toBeUndefined();
   });
 
-  it('is the same regardless of the order in which its elements are accessed', () => {
+  it('is computed lazily, with the same result for random and sequential access', () => {
     const ring = new HashRing(idsOf(100));
     const [first, second] = [5, 6].map((partition) => wholeOrder(ring.preference(partition, partitionCount)));
     const [jumping, other] = [5, 6].map((partition) => ring.preference(partition, partitionCount));

@@ -181,7 +181,7 @@ describe('a new replica placement', () => {
     slow,
   );
 
-  it('depends on the worker names through the hash ring', () => {
+  it('changes when the workers are renamed', () => {
     const placement = planPlacement({
       members: membersIn([0, 1, 2, 3]),
       partitionCount: 16,

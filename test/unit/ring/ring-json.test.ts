@@ -53,12 +53,12 @@ describe('the ring configuration as JSON', () => {
     expect(formatRing(record).split('\n').length).toBeGreaterThan(10);
   });
 
-  it('allows a worker to be a voter with its old local store and a learner with its new one', () => {
+  it('can list a worker twice for one partition: as a voter with its old disk and as a learner with its new disk', () => {
     const text = changed((copy) => partitionOf(copy).learners.push({ id: 'b', storeId: 'new' }));
     expect(parseRing(text).partitions[0]?.learners).toContainEqual({ id: 'b', storeId: 'new' });
   });
 
-  it('writes formatVersion 3 for data format 2, for compatibility with release 0.2.0', () => {
+  it('is written with the formatVersion value that release 0.2.0 expects', () => {
     expect(JSON.parse(formatRing(record))).toEqual({ ...record, formatVersion: 3 });
   });
 
@@ -80,7 +80,7 @@ describe('the ring configuration as JSON', () => {
     expect(() => decodeRing(encodeRing({ ...record, formatVersion: 1 }))).toThrow('Run release 0.2.0');
   });
 
-  it('is rejected by a release that lacks its data format', () => {
+  it('is rejected if a newer release wrote it in an unknown data format', () => {
     const removeTestFormat = registerTestDataFormat('99.0.0');
     const newer = { ...record, formatVersion: latestDataFormat() };
     try {

@@ -8,7 +8,7 @@ const put: Put = {
   expiry: { type: 'ttl', ttlMs: 1_000 },
 };
 
-it('a put without a `notBefore` time is not delayed, even if the wall clock is before 1970', () => {
+it('a put is delayed only if it has a `notBefore` time, even when the system clock is set before 1970', () => {
   const typesOf = (write: Put) => buildPutOperations(write, -5_000).map(({ type }) => type);
   expect(typesOf(put)).toEqual(['put', 'expire']);
   expect(typesOf({ ...put, notBeforeMs: 0 })).toEqual(['put', 'expire', 'defer']);

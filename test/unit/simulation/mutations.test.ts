@@ -74,7 +74,7 @@ describe('the mutations that disable safety rules for mutation testing', () => {
     ]);
   });
 
-  it('are tested first with the simulation seed recorded for them, and then with all other seeds', () => {
+  it('are tested with their recorded simulation seed first, and then with the remaining seeds', () => {
     expect(seedOrder(undefined, 3)).toEqual([1, 2, 3]);
     expect(seedOrder(2, 3)).toEqual([2, 1, 3]);
     expect(seedOrder(70, 2)).toEqual([70, 1, 2]);

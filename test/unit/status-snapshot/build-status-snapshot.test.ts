@@ -64,7 +64,7 @@ describe('the reported status of a partition', () => {
     expect(snapshot.workers.map(({ state }) => state)).toEqual(['unreachable', 'ready', 'ready', 'ready']);
   });
 
-  it('is not "leaderless" while a new primary has not yet had time to report that it is serving', () => {
+  it('stays healthy during the grace period in which a new primary starts serving', () => {
     const quiet = (aboutToServe: boolean, isLost = false) =>
       seen((fixture) => {
         fixture.worker('a').replicas.set(0, report(false));
@@ -103,7 +103,7 @@ describe('the reported status of a partition', () => {
     expect(snapshot.head).toMatchObject({ condition: 'unavailable', message: '1 partition without quorum' });
   });
 
-  it('is without quorum when enough voters are up but none can be the leader', () => {
+  it('is reported as having no quorum if a majority of replicas is up but none is eligible to lead', () => {
     const snapshot = seen((fixture) => {
       fixture.dead('a', 20_000);
       fixture.unserved = 'their disks lost what they had acknowledged';
@@ -130,7 +130,7 @@ describe('the reported status of a partition', () => {
     });
   });
 
-  it('raises no alarm before the workers have reported to a new controller', () => {
+  it('is `unreported`, not unavailable, until the workers have reported to a new controller', () => {
     const snapshot = seen((fixture) => {
       for (const input of fixture.workers.all()) Object.assign(input, { liveness: 'unknown', storeId: '' });
     });

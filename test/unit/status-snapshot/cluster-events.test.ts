@@ -114,7 +114,7 @@ describe('EventLog', () => {
     expect(all.at(-1)).toMatchObject({ id: 500 });
   });
 
-  it('prepends the events of an earlier controller, and renumbers all events for clients', () => {
+  it('merges older events in chronological order, and assigns new IDs to all events', () => {
     const timers = new ManualTimers();
     const log = new EventLog(() => timers.wall());
     log.add('Normal', 'R', 'third');

@@ -125,7 +125,7 @@ describe('the feed of status snapshots for the status page', () => {
     expect(feed.changesAfter(recent)).toBeNull();
   });
 
-  it('names the active operator while this operator is on standby, and the missing prerequisite while it is starting', () => {
+  it('reports which operator instance is active while this instance is on standby', () => {
     const { timers, polls, feed, snapshot } = setUp();
     polls.blind = true;
     polls.active = 'the other';
@@ -149,7 +149,7 @@ describe('the write statistics that the status page polls from workers', () => {
     disk: { usedBytes: 10, freeBytes: 90 },
   });
 
-  it('are summed across workers and restarts, and kept when a worker disappears', async () => {
+  it('are summed over all workers, including those that have since restarted or disappeared', async () => {
     const timers = new ManualTimers();
     const slot = latencySlotIndexAt(timers.wall());
     const responses = new Map<string, unknown>([

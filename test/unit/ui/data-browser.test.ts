@@ -44,7 +44,7 @@ describe('the URL fragment of the data browser', () => {
     expect(parseRoute('')).toEqual({ prefix: '', after: '', key: null });
   });
 
-  it('yields a breadcrumb for every parent prefix', () => {
+  it('is displayed as breadcrumbs, one for each parent prefix', () => {
     expect(buildBreadcrumbs('users//42/na')).toEqual([
       { name: 'All keys', prefix: '' },
       { name: 'users/', prefix: 'users/' },

@@ -197,14 +197,14 @@ describe('text formatting on the status page', () => {
     const now = new Date(2026, 11, 18, 3, 0, 40).getTime();
     const backup = {
       state: 'good',
-      message: 'All is well',
+      message: 'Backups are healthy',
       lastSuccessBytes: 1,
       recoveryWindow: null,
     } as const;
     expect(formatBackupStatus({ ...backup, lastSuccessAtMs: now - 7_200_000 }, now)).toBe(
-      'Last success 2 h ago. All is well.',
+      'Last success 2 h ago. Backups are healthy.',
     );
-    expect(formatBackupStatus({ ...backup, lastSuccessAtMs: 0 }, now)).toBe('All is well.');
+    expect(formatBackupStatus({ ...backup, lastSuccessAtMs: 0 }, now)).toBe('Backups are healthy.');
     expect(formatTime(now - 60_000, now)).toBe('02:59:40');
     expect(formatTime(new Date(2026, 11, 3).getTime(), now)).toBe('Dec 3 00:00:00');
   });

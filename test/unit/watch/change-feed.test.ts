@@ -43,7 +43,7 @@ class ScriptedFeed {
   }
 }
 
-it('the change feed ignores the response to an earlier request after it is restarted from a lower log position', () => {
+it('a change feed that is restarted at an earlier log position ignores responses to requests from before the restart', () => {
   const feed = new ScriptedFeed();
   for (const position of [at(20), at(5)]) feed.begin(position);
   const [first, second] = feed.requests;
@@ -54,7 +54,7 @@ it('the change feed ignores the response to an earlier request after it is resta
   expect(feed.requests.at(-1)?.after).toEqual(at(8));
 });
 
-it('a change feed that starts at the end of the log ignores responses to requests sent before it was started', () => {
+it('a change feed that is restarted at the end of the log ignores responses to requests from before the restart', () => {
   const feed = new ScriptedFeed();
   for (const position of [at(5), null, null]) feed.begin(position);
   for (const [index, request] of feed.requests.entries()) request.answer(10 + index);

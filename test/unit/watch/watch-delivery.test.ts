@@ -124,7 +124,7 @@ describe('delivering a change to many watchers over several event loop iteration
     expect(wrongByIteration()).toEqual([0, 0, 0, 0, 0]);
   });
 
-  it('wrongly loses the change for a watcher that disconnects when the safety rule cursor-after-delivery is disabled', () => {
+  it('wrongly skips the change for a reconnecting watcher when the safety rule `cursor-after-delivery` is disabled', () => {
     disableRule('cursor-after-delivery');
     expect(Math.max(...wrongByIteration())).toBeGreaterThan(0);
   });

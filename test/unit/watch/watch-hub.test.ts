@@ -5,7 +5,7 @@ import { WatchHarness } from './watch-harness.js';
 
 const request = { watched: [{ text: '', isPrefix: true }], partitions: [0], since: null };
 
-it('the watch hub notifies each watcher only once when the log history is replaced, even if the watcher resubscribes', () => {
+it('a watcher is notified only once that its log position is no longer valid, even if it resubscribes immediately', () => {
   const worker = new WatchHarness();
   let [gone, live] = [0, 0];
   const begin = () => {
@@ -30,7 +30,7 @@ it('the watch hub notifies each watcher only once when the log history is replac
   expect({ live, gone }).toEqual({ live: 4, gone: 2 });
 });
 
-it('the watch hub shares log positions between identical watches, so that their cursor is encoded once', () => {
+it('two identical watches on a worker share one object for their log positions', () => {
   const worker = new WatchHarness();
   const sink: WatchSink = {
     changes: () => true,
@@ -62,7 +62,7 @@ it('the watch hub terminates only the watches that include an unreachable partit
   expect(ended).toEqual(['second', 'both']);
 });
 
-it('the watch hub reuses a change feed across long polls, and closes it once polling stops', () => {
+it('a worker reuses one subscription to a partition’s changes for successive long polls, and closes it when polling stops', () => {
   const worker = new WatchHarness();
   const sink = { changes: () => true, live: () => true, ended: () => undefined, gone: () => undefined };
   const poll = () => {
