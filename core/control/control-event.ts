@@ -46,7 +46,7 @@ export interface ExpectedWorker extends Omit<RingMember, 'state'> {
    */
   ready: boolean | null;
   /**
-   * What is about to happen to the worker.
+   * The change that is planned for the worker.
    *
    * - `stay`: it keeps running.
    * - `restart`: it will restart, so the controller moves its primary roles to other workers.

@@ -40,8 +40,8 @@ export class DiskReserve {
   constructor(private readonly directory: string) {}
 
   ensure(freeBytes: number): void {
-    const hasRoom = freeBytes >= freeSpaceFactor * reserveBytes;
-    if (this.isCreating || !hasRoom || existsSync(reservePath(this.directory))) return;
+    const hasSpace = freeBytes >= freeSpaceFactor * reserveBytes;
+    if (this.isCreating || !hasSpace || existsSync(reservePath(this.directory))) return;
     this.isCreating = true;
     // Ignore failures: the next check retries, and other writes report disk errors.
     void this.create()

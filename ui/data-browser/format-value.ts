@@ -22,12 +22,12 @@ export function decodeUtf8(bytes: Uint8Array): string | null {
 /** Returns the display formats available for a value, the most informative first. */
 export function availableDisplayFormats(text: string | null): DisplayFormat[] {
   if (text === null) return ['hex'];
-  if (looksBinary(text)) return ['hex', 'text'];
+  if (isLikelyBinary(text)) return ['hex', 'text'];
   return prettyPrintJson(text) === null ? ['text', 'hex'] : ['json', 'text', 'hex'];
 }
 
 /** Returns true if the text looks binary: it has a NUL, or over 10 control characters in the first 1,000. */
-function looksBinary(text: string): boolean {
+function isLikelyBinary(text: string): boolean {
   const controls = text.slice(0, 1_000).match(/[^\P{Cc}\t\n\r]/gu)?.length ?? 0;
   return text.includes('\0') || controls > 10;
 }
