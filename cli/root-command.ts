@@ -4,7 +4,7 @@ import { Command, Option } from 'commander';
 import { addAuthCommands } from './commands/auth.js';
 import { addBackupCommand, addBackupKeygenCommand } from './commands/backup.js';
 import { addCompletionCommands } from './commands/completion.js';
-import { createDurationOption, type CommandActionFactory } from './commands/command-helpers.js';
+import { createDurationOption, type CommandActionFactory } from './commands/command-definition.js';
 import { addHistoryCommands } from './commands/history.js';
 import { addImportExportCommands } from './commands/import-export.js';
 import { addKeyCommands } from './commands/keys.js';

@@ -7,7 +7,7 @@ import { hashToken, generateToken } from '../../platform/access/static-token.js'
 import type { CommandOutcome } from '../exit-codes.js';
 import { writeResult } from '../output.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
-import type { CommandActionFactory } from './command-helpers.js';
+import type { CommandActionFactory } from './command-definition.js';
 
 /** Prints a new token, and its hash for the access policy file. Does not contact a cluster. */
 async function printNewToken(_action: 'new', options: ConnectionOptions): Promise<CommandOutcome> {

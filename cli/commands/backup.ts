@@ -23,7 +23,7 @@ import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeData, writeJson, writeResult } from '../output.js';
 import { resolveEndpoints, readToken, type ConnectionOptions } from '../connection/connection-options.js';
 import { parseJsonWithLegacyNames } from '../connection/legacy-responses.js';
-import { sharedHelpTexts, type CommandActionFactory } from './command-helpers.js';
+import { sharedHelpTexts, type CommandActionFactory } from './command-definition.js';
 
 interface BackupCommandOptions extends ControllerLookupOptions {
   to?: string;

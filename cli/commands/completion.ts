@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { flagNames } from '../../platform/configuration/setting-name.js';
 import { UsageError } from '../exit-codes.js';
 import { writeData } from '../output.js';
-import type { CommandActionFactory } from './command-helpers.js';
+import type { CommandActionFactory } from './command-definition.js';
 
 const shells = ['bash', 'zsh'] as const;
 /** Hidden command that receives kubectl's completion requests. */

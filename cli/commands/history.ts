@@ -18,7 +18,12 @@ import { runInterruptibleWrite } from './keys.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import { createClient } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseDuration, sharedHelpTexts, toSeconds, type CommandActionFactory } from './command-helpers.js';
+import {
+  parseDuration,
+  sharedHelpTexts,
+  toSeconds,
+  type CommandActionFactory,
+} from './command-definition.js';
 
 interface HistoryCommandOptions extends ArchiveLookupOptions {
   /** Backup target whose log archive supplies versions that the cluster has compacted. */

@@ -18,7 +18,7 @@ import {
 } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
 import { isBackupTarget, verifyBackups, type VerifyBackupOptions } from './backup.js';
-import { parseTimestamp, sharedHelpTexts, type CommandActionFactory } from './command-helpers.js';
+import { parseTimestamp, sharedHelpTexts, type CommandActionFactory } from './command-definition.js';
 
 interface ExportCommandOptions extends ConnectionOptions {
   omitExpiring?: true;

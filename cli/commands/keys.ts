@@ -5,7 +5,7 @@ import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { withSlowOperationNotice, printNotice, writeData, writeJson, writeResult } from '../output.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText, readValue } from '../value-input.js';
-import { parseDuration, sharedHelpTexts, type CommandActionFactory } from './command-helpers.js';
+import { parseDuration, sharedHelpTexts, type CommandActionFactory } from './command-definition.js';
 import { toJsonValueFields } from '../../platform/json-value-fields.js';
 
 interface PutCommandOptions extends ConnectionOptions {

@@ -5,7 +5,7 @@ import { withLock, type Lock } from '../../client/src/index.js';
 import { runSubprocess } from '../subprocess.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { createDurationOption, type CommandActionFactory } from './command-helpers.js';
+import { createDurationOption, type CommandActionFactory } from './command-definition.js';
 
 interface LockOptions extends ConnectionOptions {
   /** TTL of the lock, in milliseconds. */

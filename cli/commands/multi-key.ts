@@ -9,7 +9,12 @@ import { readInput } from '../input-file.js';
 import { withSlowOperationNotice, writeJson, writeResult } from '../output.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseDuration, sharedHelpTexts, toSeconds, type CommandActionFactory } from './command-helpers.js';
+import {
+  parseDuration,
+  sharedHelpTexts,
+  toSeconds,
+  type CommandActionFactory,
+} from './command-definition.js';
 
 interface LsOptions extends ConnectionOptions {
   recursive?: true;

@@ -12,7 +12,7 @@ import {
   createDurationOption,
   toSeconds,
   type CommandActionFactory,
-} from './command-helpers.js';
+} from './command-definition.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText, readValue } from '../value-input.js';
 

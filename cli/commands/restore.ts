@@ -19,7 +19,7 @@ import {
   type ConnectionOptions,
 } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseTimestamp, sharedHelpTexts, type CommandActionFactory } from './command-helpers.js';
+import { parseTimestamp, sharedHelpTexts, type CommandActionFactory } from './command-definition.js';
 
 interface RestoreKeysOptions extends ConnectionOptions {
   from?: string;

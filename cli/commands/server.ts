@@ -7,7 +7,7 @@ import path from 'node:path';
 import type { Command } from 'commander';
 import { UsageError } from '../exit-codes.js';
 import { runSubprocess } from '../subprocess.js';
-import type { CommandActionFactory } from './command-helpers.js';
+import type { CommandActionFactory } from './command-definition.js';
 
 const unquarantineProgram = path.resolve(import.meta.dirname, '../../node/unquarantine-main.js');
 const misplacedStart = 'start must be the first argument: kvorum start [OPTIONS]';

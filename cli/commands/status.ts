@@ -26,7 +26,7 @@ import {
 } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
 import { fetchControllerStatus, fetchStatus } from '../connection/status-client.js';
-import { sharedHelpTexts, type CommandActionFactory } from './command-helpers.js';
+import { sharedHelpTexts, type CommandActionFactory } from './command-definition.js';
 
 const statusPath = '/v1/status';
 

@@ -10,7 +10,7 @@ import { printNotice, writeResult } from '../output.js';
 import { UiProxy } from '../ui-proxy.js';
 import { resolveEndpoints, createFetch, readToken } from '../connection/connection-options.js';
 import { directFetch, fetchStatus } from '../connection/status-client.js';
-import { createIntegerParser, sharedHelpTexts, type CommandActionFactory } from './command-helpers.js';
+import { createIntegerParser, sharedHelpTexts, type CommandActionFactory } from './command-definition.js';
 
 interface UiOptions extends ControllerLookupOptions {
   port?: number;

@@ -8,7 +8,7 @@ import { entryToJson } from './keys.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import type { CommandActionFactory } from './command-helpers.js';
+import type { CommandActionFactory } from './command-definition.js';
 
 interface WatchCommandOptions extends ConnectionOptions {
   syncDir?: string;
