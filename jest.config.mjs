@@ -12,13 +12,19 @@ const smoke = ['system/process/smoke\\.test'];
 const system = [
   'system/',
   'integration/(bench|chart|launcher)/',
-  'integration/api/(connections|watch)\\.test',
-  'integration/kubernetes/(crd-downgrade|operator-faults)\\.test',
-  'simulation/scenarios/ttl-clock\\.test',
+  'integration/api/(connections|noninterference|watch)\\.test',
+  'integration/authorization/worker-matrix\\.test',
+  // These load the Kubernetes client, whose thousand modules take long to compile on the first run.
+  'integration/kubernetes/(api-contract|client-transport|cluster-crd)\\.test',
+  'integration/kubernetes/(crd-downgrade|obsolete-ring|operator-faults)\\.test',
+  'integration/peers/streams\\.test',
+  'simulation/scenarios/',
   'integration/storage/(corruption|full-disk|locked-files|log-store|open-local-store|power-loss)\\.test',
   'integration/storage/(process-crash|quarantine|real-s3|table-vacuum)\\.test',
   'unit/(bench|repository|monitoring|simulation)/',
-  'unit/backup/retention-guarantees\\.test',
+  'unit/backup/(metadata|retention-guarantees)\\.test',
+  'unit/kubernetes/fuzz-objects\\.test',
+  'unit/platform/age-encryption\\.test',
 ];
 
 /** Packages that ship only ES modules and are therefore transformed. */
