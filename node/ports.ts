@@ -67,7 +67,7 @@ export interface ReplicationLogStore {
   read(partition: number, fromSeq: number, bytesMax: number, done: (entries: Entry[]) => void): void;
   /**
    * A counter that is stored in the replication log file and only ever increases. A lower value than before
-   * reveals that the file was replaced by an older copy.
+   * reveals that the file was replaced by a stale copy.
    *
    * It increases with each disk transaction that appends log entries or records a replica's promise to follow
    * a new epoch.

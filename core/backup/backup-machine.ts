@@ -146,7 +146,7 @@ export class BackupStateMachine {
   private finishing = false;
   private finishingSince = 0;
   /**
-   * Counter that is incremented each time the workers are told to finish the backup. Workers echo the value,
+   * Counter that is incremented each time the workers are instructed to finish the backup. Workers echo the value,
    * so that responses to earlier `finish` commands can be ignored.
    */
   private round = 0;

@@ -85,7 +85,7 @@ interface Gathering {
 interface Reaching {
   type: 'reaching';
   cut: ConsistentCut;
-  /** The workers that were told to close and upload the log archive file that they are writing. */
+  /** The workers that were instructed to close and upload their current log archive file. */
   requested: Set<WorkerId>;
   since: number;
 }

@@ -14,7 +14,7 @@ import type { QuarantinedStore } from '../../core/protocol/model/quarantine.js';
 import { syncPath } from '../../platform/file-sync.js';
 
 /**
- * What may happen to quarantined database files. `disowned` files may be deleted automatically to free space.
+ * Retention class of quarantined database files. `disowned` files may be deleted automatically to free space.
  * `kept` files are retained for manual review.
  */
 export type QuarantineKind = 'disowned' | 'kept';

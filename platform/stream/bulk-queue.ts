@@ -37,7 +37,7 @@ export class BulkSendQueue {
   }
 
   /**
-   * Calls `run` as soon as the connection's send queue has room for a large, low-priority frame. If the
+   * Calls `run` as soon as the connection's send queue has space for a large, low-priority frame. If the
    * connection closes first, `run` is never called.
    */
   whenWritable(run: () => void): void {

@@ -9,7 +9,7 @@
  */
 import { messageBytesMax } from '../../core/protocol/wire/message-fields.js';
 import { WireError, type Codec } from '../../core/protocol/wire/wire.js';
-import { subscribeToSocketData } from '../shared-read-buffer.js';
+import { subscribeToSocketData } from '../socket-read-buffer.js';
 import { BulkSendQueue } from './bulk-queue.js';
 import { FrameParser, preamble, type ConnectionPurpose } from './frame-parser.js';
 import { OutgoingFrames } from './outgoing-frames.js';

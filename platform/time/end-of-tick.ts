@@ -9,7 +9,7 @@
  * Under load, the batch is postponed while the event loop's socket polls keep finding new input, so that more
  * requests share each write. It runs as soon as a poll finds nothing, or after `maxPolls` polls.
  */
-import { socketReadCounter } from '../shared-read-buffer.js';
+import { socketReadCounter } from '../socket-read-buffer.js';
 
 /**
  * Maximum number of event loop iterations for which deferred work is postponed while new socket input keeps

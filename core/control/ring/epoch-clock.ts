@@ -88,7 +88,7 @@ export class EpochClock {
   /**
    * Makes the next epoch allocation recompute its starting value from the clock and the stored epoch counter.
    * Call it when another controller has changed the ring configuration, or when the configuration was
-   * replaced by an older copy.
+   * replaced by a stale copy.
    */
   restart(): void {
     this.start = null;

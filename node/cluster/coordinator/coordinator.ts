@@ -230,7 +230,7 @@ export class Coordinator {
   }
 
   /**
-   * Forwards a large write to another worker as soon as the connection's send queue has room. Until then the
+   * Forwards a large write to another worker as soon as the connection's send queue has space. Until then the
    * write has not left this worker, so after a timeout the client can be told that it was definitely not
    * applied.
    */

@@ -1,6 +1,6 @@
 /**
  * Queue of the client requests that are waiting to be retried. A request is retried when its backoff delay
- * ends, a newer ring configuration arrives, another worker connects, or a full send queue has room again.
+ * ends, a newer ring configuration arrives, another worker connects, or a full send queue has space again.
  */
 import type { NotAppliedReason } from '../../../core/protocol/model/operation.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';

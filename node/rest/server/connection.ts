@@ -15,7 +15,7 @@ import { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { KvorumError } from '../../../core/errors.js';
-import { subscribeToSocketData, type SocketSubscription } from '../../../platform/shared-read-buffer.js';
+import { subscribeToSocketData, type SocketSubscription } from '../../../platform/socket-read-buffer.js';
 import { preflightHeaders } from '../../../platform/http/origin-guard.js';
 import type { BoundDataRoute } from '../data-routes.js';
 import { splitRequestTarget } from '../key-path.js';

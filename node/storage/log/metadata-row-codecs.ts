@@ -36,7 +36,7 @@ export interface LocalStoreOwnerRow {
   deploymentId: string;
   /**
    * Number of transactions that have changed a replica's `promisedEpoch` or `syncedEpoch`. It is added to
-   * `LogState.position`, a counter that reveals when the log file has been replaced by an older copy.
+   * `LogState.position`, a counter that reveals when the log file has been replaced by a stale copy.
    */
   changes: number;
 }

@@ -200,7 +200,7 @@ class TableWriter {
   }
 
   /**
-   * Returns whether the disk has room for an incoming snapshot chunk. Snapshots may use up to half of the
+   * Returns whether the disk has space for an incoming snapshot chunk. Snapshots may use up to half of the
    * disk space reserve, so that a nearly full worker can still replace a partition with a smaller copy.
    */
   private hasSpaceFor(chunkBytes: number): boolean {

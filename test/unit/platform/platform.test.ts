@@ -5,7 +5,7 @@ import path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { describe, expect, it } from '@jest/globals';
 import { EndOfTickScheduler } from '../../../platform/time/end-of-tick.js';
-import { socketReadCounter } from '../../../platform/shared-read-buffer.js';
+import { socketReadCounter } from '../../../platform/socket-read-buffer.js';
 import { checksum } from '../../../platform/checksum.js';
 import { createLogger, type Logger } from '../../../platform/logger.js';
 import { Shutdown } from '../../../platform/shutdown.js';

@@ -1,6 +1,6 @@
 /** Minimal server-sent events client that only counts the put events of a watch stream. */
 import { connect, type Socket } from 'node:net';
-import { subscribeToSocketData } from '../../../platform/shared-read-buffer.js';
+import { subscribeToSocketData } from '../../../platform/socket-read-buffer.js';
 
 const syncedMarker = 'event: synced\n';
 const putMarker = 'event: put\n';

@@ -6,7 +6,7 @@
  * message followed by the end of the stream indicates success.
  */
 import { connect, type Socket } from 'node:net';
-import { subscribeToSocketData } from '../../../platform/shared-read-buffer.js';
+import { subscribeToSocketData } from '../../../platform/socket-read-buffer.js';
 
 const frameType = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, windowUpdate: 8 };
 const flags = { acknowledge: 1, endStream: 1, endHeaders: 4, padded: 8 };

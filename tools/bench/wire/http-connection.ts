@@ -4,7 +4,7 @@
  */
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { subscribeToSocketData } from '../../../platform/shared-read-buffer.js';
+import { subscribeToSocketData } from '../../../platform/socket-read-buffer.js';
 
 export interface HttpResponse {
   status: number;

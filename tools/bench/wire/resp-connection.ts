@@ -1,6 +1,6 @@
 /** Minimal pipelining Redis client (RESP2), with one batch of commands in flight at a time. */
 import { connect, type Socket } from 'node:net';
-import { subscribeToSocketData } from '../../../platform/shared-read-buffer.js';
+import { subscribeToSocketData } from '../../../platform/socket-read-buffer.js';
 
 export type RespReply = string | number | Buffer | null;
 
