@@ -199,7 +199,7 @@ export class ClusterReconciler {
     else host.setExpectedWorkers(plan.expected);
     const succeeded = await this.applyPlan(plan, observation);
     if (!this.isStillActive()) return succeeded;
-    await this.updateStatus(plan, deploymentId);
+    await this.updateStatus(plan, observation, deploymentId);
     return succeeded;
   }
 
@@ -251,10 +251,9 @@ export class ClusterReconciler {
     return this.expandVolumes(plan, observation);
   }
 
-  private isApplied(object: DesiredObject, generation: number): boolean {
+  private isApplied(object: DesiredObject, generation: number, maxAgeMs = reapplyMs): boolean {
     const known = this.applied.get(`${object.resource}/${object.name}`);
-    const now = this.options.timers.now();
-    if (known === undefined || now - known.at >= reapplyMs) return false;
+    if (known === undefined || this.options.timers.now() - known.at >= maxAgeMs) return false;
     return known.text === JSON.stringify(object.body) && known.generation === generation;
   }
 
@@ -318,7 +317,8 @@ export class ClusterReconciler {
     return false;
   }
 
-  private async updateStatus(plan: ClusterPlan, deploymentId: string): Promise<void> {
+  /** Writes the status if it has changed. `planned` is the observation from which `plan` was computed. */
+  private async updateStatus(plan: ClusterPlan, planned: ObservedState, deploymentId: string): Promise<void> {
     const { source } = this.options;
     const effective = source.current();
     if (effective === null || effective.isSuspended || isTerminating(effective.object)) return;
@@ -331,8 +331,12 @@ export class ClusterReconciler {
       ),
       ...oversizedVolumeWarnings(observation),
     ];
-    const { view, scale, rollout } = plan;
-    const status = planStatus({ observation, view, scale, rollout, rejections });
+    const { view, scale, rollout, statefulSet } = plan;
+    const generation = planned.statefulSet?.metadata?.generation ?? 0;
+    const isSpecPending =
+      observation.cluster.generation !== planned.cluster.generation ||
+      (statefulSet !== null && !this.isApplied(statefulSet, generation, Infinity));
+    const status = planStatus({ observation, view, scale, rollout, rejections, isSpecPending });
     if (status === null || isSameStatus(status, plannedStatusFields(observation.cluster.status))) return;
     const outcome = toApiWriteOutcome(await source.writeStatus(effective.object, status));
     if (outcome.type === 'refused') this.options.warn('status update rejected', { reason: outcome.reason });

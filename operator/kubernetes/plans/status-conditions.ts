@@ -24,6 +24,11 @@ export interface StatusSummaryInput {
    * Messages about changes that could not be applied, such as rejected objects and failed volume expansions.
    */
   rejections: readonly string[];
+  /**
+   * True if the StatefulSet that `view` describes does not reflect the latest spec yet. Its pods then appear
+   * up to date although they may have to be replaced.
+   */
+  isSpecPending?: boolean;
 }
 
 export interface StatusSummary {
@@ -63,7 +68,7 @@ export function summarizeStatus(input: StatusSummaryInput): StatusSummary {
   const { observation } = input;
   const states: Record<string, ConditionState> = {
     // Helm and other generic tools wait for this condition.
-    Ready: isReady(input) ? condition(true, 'Ready', message) : condition(false, reason, message),
+    Ready: isSettled(input) ? settledCondition(input, message) : condition(false, reason, message),
     Available: availableCondition(observation),
     Progressing:
       observation.cluster.spec.paused && !isProgressing
@@ -210,8 +215,14 @@ function upgradeCondition(input: StatusSummaryInput): ConditionState {
   return condition(true, input.rollout.stuck ? 'UpgradeStalled' : 'RollingOut', describeUpgrade(input));
 }
 
-/** Returns whether the cluster fully matches its spec. */
-function isReady({ observation, view, scale, rollout }: StatusSummaryInput): boolean {
+/** Returns the `Ready` condition of a healthy cluster, which is false until the latest spec has been applied. */
+function settledCondition({ isSpecPending, view }: StatusSummaryInput, message: string): ConditionState {
+  if (isSpecPending !== true && view.revisionKnown) return condition(true, 'Ready', message);
+  return condition(false, 'Pending', 'Waiting for the StatefulSet to reflect the latest spec');
+}
+
+/** Returns whether all desired workers are ready and fully replicated, with no rollout in progress. */
+function isSettled({ observation, view, scale, rollout }: StatusSummaryInput): boolean {
   const required = [availableCondition(observation), replicationCondition(observation)];
   if (required.some(({ status }) => status !== 'True') || isUpgrading(rollout)) return false;
   const present = view.workers.filter(({ podReady, ordinal }) => podReady && ordinal < scale.wanted).length;

@@ -123,6 +123,23 @@ describe('operator', () => {
     expect(checker.violations).toEqual([]);
   });
 
+  it.each([
+    ['image', { image: 'kvorum:2' }],
+    ['resource limit', { resources: { limits: { memory: '3Gi' } } }],
+  ])('does not report Ready for a new %s until all pods have been replaced', async (_field, spec) => {
+    const { cluster } = await created();
+    const oldPods = cluster.pods().map(({ metadata }) => metadata.uid);
+    const isReady = () => cluster.status.observedGeneration === 2 && cluster.condition('Ready') === 'True';
+    const oldPodsWhileReady: unknown[] = [];
+    cluster.api.listen(() => {
+      if (isReady())
+        oldPodsWhileReady.push(...cluster.pods().filter((pod) => oldPods.includes(pod.metadata.uid)));
+    });
+    cluster.patchSpec(spec);
+    await reached(cluster, isReady);
+    expect(oldPodsWhileReady).toHaveLength(0);
+  });
+
   it('rolls back to the previous image', async () => {
     const { cluster, checker } = await created();
     cluster.patchSpec({ image: 'kvorum:broken' });
