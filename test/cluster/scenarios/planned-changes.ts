@@ -123,8 +123,9 @@ export async function earlierRelease(trial: Trial): Promise<void> {
         problems.push(...outcome.problems);
         notes.push(...outcome.remarks.map((note) => `${step.to}: ${note}`));
         // The load generator needs anonymous plaintext access. Any other reason indicates a problem with peers.
-        await waitFor(`${step.to}: Secured has the reason ClientAuthNotEnforced`, rolloutMsMax, async () =>
-          (await kubernetes.condition('Secured'))?.reason === 'ClientAuthNotEnforced' ? true : undefined,
+        const reason = step.to === 'rollback' ? 'ClientsOpen' : 'ClientAuthNotEnforced';
+        await waitFor(`${step.to}: Secured has the reason ${reason}`, rolloutMsMax, async () =>
+          (await kubernetes.condition('Secured'))?.reason === reason ? true : undefined,
         );
         await kubernetes.waitUntilReplicated(300_000);
       }
