@@ -3,7 +3,6 @@
  * that may be stale, so each destructive action first rechecks its preconditions against the API server, and
  * is conditional on the resource version or UID that it checked.
  */
-import type { V1Preconditions } from '@kubernetes/client-node';
 import type { RingLoadOutcome } from '../ports.js';
 import type { ApiObject, StatefulSet, Volume, VolumeClaim } from './api/api-objects.js';
 import {
@@ -158,7 +157,7 @@ export class ClusterObjectWriter {
   private deleteIf(
     resource: Resource,
     name: string,
-    preconditions: V1Preconditions,
+    preconditions: { uid: string; resourceVersion?: string },
   ): Promise<ApiWriteOutcome> {
     const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions };
     return this.write({ method: 'DELETE', path: this.path(resource, name), body });

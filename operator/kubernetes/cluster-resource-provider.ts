@@ -138,7 +138,10 @@ export class ClusterResourceProvider {
     if (stored === null) return;
     const response = await getObject(this.options, 'kvorumclusters', cluster);
     if (response.type !== 'done') return;
-    if ('problem' in stored) return this.useWithoutRecord(response.body as ApiObject, stored.problem);
+    if ('problem' in stored) {
+      this.useWithoutRecord(response.body as ApiObject, stored.problem);
+      return;
+    }
     const object = await this.ensureMarker(response.body as ApiObject, stored);
     if (object === null) return;
     this.readProblem = '';

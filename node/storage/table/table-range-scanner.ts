@@ -44,7 +44,9 @@ export class TableRangeScanner {
   private cachedScan: { read: PartitionRangeRead; found: Map<number, TableRangeResult> } | null = null;
 
   constructor(database: Database.Database) {
-    const inBothOrders = <Values extends unknown[], Columns>(sql: (order: string) => string) => ({
+    const inBothOrders = <Values extends unknown[], Columns>(
+      sql: (order: string) => string,
+    ): Record<'forward' | 'reverse', Database.Statement<Values, Columns>> => ({
       forward: database.prepare<Values, Columns>(sql('ASC')).raw(),
       reverse: database.prepare<Values, Columns>(sql('DESC')).raw(),
     });

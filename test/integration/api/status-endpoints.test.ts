@@ -3,6 +3,7 @@
  * are validated against the specification.
  */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { CoordinatorRequestStats } from '../../../node/cluster/coordinator/coordinator-options.js';
 import { openApi30Document, openApiDocument } from '../../../node/rest/openapi/openapi.js';
 import { dataRoutes } from '../../../node/rest/data-routes.js';
 import { validateResponse, parseProblem } from './openapi-validator.js';
@@ -257,8 +258,9 @@ describe('metrics', () => {
 
   it('report the current counts of forwarded and in-flight requests at each scrape', async () => {
     const metrics = new Metrics();
-    const zero = { forwarded: 0, forwardFailures: 0, retried: 0, overloaded: 0, timedOut: 0 };
-    const counts = { inFlight: 3, ...zero, forwarded: 5 };
+    const counts = new CoordinatorRequestStats();
+    counts.inFlight = 3;
+    counts.forwarded = 5;
     registerGatewayMetrics(metrics, { counts, watchCount: 2 });
     expect(await metrics.text()).toContain('kvorum_forwards_total 5');
     counts.forwarded = 9;

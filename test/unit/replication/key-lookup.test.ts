@@ -21,6 +21,6 @@ it.each<[TransactionOperation['type'], number]>([
     0,
     encodeTransactionWrite({ conditions: [], operations, reads: [] }, '', defaultLimits),
   );
-  const found = rows instanceof Map ? rows.get('a') : null;
+  const found = typeof rows === 'object' ? rows?.get('a') : null;
   expect([found?.version, found?.value.length]).toEqual([row.version, bytes]);
 });
