@@ -2,22 +2,44 @@
 import { text } from './codecs.js';
 import type { Collection } from './collection.js';
 import { invalidRequestError } from './errors.js';
-import { runtimeFetch, type Fetch } from './transport/fetch.js';
+import { createHttpClient, createTokenSource } from './runtime/credentials.js';
+import { readEnvironment } from './runtime/node-modules.js';
+import type { Fetch } from './transport/fetch.js';
 import { HttpCollection } from './http-collection.js';
 import { Transport } from './transport/transport.js';
 import type { Token } from './transport/token-source.js';
 
 /** Options for {@link connect}. */
 export interface ConnectOptions {
-  /** Bearer token, or a function that returns one. Defaults to the environment variable `KVORUM_TOKEN`. */
+  /**
+   * Bearer token, or a function that returns one. An empty string disables authentication.
+   *
+   * Without `token` and `tokenFile`, the client uses the environment variable `KVORUM_TOKEN`, the file named
+   * by `KVORUM_TOKEN_FILE`, or `/etc/kvorum/token` if it exists. It sends such a token only over HTTPS or to
+   * a loopback address.
+   */
   token?: Token | undefined;
+  /**
+   * Path of a file that contains the bearer token. The file is reloaded when it changes, and after the server
+   * has rejected the token. Cannot be combined with `token`.
+   */
+  tokenFile?: string | undefined;
+  /**
+   * Path of a PEM file with the only CA certificates to trust. The file is reloaded when it changes, and after
+   * a certificate error. Defaults to the environment variable `KVORUM_CA`, or to `/etc/kvorum/ca.crt` if it
+   * exists. Without a file, the runtime's trust store applies. Cannot be combined with `fetch`.
+   */
+  caFile?: string | undefined;
   /**
    * Default timeout per call, in milliseconds.
    *
    * @defaultValue 15000
    */
   timeoutMs?: number | undefined;
-  /** Custom `fetch` implementation. Defaults to the global `fetch`. */
+  /**
+   * Custom `fetch` implementation, which is then also responsible for TLS. By default, the client uses
+   * `node:http` and `node:https` in Node.js, and the global `fetch` in other runtimes.
+   */
   fetch?: Fetch | undefined;
 }
 
@@ -37,25 +59,25 @@ const localEndpoints =
  *
  * @param addresses - Worker URLs, as an array or a comma-separated string. Defaults to the environment
  *   variable `KVORUM_URL`, or else to the local cluster on ports 7401 to 7404.
- * @param options - Token, default timeout (15,000 ms) and custom `fetch`.
+ * @param options - Credentials, default timeout (15,000 ms) and custom `fetch`.
  * @returns A collection of all keys, with UTF-8 string values.
- * @throws {@link InvalidRequestError} if the list is empty or an address is not an HTTP or HTTPS URL.
+ * @throws {@link InvalidRequestError} if the list is empty, an address is not an HTTP or HTTPS URL, or a token
+ *   or CA file cannot be read.
  * @example
  * const kv = connect('http://localhost:7401');
  * await kv.put('greeting', 'hello');
  */
 export function connect(
   addresses: string | readonly string[] = readEnvironment('KVORUM_URL') ?? localEndpoints,
-  {
-    token = readEnvironment('KVORUM_TOKEN'),
-    timeoutMs = defaultTimeoutMs,
-    fetch = runtimeFetch,
-  }: ConnectOptions = {},
+  options: ConnectOptions = {},
 ): Collection<string> {
   const endpoints = (typeof addresses === 'string' ? addresses.split(',') : addresses).map(parseEndpoint);
   if (endpoints.length === 0)
     throw invalidRequestError('At least one address is required', 'malformed-address');
-  return new HttpCollection(new Transport({ endpoints, token, timeoutMs, fetch }), '', text);
+  const { timeoutMs = defaultTimeoutMs } = options;
+  const tokens = createTokenSource(endpoints, options);
+  const http = createHttpClient(endpoints, options);
+  return new HttpCollection(new Transport({ endpoints, tokens, http, timeoutMs }), '', text);
 }
 
 function parseEndpoint(address: string): string {
@@ -69,15 +91,4 @@ function parseEndpoint(address: string): string {
   }
   const message = `Invalid address '${trimmed}': expected a URL such as http://localhost:7401`;
   throw invalidRequestError(message, 'malformed-address');
-}
-
-/** Reads an environment variable. Returns undefined if it is empty, in browsers, or if Deno denies access. */
-function readEnvironment(name: string): string | undefined {
-  const { process } = globalThis as { process?: { env?: Record<string, string | undefined> } };
-  try {
-    const value = process?.env?.[name];
-    return value === '' ? undefined : value;
-  } catch {
-    return undefined;
-  }
 }

@@ -14,7 +14,7 @@ import type { ParsedResponse } from './response.js';
 
 const failureMessages: Record<FailedAttempt['type'], string> = {
   unsendable: 'Cannot send the request: a header is not ASCII, or `fetch` blocks the port.',
-  untrusted: 'The server certificate is not trusted: add its CA, for example with NODE_EXTRA_CA_CERTS.',
+  untrusted: 'The server certificate is not trusted: set `caFile` or KVORUM_CA to the file of its CA.',
   refused: 'Cannot connect.',
   broken: 'The connection closed before the response was complete.',
   dead: 'The server is not responding.',
@@ -42,7 +42,7 @@ export function toClientError(
   const code = isResponse ? outcome.code : isUnsendable ? 'malformed-request' : 'no-response';
   const { text, cause } = isResponse
     ? { text: `${outcome.detail} (${outcome.status} ${code})`, cause: undefined }
-    : { text: failureMessages[outcome.type], cause: outcome.cause };
+    : { text: outcome.detail ?? failureMessages[outcome.type], cause: outcome.cause };
   const isConflict = isResponse && outcome.status === 412 && (hasVersionCondition || applied === 'nothing');
   const effect = isConflict
     ? ' An earlier attempt may have deleted dependent keys.'

@@ -3,7 +3,7 @@
  * gets the code `unexpected-response`.
  */
 import type { Applied } from '../errors.js';
-import type { FetchResponse } from './fetch.js';
+import type { ResponseHead } from './http-client.js';
 
 export interface ParsedResponse {
   type: 'answer';
@@ -36,7 +36,7 @@ interface Problem {
 
 const entityTag = /^(?:W\/)?"(\d+-\d+)"$/;
 
-export function parseResponse({ status, headers }: FetchResponse, body: Uint8Array): ParsedResponse {
+export function parseResponse({ status, headers }: ResponseHead, body: Uint8Array): ParsedResponse {
   const version =
     entityTag.exec(headers.get('etag') ?? '')?.[1] ?? headers.get('kvorum-version') ?? undefined;
   const succeeded = status >= 200 && status < 300;

@@ -18,7 +18,7 @@ import type { ParsedResponse } from './response.js';
 /** An attempt that received no complete response. */
 export interface FailedAttempt {
   type:
-    /** `fetch` cannot send this request, so retrying is pointless. */
+    /** The runtime cannot send this request, so retrying is pointless. */
     | 'unsendable'
     /** The server's certificate is not trusted. Nothing was sent, and retrying is pointless. */
     | 'untrusted'
@@ -34,6 +34,8 @@ export interface FailedAttempt {
      */
     | 'silent';
   cause?: unknown;
+  /** Replaces the default description of `type` in error messages. */
+  detail?: string;
 }
 
 export type AttemptOutcome =

@@ -15,6 +15,7 @@ import {
   type Fetch,
 } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
+import { runtimeFetch } from '../../../client/src/transport/fetch.js';
 import { until } from '../../support/until.js';
 import { hostileServer, serverFaults, type HostileServer } from './hostile-server.js';
 
@@ -147,7 +148,7 @@ describe('a client library call', () => {
       kv.collection('', { ...text, contentType: 'text/é' }).put('key', 'value'),
       connect('http://store', { fetch, timeoutMs, token: 'clé' }).put('key', 'value'),
       connect('http://store', { fetch, timeoutMs, token: () => 'two\nlines' }).delete('key'),
-      connect('http://localhost:6000', { timeoutMs }).put('key', 'value'),
+      connect('http://localhost:6000', { timeoutMs, fetch: runtimeFetch }).put('key', 'value'),
     ];
     const rejection = { name: 'InvalidRequestError', applied: 'nothing' };
     await Promise.all(calls.map((call) => expect(call).rejects.toMatchObject(rejection)));

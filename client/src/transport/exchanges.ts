@@ -1,0 +1,185 @@
+/** Sends single HTTP requests, and ends those that time out or whose server has stopped responding. */
+import {
+  concatenate,
+  type HttpClient,
+  type HttpRequest,
+  type ResponseHandler,
+  type ResponseHead,
+} from './http-client.js';
+import { parseResponse, type ParsedResponse } from './response.js';
+import type { FailedAttempt } from './retry-policy.js';
+
+export type AttemptResult = ParsedResponse | FailedAttempt;
+
+export interface AttemptLimits {
+  /** Time until the deadline of the call. */
+  timeLeftMs: number;
+  /** How long the server may hold a blocking request before it responds. */
+  waitMs: number;
+  signal?: AbortSignal | undefined;
+}
+
+/** Timeout for the response headers of one attempt. It exceeds a worker's own five-second request deadline. */
+const responseTimeoutMs = 7_000;
+/**
+ * Milliseconds added to a request's timeout for each byte of its body. This gives large requests enough time
+ * to upload at 64 KiB/s.
+ */
+const sendMsPerByte = 1_000 / 2 ** 16;
+/**
+ * How long the client waits for a response before it sends a liveness probe to the server, in milliseconds.
+ * The same value is used as the timeout of the probe.
+ */
+const probeAfterMs = 1_000;
+const probe: HttpRequest = { method: 'GET', target: '/livez', headers: {}, isOpaque: true };
+
+export class Exchanges {
+  private readonly probes = new Map<string, Promise<boolean>>();
+
+  constructor(readonly http: HttpClient) {}
+
+  /** Sends a request. Resolves to the complete response or the kind of failure, and rejects if aborted. */
+  fetch(endpoint: string, request: HttpRequest, limits: AttemptLimits): Promise<AttemptResult> {
+    const { signal } = limits;
+    return new Promise((resolve, reject) => {
+      const abort = () => {
+        exchange.cancel();
+        reject(signal?.reason as Error);
+      };
+      const collector = new ResponseCollector((result) => {
+        signal?.removeEventListener('abort', abort);
+        resolve(result);
+      });
+      const exchange = new Exchange(this, endpoint, request, limits, collector);
+      if (signal?.aborted === true) abort();
+      else signal?.addEventListener('abort', abort, { once: true });
+    });
+  }
+
+  /** Probes `/livez`, to distinguish a dead server from a slow request. Concurrent calls share one probe. */
+  isAlive(endpoint: string): Promise<boolean> {
+    let result = this.probes.get(endpoint);
+    if (result === undefined) {
+      // The probe times out before it would be probed itself.
+      result = this.fetch(endpoint, probe, { timeLeftMs: probeAfterMs, waitMs: 0 }).then(({ type }) => {
+        this.probes.delete(endpoint);
+        return type === 'answer';
+      });
+      this.probes.set(endpoint, result);
+    }
+    return result;
+  }
+}
+
+/** Buffers a response and parses it. */
+export class ResponseCollector implements ResponseHandler {
+  private head: ResponseHead | undefined;
+  private readonly chunks: Uint8Array[] = [];
+
+  constructor(private readonly done: (result: AttemptResult) => void) {}
+
+  onHead(head: ResponseHead): void {
+    this.head = head;
+  }
+
+  onData(chunk: Uint8Array): void {
+    this.chunks.push(chunk);
+  }
+
+  onEnd(): void {
+    this.done(this.head ? parseResponse(this.head, concatenate(this.chunks)) : { type: 'broken' });
+  }
+
+  onFailure(failure: FailedAttempt): void {
+    this.done(failure);
+  }
+}
+
+/** One request in flight. It uses a single timer, which is set again only if the response is slow. */
+export class Exchange implements ResponseHandler {
+  private readonly stop: () => void;
+  private readonly probeIntervalMs: number;
+  private readonly deadline: number;
+  /** When the attempt ends if the headers have not arrived. */
+  private headDeadline: number;
+  private timer: ReturnType<typeof setTimeout> | undefined;
+  private isOpen = true;
+
+  constructor(
+    private readonly exchanges: Exchanges,
+    private readonly endpoint: string,
+    request: HttpRequest,
+    { timeLeftMs, waitMs }: AttemptLimits,
+    private readonly handler: ResponseHandler,
+  ) {
+    const { method, body = '', isStreamed = false } = request;
+    // A UTF-16 code unit takes at most three bytes.
+    const bodyBytes = typeof body === 'string' ? 3 * body.length : body.byteLength;
+    const headMs = Math.min(timeLeftMs, responseTimeoutMs + waitMs + sendMsPerByte * bodyBytes);
+    const now = performance.now();
+    this.headDeadline = now + headMs;
+    // Downloading a value may use the call's entire remaining time.
+    this.deadline = now + (method === 'GET' || isStreamed ? timeLeftMs : headMs);
+    this.probeIntervalMs = probeAfterMs + waitMs / 4;
+    this.stop = exchanges.http(endpoint, request, this);
+    this.wait(headMs, now + this.probeIntervalMs, this.probeIntervalMs);
+  }
+
+  /** Abandons the request. The handler is not called again. */
+  cancel(): void {
+    if (this.close()) this.stop();
+  }
+
+  onHead(head: ResponseHead): void {
+    this.headDeadline = this.deadline;
+    if (this.isOpen) this.handler.onHead(head);
+  }
+
+  onData(chunk: Uint8Array): void {
+    if (this.isOpen) this.handler.onData(chunk);
+  }
+
+  onEnd(): void {
+    if (this.close()) this.handler.onEnd();
+  }
+
+  onFailure(failure: FailedAttempt): void {
+    if (!this.close()) return;
+    this.stop();
+    this.handler.onFailure(failure);
+  }
+
+  /** Returns whether the exchange was open. */
+  private close(): boolean {
+    const { isOpen } = this;
+    this.isOpen = false;
+    clearTimeout(this.timer);
+    return isOpen;
+  }
+
+  /** Sets the timer for the timeout or the next probe, whichever comes first. */
+  private wait(timeoutMs: number, probeAt: number, probeInMs: number): void {
+    clearTimeout(this.timer);
+    const { headDeadline } = this;
+    const expire = () => {
+      if (this.headDeadline === headDeadline) this.onFailure({ type: 'silent' });
+      else this.waitUntil(probeAt);
+    };
+    this.timer =
+      timeoutMs <= probeInMs ? setTimeout(expire, timeoutMs) : setTimeout(() => this.probe(), probeInMs);
+  }
+
+  private waitUntil(probeAt: number): void {
+    const now = performance.now();
+    this.wait(Math.max(0, this.headDeadline - now), probeAt, Math.max(0, probeAt - now));
+  }
+
+  private probe(): void {
+    // The timeout stays in force while the probe is in flight.
+    this.waitUntil(performance.now() + 10 * probeAfterMs);
+    void this.exchanges.isAlive(this.endpoint).then((isAlive) => {
+      if (!isAlive) this.onFailure({ type: 'dead' });
+      else if (this.isOpen) this.waitUntil(performance.now() + this.probeIntervalMs);
+    });
+  }
+}
