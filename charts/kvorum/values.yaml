@@ -76,6 +76,13 @@ cluster:
     # The cert-manager issuer of the serving certificate, such as {name: company-ca, kind: ClusterIssuer}. If empty, the operator
     # creates a CA and publishes its certificate in the ConfigMap <release>-ca.
     issuerRef: {}
+    # Name of a Secret with a self-signed CA (tls.crt and tls.key) that signs the serving certificate, for example the CA of a
+    # previous cluster. Defaults to a CA that the operator creates, renews and keeps on uninstall.
+    caSecretName: null
+    # Existing namespaces that get a copy of the ConfigMap <release>-ca, such as [shop]. The operator keeps the copies current.
+    caNamespaces: null
+    # Time between the steps of a CA rotation, in which clients must load the new CA certificate. Defaults to 300.
+    caOverlapSeconds: null
     # DNS names and IP addresses to add to the serving certificate, such as [kv.example].
     extraSANs: null
     # If true (default), requests to a pod's loopback address need neither a token nor TLS. Set it to false if a service mesh

@@ -185,13 +185,13 @@ export class ClusterReconciler {
     }
     const observation = this.observe(deploymentId, effective);
     const { cluster } = observation;
+    events.setCluster(cluster);
     if (!(await clusterKey.read(cluster))) return false;
     // Without a valid `issuerRef`, the operator would replace cert-manager's certificate with its own.
     const isTrusted = effective.isComplete && !cluster.hasInvalidClients;
     if (isTrusted && !(await certificate.reconcile(cluster))) return false;
     if (!this.isStillActive()) return true;
     this.observed = cluster;
-    events.setCluster(cluster);
     this.reportSuspension();
     const problems = { keyProblem: clusterKey.problem, certificateProblem: certificate.problem };
     const plan = planCluster({ ...observation, ...problems });

@@ -123,7 +123,8 @@ export class KubernetesOperator {
     });
     const { source, watches, host, events, clusterKey } = this;
     const components = { ...context, source, watches, host, events, clusterKey };
-    this.reconciler = new ClusterReconciler({ ...components, certificate: new ServingCertificate(context) });
+    const certificate = new ServingCertificate({ ...context, accesses: () => watches.accesses.all() });
+    this.reconciler = new ClusterReconciler({ ...components, certificate });
     const schemaVersion = (resource: Resource, listedAt: number) =>
       this.guards.get(resource)?.schemaVersion(listedAt) ?? null;
     this.access = new AccessReconciler({

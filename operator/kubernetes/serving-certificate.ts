@@ -3,17 +3,22 @@
  *
  * If a cert-manager issuer is configured, cert-manager issues the certificate. Otherwise, the operator signs
  * it with the cluster's own CA, whose private key the workers never receive. The workers mount the
- * certificate from a Secret. Clients get the CA certificate from a ConfigMap.
+ * certificate from a Secret. Clients get the CA certificates from a ConfigMap.
+ *
+ * The CA and its ConfigMap have no owner, so that they outlive the KvorumCluster as the volumes do, and
+ * running clients still trust a reinstalled cluster.
  */
 import { X509Certificate } from 'node:crypto';
 import {
-  isValidCertificate,
+  isCaDueForRenewal,
   isValidCa,
   issueCertificate,
   createCa,
   type CertificateWithKey,
 } from '../../platform/tls/built-in-ca.js';
-import type { ConfigMap, Secret } from './api/api-objects.js';
+import { caBundleField } from '../../platform/kubernetes-conventions.js';
+import type { ClusterEventSink } from '../events/event-batcher.js';
+import type { ApiObject, ConfigMap, Metadata, Secret } from './api/api-objects.js';
 import {
   describeApiFailure,
   isNotFound,
@@ -23,13 +28,30 @@ import {
   type ClusterContext,
 } from './api/api-transport.js';
 import { objectPath, type Resource } from './api/resource-paths.js';
+import { CaCopies, requestedCaCopies } from './ca-copies.js';
 import { certificateHosts, certificateRequest } from './objects/certificate-request.js';
 import { clusterIdOf, metadataOwnedByCluster, type KvorumCluster } from './objects/cluster-spec.js';
-import { clusterObjectNames } from './objects/object-names.js';
+import { clusterObjectNames, commonLabels } from './objects/object-names.js';
 import { getObject, saveObject } from './object-requests.js';
+import { isRotating, planCaRotation, type ServingState } from './plans/plan-ca-rotation.js';
+
+export interface ServingCertificateOptions extends ClusterContext {
+  /** Returns the KvorumAccess objects in the namespace, which can request copies of the CA certificates. */
+  accesses: () => readonly ApiObject[];
+  emit: ClusterEventSink;
+}
 
 const recheckMs = 10_000;
-const fields = { cert: 'tls.crt', key: 'tls.key', ca: 'ca.crt' } as const;
+const fields = { cert: 'tls.crt', key: 'tls.key', ca: caBundleField } as const;
+/** Annotation on the serving certificate's Secret that stores `ServingState.publishedAt`. */
+const publishedAnnotation = 'kvorum.dev/ca-published-at';
+
+/** The reason and message of the event for each step of a CA rotation. */
+const rotationEvents = {
+  add: ['CARotationStarted', 'Published the new CA certificate in addition to the previous one'],
+  switch: ['CARotationSwitched', 'Replaced the serving certificate with one that the new CA has signed'],
+  remove: ['CARotationCompleted', 'Removed the previous CA certificate'],
+} as const;
 
 /**
  * A Kubernetes API request failed in a way that a retry may fix. The error has a message only if the API
@@ -42,7 +64,7 @@ class PermanentError extends Error {}
 type Data = Record<string, string>;
 interface StoredObject {
   data: Data;
-  resourceVersion: string;
+  metadata: Metadata;
 }
 
 export class ServingCertificate {
@@ -51,8 +73,11 @@ export class ServingCertificate {
   private checkedAt = -Infinity;
   private checkedInputs = '';
   private loggedSerial = '';
+  private readonly copies: CaCopies;
 
-  constructor(private readonly options: ClusterContext) {}
+  constructor(private readonly options: ServingCertificateOptions) {
+    this.copies = new CaCopies(options);
+  }
 
   /**
    * Creates or renews the serving certificate as needed. Returns false after a transient failure. After a
@@ -62,7 +87,15 @@ export class ServingCertificate {
     const { timers } = this.options;
     const { uid, spec } = cluster;
     const isNeeded = cluster.spec.tls !== 'none';
-    const inputs = JSON.stringify([uid, isNeeded, spec.issuer, spec.certificateNames]);
+    const copies = requestedCaCopies(cluster, this.options.accesses());
+    const inputs = JSON.stringify([
+      uid,
+      isNeeded,
+      spec.issuer,
+      certificateHosts(cluster),
+      spec.caSecretName,
+      copies,
+    ]);
     if (inputs === this.checkedInputs && timers.now() - this.checkedAt < recheckMs) return true;
     try {
       // Issue a certificate even while clients use plaintext, so that enabling TLS later need not wait for
@@ -96,42 +129,65 @@ export class ServingCertificate {
     this.options.info('serving certificate ready', { serialNumber, validTo });
   }
 
+  /** Performs the next step of a renewal or CA rotation, if one is due. Returns the certificate as PEM. */
   private async issueWithBuiltInCa(cluster: KvorumCluster): Promise<string> {
-    const { tls, tlsAuthority } = clusterObjectNames(cluster.name);
+    const { caSecretName, caOverlapMs: overlapMs } = cluster.spec;
     const now = this.options.timers.wall();
     const hosts = certificateHosts(cluster);
-    const authority = await this.ensureKeyPair(cluster, tlsAuthority, {
-      isValid: (found) => isValidCa(found, now),
-      create: () => createCa(`Kvorum ${clusterIdOf(cluster)}`, now),
-    });
-    const certificate = await this.ensureKeyPair(cluster, tls, {
-      isValid: (found) => isValidCertificate(found, authority, hosts, now),
-      create: () => issueCertificate(authority, hosts, now),
-      ca: authority.cert,
-    });
-    await this.publish(cluster, authority.cert);
-    return certificate.cert;
+    const authority = await (caSecretName === '' ? this.ensureOwnCa(cluster) : this.readCa(caSecretName));
+    let stored = await this.read('secrets', clusterObjectNames(cluster.name).tls);
+    let serving = parseServingState(stored);
+    const step = planCaRotation({ authority, serving, hosts, overlapMs, now });
+    if (step !== null) {
+      const { type, bundle } = step;
+      const pair = type === 'renew' || type === 'switch' ? issueCertificate(authority, hosts, now) : serving;
+      serving = { ...pair, bundle, publishedAt: null };
+      stored = await this.saveServingState(cluster, stored, serving);
+      if (type !== 'renew') this.options.emit('Normal', rotationEvents[type][0], rotationEvents[type][1]);
+    }
+    const isPublished = await this.publish(cluster, serving.bundle);
+    if (isPublished && serving.publishedAt === null && isRotating(serving))
+      await this.saveServingState(cluster, stored, { ...serving, publishedAt: this.options.timers.wall() });
+    return serving.cert;
   }
 
-  /** Returns the certificate and key in the Secret `name`, replacing them if they are missing or invalid. */
-  private async ensureKeyPair(
-    cluster: KvorumCluster,
-    name: string,
-    policy: { isValid(found: CertificateWithKey): boolean; create(): CertificateWithKey; ca?: string },
-  ): Promise<CertificateWithKey> {
+  /** Returns the cluster's own CA. Replaces it if it is missing, invalid or about to expire. */
+  private async ensureOwnCa(cluster: KvorumCluster): Promise<CertificateWithKey> {
+    const { tlsAuthority: name } = clusterObjectNames(cluster.name);
+    const now = this.options.timers.wall();
     const stored = await this.read('secrets', name);
+    const found = parseKeyPair(stored);
+    const isUsable = !isCaDueForRenewal(found, now);
+    if (isUsable && !isOwned(stored)) return found;
+    // The time makes the name unique, because some clients select a CA from a bundle by name.
+    const ca = isUsable ? found : createCa(`Kvorum ${Math.floor(now / 1_000)} ${clusterIdOf(cluster)}`, now);
+    await this.write('secrets', stored, retainedMetadata(cluster, name), tlsSecret(ca));
+    return ca;
+  }
 
-    const found = { cert: secretField(stored, fields.cert), key: secretField(stored, fields.key) };
-    if (policy.isValid(found)) return found;
-    const created = policy.create();
-    const ca = policy.ca === undefined ? {} : { [fields.ca]: policy.ca };
-    const texts = { [fields.cert]: created.cert, [fields.key]: created.key, ...ca };
-    const data = Object.fromEntries(
-      Object.entries(texts).map(([field, value]) => [field, Buffer.from(value).toString('base64')]),
+  /** Returns the CA in the Secret that `spec.clients.caSecretName` specifies. */
+  private async readCa(name: string): Promise<CertificateWithKey> {
+    const stored = await this.read('secrets', name);
+    if (stored === null)
+      throw new PermanentError(`Secret ${name} (spec.clients.caSecretName) does not exist`);
+    const ca = parseKeyPair(stored);
+    if (isValidCa(ca, this.options.timers.wall())) return ca;
+    throw new PermanentError(
+      `Secret ${name} (spec.clients.caSecretName) must contain an unexpired, self-signed CA certificate in ` +
+        `${fields.cert} and its private key in ${fields.key}`,
     );
-    const body = { apiVersion: 'v1', kind: 'Secret', type: 'kubernetes.io/tls', data };
-    await this.write('secrets', cluster, name, stored, body);
-    return created;
+  }
+
+  private saveServingState(
+    cluster: KvorumCluster,
+    before: StoredObject | null,
+    state: ServingState,
+  ): Promise<StoredObject> {
+    const { publishedAt, bundle } = state;
+    const time = publishedAt === null ? undefined : new Date(publishedAt).toISOString();
+    const annotations = { ...before?.metadata.annotations, [publishedAnnotation]: time };
+    const metadata = metadataOwnedByCluster(cluster, clusterObjectNames(cluster.name).tls);
+    return this.write('secrets', before, { ...metadata, annotations }, tlsSecret(state, bundle));
   }
 
   /** Applies the cert-manager Certificate and returns the issued certificate as PEM. */
@@ -151,31 +207,71 @@ export class ServingCertificate {
     return cert;
   }
 
-  private async publish(cluster: KvorumCluster, ca: string): Promise<void> {
+  /** Writes the CA certificates to their ConfigMap and its copies. Returns false if a copy needs a retry. */
+  private async publish(cluster: KvorumCluster, bundle: string): Promise<boolean> {
     const { ca: name } = clusterObjectNames(cluster.name);
     const stored = await this.read('configmaps', name);
-    if (stored?.data[fields.ca] === ca) return;
-    const body = { apiVersion: 'v1', kind: 'ConfigMap', data: { [fields.ca]: ca } };
-    await this.write('configmaps', cluster, name, stored, body);
+    if (stored?.data[fields.ca] !== bundle || isOwned(stored)) {
+      const body = { apiVersion: 'v1', kind: 'ConfigMap', data: { [fields.ca]: bundle } };
+      await this.write('configmaps', stored, retainedMetadata(cluster, name), body);
+    }
+    return this.copies.update(requestedCaCopies(cluster, this.options.accesses()), bundle);
   }
 
   private async read(resource: Resource, name: string): Promise<StoredObject | null> {
     const response = await getObject(this.options, resource, name);
-    if (isNotFound(response, name)) return null;
-    const { data = {}, metadata } = requireSuccess(response, name) as Secret | ConfigMap;
-    return { data: data as Data, resourceVersion: metadata?.resourceVersion ?? '' };
+    return isNotFound(response, name) ? null : toStoredObject(requireSuccess(response, name));
   }
 
+  /** Creates an object, or replaces `before` if it is unchanged. Labels that others have added are kept. */
   private async write(
     resource: Resource,
-    cluster: KvorumCluster,
-    name: string,
     before: StoredObject | null,
+    desired: Metadata,
     body: object,
-  ): Promise<void> {
-    const metadata = { ...metadataOwnedByCluster(cluster, name), resourceVersion: before?.resourceVersion };
-    requireSuccess(await saveObject(this.options, resource, { ...body, metadata }), name);
+  ): Promise<StoredObject> {
+    const { annotations, labels, resourceVersion } = before?.metadata ?? {};
+    const metadata = { annotations, ...desired, labels: { ...labels, ...desired.labels }, resourceVersion };
+    const response = await saveObject(this.options, resource, { ...body, metadata });
+    return toStoredObject(requireSuccess(response, desired.name ?? ''));
   }
+}
+
+function toStoredObject(body: unknown): StoredObject {
+  const { data = {}, metadata = {} } = body as Secret | ConfigMap;
+  return { data: data as Data, metadata };
+}
+
+/** Returns the metadata of an object that is not garbage-collected with `cluster`. */
+function retainedMetadata({ name: cluster, namespace }: KvorumCluster, name: string): Metadata {
+  return { name, namespace, labels: commonLabels(cluster, 'operator') };
+}
+
+/** Whether a KvorumCluster owns the object, as it does if release 0.2.0 has written it. */
+function isOwned(stored: StoredObject | null): boolean {
+  return stored?.metadata.ownerReferences?.some(({ kind }) => kind === 'KvorumCluster') ?? false;
+}
+
+function tlsSecret({ cert, key }: CertificateWithKey, bundle?: string): object {
+  const texts = {
+    [fields.cert]: cert,
+    [fields.key]: key,
+    ...(bundle === undefined ? {} : { [fields.ca]: bundle }),
+  };
+  const data = Object.fromEntries(
+    Object.entries(texts).map(([field, value]) => [field, Buffer.from(value).toString('base64')]),
+  );
+  return { apiVersion: 'v1', kind: 'Secret', type: 'kubernetes.io/tls', data };
+}
+
+function parseKeyPair(secret: StoredObject | null): CertificateWithKey {
+  return { cert: secretField(secret, fields.cert), key: secretField(secret, fields.key) };
+}
+
+function parseServingState(secret: StoredObject | null): ServingState {
+  const time = Date.parse(secret?.metadata.annotations?.[publishedAnnotation] ?? '');
+  const publishedAt = Number.isNaN(time) ? null : time;
+  return { ...parseKeyPair(secret), bundle: secretField(secret, fields.ca), publishedAt };
 }
 
 function secretField(secret: StoredObject | null, field: string): string {

@@ -1,10 +1,11 @@
 /**
- * A self-signed certificate authority (CA) for a cluster that has no external issuer. It is created once and
+ * A self-signed certificate authority (CA) for a cluster that has no external issuer. It
  * signs every serving certificate of the cluster, so clients need to trust only its certificate.
  */
 import { createPrivateKey, generateKeyPairSync, X509Certificate, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import { encodeCertificate } from './certificate-encoder.js';
+import { readIssuerFields } from './issuer-fields.js';
 
 /** A certificate and its private key, both in PEM format. */
 export interface CertificateWithKey {
@@ -20,6 +21,8 @@ const serverValidityDays = 365;
  * renewal.
  */
 const renewBeforeDays = 122;
+/** A CA is replaced this long before it expires, so that it can always issue a certificate of full validity. */
+const caRenewBeforeDays = serverValidityDays;
 /** Certificates are backdated by this much, because clients' clocks may be behind. */
 const backdateMs = 3_600_000;
 const maxNameLength = 64;
@@ -29,7 +32,7 @@ export function createCa(name: string, now: number): CertificateWithKey {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const subject = name.slice(0, maxNameLength);
   const times = { from: now - backdateMs, to: now + caValidityDays * dayMs };
-  const contents = { subject, issuer: subject, publicKey, issuerKey: publicKey, ...times, names: null };
+  const contents = { subject, issuer: null, publicKey, ...times, names: null };
   return { cert: encodeCertificate(contents, privateKey), key: toPem(privateKey) };
 }
 
@@ -43,9 +46,8 @@ export function issueCertificate(
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const contents = {
     subject: (names[0] ?? '').slice(0, maxNameLength),
-    issuer: commonNameOf(issuer),
+    issuer: readIssuerFields(issuer),
     publicKey,
-    issuerKey: issuer.publicKey,
     from: now - backdateMs,
     to: Math.min(now + serverValidityDays * dayMs, Date.parse(issuer.validTo)),
     names,
@@ -73,8 +75,7 @@ export function isValidCertificate(
     const requiredUntil = Math.min(now + renewBeforeDays * dayMs, Date.parse(issuer.validTo));
     return (
       Date.parse(certificate.validTo) >= requiredUntil &&
-      certificate.verify(issuer.publicKey) &&
-      certificate.checkPrivateKey(createPrivateKey(key)) &&
+      isTrustedCertificate({ cert, key }, [ca.cert], now) &&
       names.every(isCovered)
     );
   } catch {
@@ -82,19 +83,45 @@ export function isValidCertificate(
   }
 }
 
-/** Whether the certificate is an unexpired CA certificate that matches its private key. */
-export function isValidCa({ cert, key }: CertificateWithKey, now: number): boolean {
+/** Whether the certificate is unexpired, matches its key and is signed by one of the certificates `cas`. */
+export function isTrustedCertificate(
+  { cert, key }: CertificateWithKey,
+  cas: readonly string[],
+  now: number,
+): boolean {
   try {
     const certificate = new X509Certificate(cert);
-    const isUnexpired = Date.parse(certificate.validTo) > now;
-    return certificate.ca && isUnexpired && certificate.checkPrivateKey(createPrivateKey(key));
+    const isIssuer = (ca: X509Certificate) => certificate.checkIssued(ca) && certificate.verify(ca.publicKey);
+    return (
+      Date.parse(certificate.validTo) > now &&
+      certificate.checkPrivateKey(createPrivateKey(key)) &&
+      cas.some((ca) => isIssuer(new X509Certificate(ca)))
+    );
   } catch {
     return false;
   }
 }
 
-function commonNameOf({ subject }: X509Certificate): string {
-  return /^CN=(.*)$/m.exec(subject)?.[1] ?? '';
+/** Whether the certificate is an unexpired, self-signed CA certificate that matches its private key. */
+export function isValidCa(ca: CertificateWithKey, now: number): boolean {
+  return isTrustedCertificate(ca, [ca.cert], now) && new X509Certificate(ca.cert).ca;
+}
+
+/** Whether the CA is invalid or expires within a year. */
+export function isCaDueForRenewal(ca: CertificateWithKey, now: number): boolean {
+  return !isValidCa(ca, now + caRenewBeforeDays * dayMs);
+}
+
+/** Returns the certificates in a PEM text, in a canonical format. Malformed ones are omitted. */
+export function splitCertificates(pem: string): string[] {
+  const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  return blocks.flatMap((block) => {
+    try {
+      return [new X509Certificate(block).toString()];
+    } catch {
+      return [];
+    }
+  });
 }
 
 function toPem(key: KeyObject): string {

@@ -4,13 +4,14 @@
  */
 import { createHash, randomBytes, sign, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
+import type { IssuerFields } from './issuer-fields.js';
 
 export interface CertificateContents {
   /** The subject's common name, for display only. */
   subject: string;
-  issuer: string;
+  /** The CA that signs the certificate; null for a self-signed certificate. */
+  issuer: IssuerFields | null;
   publicKey: KeyObject;
-  issuerKey: KeyObject;
   /** Start of the validity period, in milliseconds since the Unix epoch. */
   from: number;
   /** End of the validity period, in milliseconds since the Unix epoch. */
@@ -24,29 +25,35 @@ const octets = (content: Uint8Array) => der(0x04, content);
 const bits = (unused: number, content: Uint8Array) => der(0x03, Buffer.of(unused), content);
 const identifier = (hex: string) => der(0x06, Buffer.from(hex, 'hex'));
 
-/** The DER-encoded identifier of the signature algorithm, ecdsa-with-SHA256. */
-const algorithm = sequence(identifier('2a8648ce3d040302'));
+/** The signature algorithms ecdsa-with-SHA256 and sha256WithRSAEncryption, by the type of the CA's key. */
+const algorithms = new Map<string | undefined, Buffer>([
+  ['ec', sequence(identifier('2a8648ce3d040302'))],
+  ['rsa', sequence(identifier('2a864886f70d01010b'), der(0x05))],
+]);
 const commonName = identifier('550403');
 const serverAuth = identifier('2b06010505070301');
 const isTrue = Buffer.of(0x01, 0x01, 0xff);
 
-/** Returns a certificate in PEM format, signed with `issuerPrivateKey`. */
+/** Returns a certificate in PEM format, signed with `issuerPrivateKey`, which must be an ECDSA or RSA key. */
 export function encodeCertificate(contents: CertificateContents, issuerPrivateKey: KeyObject): string {
-  const { subject, issuer, publicKey, issuerKey, from, to, names } = contents;
+  const { subject, publicKey, from, to, names } = contents;
+  const issuer = contents.issuer ?? { name: encodeName(subject), keyId: keyIdOf(publicKey) };
+  const algorithm = algorithms.get(issuerPrivateKey.asymmetricKeyType);
+  if (algorithm === undefined) throw new Error('the key of the CA must be an ECDSA or RSA key');
   const version = der(0xa0, der(0x02, Buffer.of(2)));
   const serial = randomBytes(16);
   // DER requires a minimal encoding, and the serial number must be positive.
   serial[0] = ((serial[0] ?? 0) & 0x3f) | 0x40;
   const extensions = [
     extension('551d0e', octets(keyIdOf(publicKey))),
-    extension('551d23', sequence(der(0x80, keyIdOf(issuerKey)))),
+    ...(issuer.keyId === null ? [] : [extension('551d23', sequence(der(0x80, issuer.keyId)))]),
     ...(names === null ? caExtensions() : serverExtensions(names)),
   ];
   const signed = sequence(
     version,
     der(0x02, serial),
     algorithm,
-    encodeName(issuer),
+    issuer.name,
     sequence(encodeTime(from), encodeTime(to)),
     encodeName(subject),
     publicKey.export({ type: 'spki', format: 'der' }),

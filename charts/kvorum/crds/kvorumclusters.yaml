@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '5'
-    kvorum.dev/schema-digest: 32326892a5bac876
+    kvorum.dev/schema-revision: '6'
+    kvorum.dev/schema-digest: cd2e952ecf2d9efe
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -61,7 +61,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 5
+          title: KvorumCluster, schema revision 6
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -313,6 +313,28 @@ spec:
                           maxLength: 253
                       required:
                         - name
+                    caSecretName:
+                      type: string
+                      description: Name of a Secret with a self-signed CA (tls.crt and tls.key) with which the operator signs the serving
+                        certificate. The operator never modifies it. Defaults to a CA that the operator creates and
+                        renews.
+                      maxLength: 253
+                    caNamespaces:
+                      type: array
+                      description: Namespaces in which the operator keeps the ConfigMap <name>-ca current. The chart creates that ConfigMap
+                        and the permission to update it.
+                      maxItems: 256
+                      items:
+                        type: string
+                        maxLength: 63
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                    caOverlapSeconds:
+                      type: integer
+                      description: Time between the steps of a CA rotation, in which clients must load the new CA certificate. Defaults to
+                        300.
+                      format: int32
+                      minimum: 10
+                      maximum: 2592000
                     extraSANs:
                       type: array
                       description: DNS names and IP addresses to add to the serving certificate, in addition to those of the Service.
@@ -715,6 +737,8 @@ spec:
                     revision4:
                       type: boolean
                     revision5:
+                      type: boolean
+                    revision6:
                       type: boolean
                 observedGeneration:
                   type: integer

@@ -65,7 +65,7 @@ spec:
   {{- end }}
   {{- $given := $cluster.clients | default dict }}
   {{- $clients := dict }}
-  {{- range $field := list "auth" "audit" "tls" "issuerRef" "names" }}
+  {{- range $field := list "auth" "audit" "tls" "issuerRef" "names" "caSecretName" "caNamespaces" "caOverlapSeconds" }}
   {{- with get $given $field }}{{ $_ := set $clients $field . }}{{ end }}
   {{- end }}
   {{- if eq (get $given "localDoor" | toString) "false" }}{{ $_ := set $clients "localDoor" false }}{{ end }}

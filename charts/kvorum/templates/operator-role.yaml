@@ -68,6 +68,13 @@ rules:
     resources: [secrets]
     resourceNames: [{{ include "kvorum.cluster" . }}-tls, {{ include "kvorum.cluster" . }}-tls-authority]
     verbs: [get, update]
+  {{- with get (.Values.cluster.clients | default dict) "caSecretName" }}
+  # The CA that the administrator provides.
+  - apiGroups: ['']
+    resources: [secrets]
+    resourceNames: [{{ . | quote }}]
+    verbs: [get]
+  {{- end }}
   {{- if get (.Values.cluster.clients | default dict) "issuerRef" }}
   # To request the serving certificate from cert-manager.
   - apiGroups: [cert-manager.io]

@@ -20,6 +20,7 @@ import {
 import {
   clusterSpec,
   clusterStatus,
+  defaultCaOverlapSeconds,
   type ClusterSpecFields,
   type ClusterStatusFields,
 } from '../schemas/cluster.js';
@@ -140,6 +141,10 @@ function resolveClients({ fields: { clients = {} }, isInvalid }: ParsedFields<Cl
     audit: isInvalid('clients.audit') ? 'all' : (clients.audit ?? null),
     /** The cert-manager issuer of the serving certificate; null to use the cluster's own CA. */
     issuer: issuer === undefined ? null : resolveIssuer(issuer),
+    /** The Secret with a CA that the administrator manages; '' to use the cluster's own CA. */
+    caSecretName: clients.caSecretName ?? '',
+    caNamespaces: clients.caNamespaces ?? [],
+    caOverlapMs: (clients.caOverlapSeconds ?? defaultCaOverlapSeconds) * 1_000,
     certificateNames: clients.extraSANs ?? [],
     allowUnauthenticatedLoopback:
       allowUnauthenticatedLoopback ?? !isInvalid('clients.allowUnauthenticatedLoopback'),

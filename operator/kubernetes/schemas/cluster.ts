@@ -16,6 +16,9 @@ import {
 
 export const partitionCounts = Array.from({ length: 13 }, (_, exponent) => 2 ** exponent);
 
+/** Kubernetes takes up to about 90 seconds to update a mounted ConfigMap or Secret. */
+export const defaultCaOverlapSeconds = 300;
+
 const intOrString = (pattern: RegExp) => z.union([z.int(), z.string().regex(pattern)]);
 const stringMap = z.record(z.string(), z.string()).meta({ maxProperties: 64 });
 const stringList = (pattern: RegExp) => z.array(z.string().max(253).regex(pattern)).max(32);
@@ -108,6 +111,30 @@ const clients = z
       .describe(
         'The cert-manager issuer of the serving certificate. If unset, the operator creates a CA and issues ' +
           'the certificate.',
+      ),
+    caSecretName: objectNameSchema.describe(
+      'Name of a Secret with a self-signed CA (tls.crt and tls.key) with which the operator signs the serving ' +
+        'certificate. The operator never modifies it. Defaults to a CA that the operator creates and renews.',
+    ),
+    caNamespaces: z
+      .array(
+        z
+          .string()
+          .max(63)
+          .regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/),
+      )
+      .max(256)
+      .describe(
+        'Namespaces in which the operator keeps the ConfigMap <name>-ca current. The chart creates that ' +
+          'ConfigMap and the permission to update it.',
+      ),
+    caOverlapSeconds: z
+      .int32()
+      .min(10)
+      .max(2_592_000)
+      .describe(
+        'Time between the steps of a CA rotation, in which clients must load the new CA certificate. ' +
+          `Defaults to ${defaultCaOverlapSeconds}.`,
       ),
     extraSANs: stringList(/^(\*\.)?[A-Za-z0-9_.:-]+$/).describe(
       'DNS names and IP addresses to add to the serving certificate, in addition to those of the Service.',

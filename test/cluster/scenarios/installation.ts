@@ -125,11 +125,13 @@ export function reinstall(trial: Trial): Promise<void> {
 export async function waitForUninstall(kubernetes: Kubernetes): Promise<void> {
   const kinds =
     'all,configmaps,leases,poddisruptionbudgets,serviceaccounts,roles,rolebindings,kvorumclusters';
-  await waitFor('only volumes to remain', clearingTimeoutMs, async () => {
+  const retained = `configmap/${kubernetes.release}-ca`;
+  await waitFor('only the volumes and the CA to remain', clearingTimeoutMs, async () => {
     const selector = `--selector=app.kubernetes.io/instance=${kubernetes.release}`;
     const left = await kubernetes.kubectl(['get', kinds, selector, '--output=name']);
-    if (left.trim() === '') return true;
-    throw new Error(left.trim().split('\n').join(', '));
+    const names = left.split('\n').filter((name) => name !== '' && name !== retained);
+    if (names.length === 0) return true;
+    throw new Error(names.join(', '));
   });
 }
 

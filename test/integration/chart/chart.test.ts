@@ -298,6 +298,24 @@ describeWith('helm')('the rendered chart', () => {
     expect(own('--is-upgrade')).toBeDefined();
   });
 
+  it('the Helm chart lets the operator update only the CA ConfigMap in each of caNamespaces', () => {
+    const rendered = template('--set', 'cluster.clients.caNamespaces={bank,shop,bank}');
+    const elsewhere = rendered.filter(({ metadata }) => metadata.namespace === 'bank');
+    expect(elsewhere.map(({ kind }) => kind).sort()).toEqual(['ConfigMap', 'Role', 'RoleBinding']);
+    expect(elsewhere.flatMap(({ rules = [] }) => rules)).toEqual([
+      { apiGroups: [''], resources: ['configmaps'], resourceNames: ['kv-ca'], verbs: ['get', 'update'] },
+    ]);
+    expect(rendered.filter(({ metadata }) => metadata.name === 'kv-ca')).toHaveLength(1);
+  });
+
+  it('the Helm chart lets the operator read, but not write, the Secret in caSecretName', () => {
+    const rules = template('--set', 'cluster.clients.caSecretName=company').flatMap(
+      ({ rules = [] }) => rules,
+    );
+    const matching = rules.filter(({ resourceNames }) => resourceNames?.includes('company'));
+    expect(matching.map(({ verbs }) => verbs)).toEqual([['get']]);
+  });
+
   it('the Helm chart fails if the removed option plainStreams is true, and ignores it if it is false', () => {
     expect(() => template('--set', 'cluster.plainStreams=true')).toThrow('no longer supported');
     expect(template('--set', 'cluster.plainStreams=false')).toEqual(template());
