@@ -7,28 +7,28 @@ import { writeSection } from './report/document.js';
 import { describeHost, hostWarnings } from './report/host.js';
 import { renderCharts } from './report/svg.js';
 import { formatTables, hasMissedTarget } from './report/table.js';
-import { api } from './scenarios/api.js';
 import { backup } from './scenarios/backup.js';
 import { bulkLoad } from './scenarios/bulk-load.js';
+import { compare } from './scenarios/compare.js';
+import { cpu } from './scenarios/cpu.js';
 import { idempotency } from './scenarios/idempotency.js';
 import { misbehavingClients } from './scenarios/misbehaving-clients.js';
 import { profile } from './scenarios/profile.js';
 import { scalability } from './scenarios/scalability.js';
 import { scan } from './scenarios/scan.js';
-import { stalledWatchers } from './scenarios/stalled-watchers.js';
 import { sustained } from './scenarios/sustained.js';
 import { throughput } from './scenarios/throughput.js';
 
 const scenarios: Scenario[] = [
+  compare,
+  cpu,
   throughput,
-  api,
   idempotency,
   sustained,
   bulkLoad,
   scalability,
   scan,
   backup,
-  stalledWatchers,
   misbehavingClients,
   profile,
 ];
@@ -42,12 +42,12 @@ const commonOptions = {
 
 /** Runs a scenario and writes its report. Exits with code 1 if a target was missed. */
 async function run(scenario: Scenario, options: OptionValues<typeof commonOptions>): Promise<void> {
-  const host = describeHost();
-  console.log([host, ...hostWarnings()].join('\n'));
+  const host = [describeHost(), ...hostWarnings()].join('\n');
+  console.log(host);
   const harness = new Harness(options.port, console.log);
   process.once('exit', () => harness.removeDirectory());
   const report = await scenario.run(options, harness).finally(() => harness.close());
-  const tables = formatTables(report.tables);
+  const tables = [report.summary ?? [], formatTables(report.tables)].flat().join('\n\n');
   const svg = report.charts === undefined ? null : renderCharts(report.charts);
   console.log(`\n${tables}`);
   if (options.json !== '')
@@ -77,7 +77,9 @@ const program = new Command('npm run bench --')
   .description('Benchmarks a cluster of real processes on this host.')
   .showHelpAfterError();
 for (const scenario of scenarios) {
-  const command = program.command(scenario.name).description(scenario.summary);
+  const command = program
+    .command(scenario.name, { isDefault: scenario === compare })
+    .description(scenario.summary);
   for (const [name, spec] of Object.entries({ ...scenario.options, ...commonOptions }))
     command.addOption(toCommanderOption(name, spec));
   command.action((options: OptionValues<typeof commonOptions>) => run(scenario, options));
@@ -85,4 +87,7 @@ for (const scenario of scenarios) {
 // Exit through `process.exit`, so that the exit handlers kill the servers and remove their data.
 process.once('SIGINT', () => process.exit(130));
 process.once('SIGTERM', () => process.exit(143));
-await program.parseAsync();
+await program.parseAsync().catch((error: unknown) => {
+  console.error(`error: ${error instanceof Error ? error.message : String(error)}`);
+  process.exit(1);
+});

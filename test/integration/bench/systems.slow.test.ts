@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { Harness } from '../../../tools/bench/harness/harness.js';
 import { retry } from '../../../tools/bench/harness/timing.js';
 import { Keyspace } from '../../../tools/bench/harness/keyspace.js';
-import { api } from '../../../tools/bench/scenarios/api.js';
+import { compare, parseRows } from '../../../tools/bench/scenarios/compare.js';
 import { throughput, type Measurement } from '../../../tools/bench/scenarios/throughput.js';
 import { etcd } from '../../../tools/bench/systems/etcd.js';
 import { kvorum, kvorumTls } from '../../../tools/bench/systems/kvorum.js';
@@ -95,7 +95,6 @@ it('a short run of the throughput benchmark produces complete results and counts
     new Set([
       'kvorum',
       'kvorum-primary',
-      ...(installed.length > 0 ? ['kvorum-3'] : []),
       ...installed.flatMap(({ name }) => (name === 'etcd' ? [name, 'etcd-any'] : name)),
     ]),
   );
@@ -115,11 +114,14 @@ it('a short run of the throughput benchmark produces complete results and counts
   }
 });
 
-itWith('etcd')('the API benchmark measures every operation on both Kvorum and etcd', async () => {
+itWith('etcd')('a short run of the comparison measures both sides of every benchmark', async () => {
   const harness = await createHarness();
-  const options = { rounds: 1, duration: 0.3, warmUp: 0, keys: 2_000, watchers: 50 };
-  const { tables } = await api.run(options, harness).finally(() => harness.close());
-  const rows = tables.flatMap((table) => table.rows);
-  expect(rows).toHaveLength(10);
-  expect(rows.filter(({ measured }) => measured === null)).toEqual([]);
+  // The results are not evaluated, so any etcd version and any baseline revision will do.
+  const peers = { allowOldEtcd: true, baseline: 'HEAD' };
+  const durations = { rounds: 1, duration: 0.3, warmUp: 0, isolationDuration: 1 };
+  const options = { ...peers, ...durations, rows: parseRows('all'), keys: 2_000, workers: 3, watchers: 50 };
+  const { tables } = await compare.run(options, harness).finally(() => harness.close());
+  const rows = tables.flatMap((table) => table.rows).filter((row) => 'ratio' in row);
+  expect(rows).toHaveLength(options.rows.length);
+  expect(rows.filter(({ ratio }) => ratio === null)).toEqual([]);
 });

@@ -33,7 +33,7 @@ it('the benchmark chart is written next to the document', () => {
   try {
     const file = path.join(directory, 'speed.md');
     writeSection(file, { name: 'one', text: 'table', svg: '<svg/>' });
-    expect(readFileSync(file, 'utf8')).toContain('table\n\n![one](speed/one.svg)');
+    expect(readFileSync(file, 'utf8')).toContain('](speed/one.svg)\n\ntable');
     expect(readFileSync(path.join(directory, 'speed', 'one.svg'), 'utf8')).toBe('<svg/>');
   } finally {
     rmSync(directory, { recursive: true, force: true });

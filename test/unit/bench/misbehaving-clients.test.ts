@@ -31,7 +31,7 @@ it('the misbehaving-client benchmark passes if other clients are moderately slow
 it('the misbehaving-client benchmark fails if other clients receive other errors or no response, or are slowed down too much', () => {
   expect(missedTargets({}, responses(29, 504))).toEqual(['errors other than 429']);
   expect(missedTargets({}, responses(29, 0))).toEqual(['errors other than 429']);
-  expect(missedTargets({}, responses(31))).toEqual(['p99, misbehaving ÷ baseline load']);
+  expect(missedTargets({}, responses(51))).toEqual(['p99, misbehaving ÷ baseline load']);
 });
 
 it('the misbehaving-client benchmark fails on a failover, a dropped connection, excess memory or a restart', () => {

@@ -1,6 +1,7 @@
 /** Tests the tables, targets and charts that all scenarios share. */
 import { expect, it } from '@jest/globals';
-import { abbreviate, axisMax, lineChart, renderCharts } from '../../../tools/bench/report/svg.js';
+import { abbreviate } from '../../../tools/bench/report/svg-text.js';
+import { axisMax, lineChart, renderCharts } from '../../../tools/bench/report/svg.js';
 import { check, formatTables, hasMissedTarget, type Row } from '../../../tools/bench/report/table.js';
 
 it('benchmark reports align text left and numbers right, leave missing cells empty, and omit empty tables', () => {

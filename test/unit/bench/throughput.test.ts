@@ -5,7 +5,6 @@ import { formatTables } from '../../../tools/bench/report/table.js';
 import {
   buildReport,
   planSteps,
-  ratioTargets,
   secondsPerStep,
   type Measurement,
 } from '../../../tools/bench/scenarios/throughput.js';
@@ -30,55 +29,13 @@ function targets(...args: Parameters<typeof report>) {
   return report(...args).tables.find(({ title }) => title === 'Targets')?.rows ?? [];
 }
 
-describe('throughput benchmark goals', () => {
-  it('are evaluated by the median of the per-round ratios between systems', () => {
-    const against = (own: number[]) => targets([puts('kvorum', own, 1), puts('etcd', [100, 100, 100], 1.5)]);
-    expect(against([100, 150, 400])).toMatchObject([
-      { measured: { median: 1.5, min: 1, max: 4 }, result: 'met' },
-      { metric: 'PUT p99, clients 64: kvorum ÷ etcd', measured: { median: 2 / 3 }, result: 'met' },
-    ]);
-    expect(against([149])[0]?.result).toBe('MISSED');
-    expect(against([250])[0]?.result).toBe('goal met');
-  });
+it('the throughput benchmark checks the idle CPU usage if it was measured', () => {
+  const results = [5.1, 5, null].map((percent) => targets([], percent).map(({ result }) => result));
+  expect(results).toEqual([['MISSED'], ['met'], []]);
+});
 
-  it('are evaluated separately for each pairing of a Kvorum configuration with an etcd configuration', () => {
-    const rows = targets([
-      puts('kvorum', [160]),
-      puts('kvorum-3', [140]),
-      puts('etcd', [160]),
-      puts('etcd-any', [100]),
-    ]);
-    expect(rows.slice(0, 3)).toMatchObject([
-      { metric: 'PUT/s, clients 64: kvorum ÷ etcd-any', result: 'met' },
-      { metric: 'PUT/s, clients 64: kvorum-3 ÷ etcd-any', result: 'MISSED' },
-      { metric: 'PUT/s, clients 64: kvorum ÷ etcd', result: 'MISSED' },
-    ]);
-  });
-
-  it('are evaluated at the client count with the worst result, and only if every client count was measured', () => {
-    const gets = (endpoint: string, clients: number, rate: number) => [
-      { endpoint, workload: 'GET, 256-byte values', clients, ...sample(rate) },
-    ];
-    const at64 = [gets('kvorum', 64, 700), gets('etcd', 64, 100)];
-    expect(targets(at64)).toEqual([]);
-    expect(targets([...at64, gets('kvorum', 256, 360), gets('etcd', 256, 100)])).toMatchObject([
-      { measured: { median: 3.6 }, result: 'met' },
-    ]);
-  });
-
-  it('include idle CPU usage, where lower is better', () => {
-    const results = [5.1, 5, 2, null].map((percent) => targets([], percent).map(({ result }) => result));
-    expect(results).toEqual([['MISSED'], ['met'], ['goal met'], []]);
-  });
-
-  it('depend only on measurements that the benchmark actually takes', () => {
-    for (const [, pairs, workload, , counts] of ratioTargets) {
-      for (const endpoint of pairs.flat()) {
-        const planned = planSteps(endpoint, [1, 16, 64, 256]).filter((step) => step.workload === workload);
-        expect(planned.map(({ clients }) => clients)).toEqual(expect.arrayContaining(counts));
-      }
-    }
-  });
+it('the throughput benchmark measures a restricted endpoint only at the requested client counts', () => {
+  expect(planSteps('etcd-any', [16, 64]).map(({ clients }) => clients)).toEqual([64, 64]);
 });
 
 it('the throughput benchmark divides its run time among the measurements, with a minimum for each', () => {
@@ -98,7 +55,6 @@ describe('the throughput benchmark report', () => {
     expect(text).toMatch(/\| +64 \| kvorum +\| 200 \(100 to 300\) \|.*\| +20 \| +25 \| +\| +0 \|/);
     expect(text).toMatch(/\| +64 \| etcd .*\| +2 \(1 to 3\) \|/);
     expect(text).toMatch(/\| kvorum \| fsync .*\| 1 \+ 0\.5 +\| +3 \| +100 \| +7 \|/);
-    expect(text).toMatch(/PUT\/s, clients 64: kvorum ÷ etcd .*2 \(1 to 3\) .*met/);
   });
 
   it('includes every round and charts the medians', () => {

@@ -138,7 +138,7 @@ export async function measure<Client extends { close(): void }>(
   leadInSeconds = 0.2,
 ): Promise<Sample> {
   const loop = await ClosedLoop.start(servers, load);
-  await sleep(leadInSeconds);
+  if (leadInSeconds > 0) await sleep(leadInSeconds);
   const leadIn = loop.sample();
   await sleep(seconds);
   await loop.stop();

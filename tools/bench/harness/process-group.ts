@@ -22,6 +22,18 @@ export function killOnExit<Child extends ChildProcess>(child: Child): Child {
   return child.once('exit', () => running.delete(child));
 }
 
+/** Resolves with the next message of a forked process. Rejects if the process exits first. */
+export function nextMessage(child: ChildProcess): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const onExit = () => reject(new Error(`${path.basename(child.spawnargs[1] ?? 'a process')} has exited`));
+    if (!running.has(child)) onExit();
+    child.once('exit', onExit).once('message', (message) => {
+      child.off('exit', onExit);
+      resolve(message);
+    });
+  });
+}
+
 export class ProcessGroup {
   private readonly children: ChildProcess[] = [];
   private readonly logFiles: string[] = [];

@@ -5,6 +5,8 @@ import type { Table } from '../report/table.js';
 import type { Harness } from './harness.js';
 
 export interface Report {
+  /** Versions and settings that are needed to interpret the tables. */
+  summary?: string;
   tables: Table[];
   charts?: Chart[];
   /** Individual measurements behind the tables. They appear only in the JSON output. */

@@ -30,7 +30,7 @@ export function withSection(document: string, name: string, text: string): strin
 /** Writes a section to `file`. The chart is saved in a sibling directory named after the document. */
 export function writeSection(file: string, { name, text, svg }: Section): void {
   const { dir, name: directory } = path.parse(file);
-  const body = svg === null ? text : `${text}\n\n![${name}](${directory}/${name}.svg)`;
+  const body = svg === null ? text : `![Chart of the results below](${directory}/${name}.svg)\n\n${text}`;
   const updated = withSection(existsSync(file) ? readFileSync(file, 'utf8') : '', name, body);
   mkdirSync(path.join(dir, svg === null ? '' : directory), { recursive: true });
   if (svg !== null) writeFileSync(path.join(dir, directory, `${name}.svg`), svg);

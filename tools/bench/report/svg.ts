@@ -1,5 +1,7 @@
 /** Dependency-free SVG renderer for a grid of charts. The image adapts to light and dark color schemes. */
 import type { Point } from '../harness/statistics.js';
+import { drawRatioChart, type RatioChart } from './ratio-chart.js';
+import { abbreviate, escapeXml } from './svg-text.js';
 import type { Row } from './table.js';
 
 export interface BarSeries {
@@ -28,7 +30,9 @@ export interface LineChart {
   series: readonly LineSeries[];
 }
 
-export type Chart = BarChart | LineChart;
+type GridChart = BarChart | LineChart;
+
+export type Chart = GridChart | RatioChart;
 
 /** Series palette. A series name has the same color in every chart of an image. */
 const colors = [
@@ -61,13 +65,32 @@ export function lineChart(
   return { kind: 'lines', title, xTitle: x, xScale, series: ys.map((y) => ({ name: y, points: points(y) })) };
 }
 
-/** Renders the charts as one SVG image with a shared legend. */
+/** Renders the charts as one SVG image. Ratio charts take the full width, above the grid of other charts. */
 export function renderCharts(charts: readonly Chart[]): string {
+  const parts = charts.filter((chart) => chart.kind === 'ratios').map(drawRatioChart);
+  parts.push(drawChartGrid(charts.filter((chart) => chart.kind !== 'ratios')));
+  const width = columns * chartWidth;
+  let height = 0;
+  const groups = parts.map((part) => {
+    const top = height;
+    height += part.height;
+    return `<g transform="translate(0 ${top})">${part.body}</g>`;
+  });
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}">`,
+    `<style>${style}</style>`,
+    ...groups,
+    '</svg>',
+    '',
+  ].join('\n');
+}
+
+/** Draws the charts in a grid with a shared legend. */
+function drawChartGrid(charts: readonly GridChart[]): { body: string; height: number } {
   const names = [...new Set(charts.flatMap(({ series }) => series.map(({ name }) => name)))];
   const colorByName = new Map(names.map((name, index) => [name, colors[index % colors.length] ?? '']));
   const rows = Math.ceil(charts.length / columns);
   const legendRows = Math.ceil(names.length / (columns * 2));
-  const width = columns * chartWidth;
   const height = rows * chartHeight + legendRows * legendHeight + 8;
   const drawn = charts.map((chart, index) => {
     const [x, y] = [(index % columns) * chartWidth, Math.floor(index / columns) * chartHeight];
@@ -77,29 +100,23 @@ export function renderCharts(charts: readonly Chart[]): string {
     const x = plot.left + (index % (columns * 2)) * (chartWidth / 2);
     const y = rows * chartHeight + Math.floor(index / (columns * 2)) * legendHeight;
     const swatch = `<rect x="${x}" y="${y}" width="12" height="12" fill="${colorByName.get(name) ?? ''}"/>`;
-    return `${swatch}<text x="${x + 18}" y="${y + 11}">${escape(name)}</text>`;
+    return `${swatch}<text x="${x + 18}" y="${y + 11}">${escapeXml(name)}</text>`;
   });
-  return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}">`,
-    `<style>${style}</style>`,
-    ...drawn,
-    ...legend,
-    '</svg>',
-    '',
-  ].join('\n');
+  return { body: [...drawn, ...legend].join('\n'), height };
 }
 
 const style = [
   'text{font:12px system-ui,sans-serif;fill:#24292f}.title{font-weight:600;font-size:13px}',
   '.grid{stroke:#d0d7de;stroke-width:1}.end{text-anchor:end}.middle{text-anchor:middle}',
-  '@media(prefers-color-scheme:dark){text{fill:#d7dde3}.grid{stroke:#3d444d}}',
+  '.target{stroke:#24292f;stroke-width:2}',
+  '@media(prefers-color-scheme:dark){text{fill:#d7dde3}.grid{stroke:#3d444d}.target{stroke:#d7dde3}}',
 ].join('');
 
-function drawChart(chart: Chart, colorByName: ReadonlyMap<string, string>): string {
+function drawChart(chart: GridChart, colorByName: ReadonlyMap<string, string>): string {
   const values = chart.kind === 'bars' ? barValues(chart) : lineValues(chart);
   const top = axisMax(Math.max(0, ...values));
   const y = (value: number) => plot.top + plotHeight * (1 - value / top);
-  const title = `<text class="title" x="${plot.left}" y="20">${escape(chart.title)}</text>`;
+  const title = `<text class="title" x="${plot.left}" y="20">${escapeXml(chart.title)}</text>`;
   const body = chart.kind === 'bars' ? drawBars(chart, colorByName, y) : drawLines(chart, colorByName, y);
   return title + drawGrid(top, y) + body;
 }
@@ -134,13 +151,13 @@ function drawBars(
       const x = plot.left + group * groupWidth + groupWidth * 0.1 + position * barWidth;
       const [at, bottom] = [y(value), y(0)];
       const box = `x="${x.toFixed(1)}" y="${at.toFixed(1)}" width="${(barWidth * 0.92).toFixed(1)}"`;
-      const label = `<title>${escape(name)}: ${abbreviate(value)}</title>`;
+      const label = `<title>${escapeXml(name)}: ${abbreviate(value)}</title>`;
       return `<rect ${box} height="${(bottom - at).toFixed(1)}" fill="${colorByName.get(name) ?? ''}">${label}</rect>`;
     }),
   );
   const labels = chart.groups.map((group, index) => {
     const x = plot.left + (index + 0.5) * groupWidth;
-    return `<text class="middle" x="${x.toFixed(1)}" y="${chartHeight - 18}">${escape(group)}</text>`;
+    return `<text class="middle" x="${x.toFixed(1)}" y="${chartHeight - 18}">${escapeXml(group)}</text>`;
   });
   return [...bars, ...labels].join('');
 }
@@ -170,7 +187,7 @@ function drawLines(
     return `<text text-anchor="${anchor}" x="${x(value).toFixed(1)}" y="${chartHeight - 22}">${abbreviate(value)}</text>`;
   });
   const middle = plot.left + plotWidth / 2;
-  const xTitle = `<text class="middle" x="${middle}" y="${chartHeight - 22}">${escape(chart.xTitle)}</text>`;
+  const xTitle = `<text class="middle" x="${middle}" y="${chartHeight - 22}">${escapeXml(chart.xTitle)}</text>`;
   return [...curves, ...labels, xTitle].join('');
 }
 
@@ -181,19 +198,4 @@ export function axisMax(value: number): number {
   const factor =
     [1, 1.2, 1.6, 2, 2.4, 3, 4, 5, 6, 8, 10].find((candidate) => candidate * power >= value) ?? 10;
   return factor * power;
-}
-
-/** Formats a number with three significant digits and a `k` or `M` suffix. */
-export function abbreviate(value: number): string {
-  if (value >= 1_000_000) return `${round(value / 1_000_000)}M`;
-  if (value >= 1_000) return `${round(value / 1_000)}k`;
-  return round(value);
-}
-
-function round(value: number): string {
-  return String(Number(value.toPrecision(3)));
-}
-
-function escape(text: string): string {
-  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 }

@@ -14,8 +14,8 @@ import { cpuMicros, descendants, memoryMegabytes, readProcFile } from '../harnes
 import { defineScenario, duration, integer } from '../harness/scenario.js';
 import { sum, summarize } from '../harness/statistics.js';
 import { check } from '../report/table.js';
+import { distDirectory } from '../systems/build.js';
 import { startLoadedCluster } from '../systems/kvorum-api.js';
-import { distDirectory } from '../systems/kvorum.js';
 
 const replicationFactor = 3;
 

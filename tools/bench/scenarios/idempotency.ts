@@ -1,9 +1,8 @@
 /** Compares worker CPU time for writes with and without an idempotency key, alternating on one cluster. */
 import { measure } from '../harness/closed-loop.js';
 import { Keyspace } from '../harness/keyspace.js';
-import { cpuMicros } from '../harness/procfs.js';
 import { defineScenario, duration, integer } from '../harness/scenario.js';
-import { sum, summarize } from '../harness/statistics.js';
+import { summarize } from '../harness/statistics.js';
 import { check } from '../report/table.js';
 import { anyWorker, Cluster } from '../systems/kvorum.js';
 
@@ -17,11 +16,11 @@ export const idempotency = defineScenario({
     warmUp: duration('warm-up before the first round', '30s'),
   },
   async run(options, harness) {
-    const { urls, workers } = await Cluster.start(harness);
-    const workerCpu = { cpuMicros: () => sum(workers.map(({ pid }) => cpuMicros(pid))) };
+    const cluster = await Cluster.start(harness);
+    const workerCpu = { cpuMicros: () => cluster.workerCpuMicros() };
     const keyspace = new Keyspace(10_000);
     const cpuPerWrite = async (idempotencyKeys: boolean, seconds: number) => {
-      const load = keyspace.load(anyWorker(urls, { idempotencyKeys }), options.clients);
+      const load = keyspace.load(anyWorker(cluster.urls, { idempotencyKeys }), options.clients);
       const { serverCpuMicros, failed, firstError } = await measure(workerCpu, load, seconds);
       if (firstError !== null) throw new Error(`${failed} writes failed: ${firstError}`);
       return serverCpuMicros;

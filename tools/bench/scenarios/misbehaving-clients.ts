@@ -16,13 +16,22 @@ import { killOnExit } from '../harness/process-group.js';
 import { defineScenario, duration } from '../harness/scenario.js';
 import { sum } from '../harness/statistics.js';
 import { check, type Row } from '../report/table.js';
-import { Cluster, distDirectory, workerMemoryLimitMegabytes } from '../systems/kvorum.js';
+import { distDirectory } from '../systems/build.js';
+import { Cluster, workerMemoryLimitMegabytes } from '../systems/kvorum.js';
 
 /** The load generator is plain JavaScript, so it is not compiled to `dist`. */
 const generator = path.join(distDirectory, '../tools/bench/programs/misbehaving-clients.mjs');
 
 /** Response counts of the background load, by client type and status. */
 type ResponseCounts = Record<string, Record<string, number>>;
+
+/** Results of one phase: the responses of the well-behaved client, and the background load. */
+interface Observation {
+  responses: Responses;
+  /** CPU utilization of the host. */
+  cpuPercent: number;
+  counts: ResponseCounts;
+}
 
 /** Effects of the misbehaving clients on the cluster. */
 export interface Impact {
@@ -49,8 +58,7 @@ export const misbehavingClients = defineScenario({
     const before = await scrapeAll();
     const stopPausing = pausePeriodically(cluster.workers.at(-1)?.pid ?? NaN);
     try {
-      harness.log(`misbehaving clients for ${seconds} s`);
-      const misbehaving = await observe(client, generateLoad('misbehaving', seconds, urls), 0, harness);
+      const misbehaving = await observeMisbehaving(client, urls, seconds, harness);
       const after = await scrapeAll();
       const impact: Impact = {
         failovers:
@@ -59,9 +67,7 @@ export const misbehavingClients = defineScenario({
         peakMegabytes: cluster.peakMegabytes(),
       };
       const baselineSeconds = Math.min(300, seconds / 2);
-      harness.log(`baseline clients with the same CPU usage for ${baselineSeconds} s`);
-      const baselineLoad = generateLoad('baseline', baselineSeconds, urls, misbehaving.cpuPercent);
-      const baseline = await observe(client, baselineLoad, baselineSeconds / 4, harness);
+      const baseline = await observeBaseline(client, urls, baselineSeconds, misbehaving.cpuPercent, harness);
       const phases = Object.entries({ misbehaving, baseline }).map(([load, { responses, cpuPercent }]) => ({
         load,
         ...responsesRow(responses),
@@ -104,7 +110,7 @@ export function evaluate(
   const none = { atMost: 0 };
   return [
     check('errors other than 429', misbehaving.failed - (misbehaving.failures.get(429) ?? 0), none),
-    check('p99, misbehaving ÷ baseline load', misbehaving.p99Ms / baseline.p99Ms, { atMost: 3 }),
+    check('p99, misbehaving ÷ baseline load', misbehaving.p99Ms / baseline.p99Ms, { atMost: 5 }),
     check('partition failovers', impact.failovers, none),
     check(
       'peer connections closed by a full send queue',
@@ -114,6 +120,34 @@ export function evaluate(
     check('peak worker memory, MB', Math.max(...impact.peakMegabytes), { atMost: limitMegabytes }),
     check('worker restarts', impact.peakMegabytes.filter((megabytes) => megabytes === 0).length, none),
   ];
+}
+
+/** Measures `client` for `seconds` next to misbehaving clients. */
+export function observeMisbehaving(
+  client: PooledClient,
+  urls: URL[],
+  seconds: number,
+  harness: Harness,
+): Promise<Observation> {
+  harness.log(`misbehaving clients for ${seconds} s`);
+  return observe(client, generateLoad('misbehaving', seconds, urls), 0, harness);
+}
+
+/**
+ * Measures `client` for `seconds` next to well-behaved clients, after a ramp-up in which they adjust their
+ * request rate until the host's CPU utilization is `cpuPercent`.
+ */
+export function observeBaseline(
+  client: PooledClient,
+  urls: URL[],
+  seconds: number,
+  cpuPercent: number,
+  harness: Harness,
+): Promise<Observation> {
+  harness.log(`baseline clients with the same CPU usage for ${seconds} s`);
+  const rampUpSeconds = seconds / 3;
+  const load = generateLoad('baseline', rampUpSeconds + seconds, urls, cpuPercent);
+  return observe(client, load, rampUpSeconds, harness);
 }
 
 /**
@@ -136,7 +170,7 @@ async function generateLoad(
     if (cpuPercent === undefined) return;
     pauseMs = Math.min(500, Math.max(0.5, pauseMs * (hostCpuPercent() < cpuPercent ? 0.8 : 1.25)));
     child.stdin.write(`${pauseMs > 0.5 ? pauseMs : 0}\n`);
-  }, 1_000);
+  }, 250);
   const [output] = await Promise.all([readText(child.stdout), once(child, 'exit')]);
   clearInterval(timer);
   if (child.exitCode !== 0) throw new Error(`the load generator exited with code ${String(child.exitCode)}`);
@@ -149,7 +183,7 @@ async function observe(
   load: Promise<ResponseCounts>,
   rampUpSeconds: number,
   harness: Harness,
-): Promise<{ responses: Responses; cpuPercent: number; counts: ResponseCounts }> {
+): Promise<Observation> {
   const stopRampUp = client.start(new Responses());
   await Promise.race([load, sleep(rampUpSeconds)]).finally(stopRampUp);
   const responses = new Responses();

@@ -1,6 +1,5 @@
 /** Lists, counts and exports all keys, and measures worker memory and the latency of concurrent writes. */
 import { execFile } from 'node:child_process';
-import path from 'node:path';
 import { promisify } from 'node:util';
 import { sleep } from '../harness/timing.js';
 import { LatencyHistogram } from '../harness/latency-histogram.js';
@@ -8,10 +7,11 @@ import { PacedWriter } from '../harness/open-loop.js';
 import { defineScenario, duration, integer } from '../harness/scenario.js';
 import { sum, summarize } from '../harness/statistics.js';
 import { check, type Row } from '../report/table.js';
+import { programPath } from '../systems/build.js';
 import { startLoadedCluster } from '../systems/kvorum-api.js';
 
 const scans = ['list', 'count', 'export'];
-const scanClient = path.join(import.meta.dirname, '../programs/scan-client.js');
+const scanClient = programPath('scan-client');
 
 /** Results of a period of writes during one type of scan, or during `none`. */
 interface Phase {

@@ -18,11 +18,11 @@ import {
   type OptionValues,
   type Report,
 } from '../harness/scenario.js';
-import { sum, summarize, summarizeRatios, type Summary } from '../harness/statistics.js';
+import { sum, summarize, summarizeRatios } from '../harness/statistics.js';
 import type { BarChart } from '../report/svg.js';
-import { check, formatCell, formatTarget, meets, type Row, type Target } from '../report/table.js';
+import { check, formatCell, type Row } from '../report/table.js';
 import { etcd } from '../systems/etcd.js';
-import { kvorum, kvorumThreeWorkers, kvorumTls } from '../systems/kvorum.js';
+import { kvorum, kvorumTls } from '../systems/kvorum.js';
 import { redis } from '../systems/redis.js';
 import { assertInstalled, installedVersion, type System } from '../systems/system.js';
 
@@ -46,48 +46,10 @@ const workloads: Workload[] = [
 /** Endpoints that serve one specific comparison and run only a subset of the measurements. */
 const restrictions: Record<string, { workloads: Workload[]; clients: number[] }> = {
   'kvorum-primary': { workloads: [put, get], clients: [1, 64, 256] },
-  'kvorum-3': { workloads: [put, get], clients: [1, 64, 256] },
-  'kvorum-3-primary': { workloads: [put], clients: [64] },
   'etcd-any': { workloads: [put, get], clients: [1, 64, 256] },
-  'etcd-json': { workloads: [put, get], clients: [64, 256] },
-  'etcd-json-any': { workloads: [put], clients: [64] },
 };
 
-/**
- * Endpoints to compare, as pairs of Kvorum and the other system. Each list has three pairs:
- * 1. Both sides' clients have the same routing knowledge. Against etcd, they connect to an arbitrary server.
- *    Against Redis, whose clients must know the master, Kvorum's clients know each key's primary.
- * 2. The same, but Kvorum runs three workers instead of four, matching the other system.
- * 3. Kvorum's clients have no routing knowledge, and the other side's clients connect optimally.
- */
-type Pairs = [own: string, other: string][];
-const etcdPairs = (name: string): Pairs => [
-  ['kvorum', `${name}-any`],
-  ['kvorum-3', `${name}-any`],
-  ['kvorum', name],
-];
-const redisPairs = ['kvorum-primary', 'kvorum-3-primary', 'kvorum'].map((own): Pairs[0] => [own, 'redis']);
-
 type Metric = 'perSecond' | 'p50Ms' | 'p99Ms' | 'p999Ms' | 'serverCpuMicros' | 'generatorCpuMicros';
-
-/** Required and desired ratios to other systems. A ratio must be reached at each of the client counts. */
-export const ratioTargets: [
-  string,
-  Pairs,
-  Workload,
-  Metric,
-  clients: number[],
-  required: number,
-  goal: number,
-][] = [
-  ['PUT/s', etcdPairs('etcd'), put, 'perSecond', [64], 1.5, 2.5],
-  ['PUT/s', etcdPairs('etcd'), put, 'perSecond', [256], 1.8, 3],
-  ['GET/s', etcdPairs('etcd'), get, 'perSecond', [64, 256], 3.5, 6],
-  ['PUT/s', etcdPairs('etcd-json'), put, 'perSecond', [64], 3, 5],
-  ['PUT/s', redisPairs, put, 'perSecond', [64], 0.6, 0.9],
-  ['PUT p50', etcdPairs('etcd'), put, 'p50Ms', [1], 0.8, 0.65],
-  ['PUT p99', etcdPairs('etcd'), put, 'p99Ms', [64], 1, 0.5],
-];
 
 const options = {
   against: { help: 'systems to compare with: etcd, redis or both', defaultText: '', parse: parseSystems },
@@ -111,7 +73,7 @@ export interface Measurement extends Sample {
 }
 
 /** Properties of one system, accumulated over all rounds. */
-export interface SystemResult {
+interface SystemResult {
   system: System;
   idleCpuPercent: number | null;
   fsyncsPerWrite: number[] | null;
@@ -125,8 +87,7 @@ export const throughput = defineScenario({
   options,
   async run(values, harness) {
     const { against, tls, rounds, clients } = values;
-    const threeWorkers = against.length > 0 && !tls ? [kvorumThreeWorkers] : [];
-    const systems = [kvorum, ...threeWorkers, ...against, ...(tls ? [kvorumTls] : [])];
+    const systems = [kvorum, ...against, ...(tls ? [kvorumTls] : [])];
     const steps = systems.flatMap(({ endpoints }) => endpoints.flatMap((name) => planSteps(name, clients)));
     const seconds = secondsPerStep(values, systems.length, steps.length);
     harness.log(`${steps.length} measurements of ${seconds.toFixed(1)} s per round`);
@@ -245,7 +206,7 @@ export function buildReport(all: Measurement[], results: SystemResult[]): Report
     tables: [
       ...measured.map((workload) => ({ title: workload.title, rows: workloadRows(all, workload) })),
       { title: 'Systems', rows: systemRows },
-      { title: 'Targets', rows: [...ratioTargetRows(all), ...idleTargetRows(results)] },
+      { title: 'Targets', rows: idleTargetRows(results) },
     ],
     charts: [
       ...measured.map((workload) => barChart(all, workload, 'perSecond', 'ops/s')),
@@ -301,44 +262,10 @@ function workloadRows(all: Measurement[], workload: Workload): Row[] {
   return counts.flatMap((clients) => endpoints.flatMap((endpoint) => row(clients, endpoint)));
 }
 
-/** Evaluates each target by its worst ratio across client counts. Omits pairs that were not measured. */
-function ratioTargetRows(all: Measurement[]): Row[] {
-  return ratioTargets.flatMap(([name, pairs, workload, metric, counts, required, goal]) =>
-    pairs.flatMap(([own, other]) => {
-      const series = (endpoint: string, count: number) =>
-        metricValues(select(all, endpoint, workload, count), metric);
-      const ratios = counts.flatMap(
-        (count) => summarizeRatios(series(own, count), series(other, count)) ?? [],
-      );
-      if (ratios.length < counts.length) return [];
-      const isRate = metric === 'perSecond';
-      const worst = ratios.sort((a, b) => a.median - b.median).at(isRate ? 0 : -1) ?? null;
-      const limit = (value: number): Target => (isRate ? { atLeast: value } : { atMost: value });
-      const title = `${name}, clients ${counts.join(' and ')}: ${own} ÷ ${other}`;
-      return [checkWithGoal(title, worst, limit(required), limit(goal))];
-    }),
-  );
-}
-
 function idleTargetRows(results: SystemResult[]): Row[] {
   return results
-    .filter(
-      ({ system, idleCpuPercent }) =>
-        [kvorum, kvorumThreeWorkers].includes(system) && idleCpuPercent !== null,
-    )
-    .map(({ system, idleCpuPercent }) =>
-      checkWithGoal(`idle CPU, % of one core: ${system.name}`, idleCpuPercent, { atMost: 5 }, { atMost: 2 }),
-    );
-}
-
-function checkWithGoal(
-  metric: string,
-  measured: number | Summary | null,
-  required: Target,
-  goal: Target,
-): Row {
-  const row = { ...check(metric, measured, required), goal: formatTarget(goal) };
-  return meets(measured, goal) ? { ...row, result: 'goal met' } : row;
+    .filter(({ system, idleCpuPercent }) => system === kvorum && idleCpuPercent !== null)
+    .map(({ idleCpuPercent }) => check('idle CPU, % of one core', idleCpuPercent, { atMost: 5 }));
 }
 
 function barChart(all: Measurement[], workload: Workload, metric: Metric, unit: string): BarChart {

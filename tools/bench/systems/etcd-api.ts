@@ -50,14 +50,13 @@ function apiConnection(connection: GrpcConnection, leaseByKey: Map<string, numbe
       const request = messages.encodeList(`${after}\0`, messages.prefixRangeEnd(prefix), limit);
       return messages.countRows(await call('KV/Range', request));
     },
-    async putWithTtl(keys, ttlSeconds) {
-      const create = async (key: string) => {
-        const lease = leaseByKey.size + 1;
+    async putWithTtl(key, value, ttlSeconds) {
+      const lease = leaseByKey.get(key) ?? leaseByKey.size + 1;
+      if (!leaseByKey.has(key)) {
         leaseByKey.set(key, lease);
         await call('Lease/LeaseGrant', messages.encodeGrant(lease, ttlSeconds));
-        await call('KV/Put', messages.encodeLeasedPut(key, Buffer.from('v'), lease));
-      };
-      await Promise.all(keys.filter((key) => !leaseByKey.has(key)).map(create));
+      }
+      await call('KV/Put', messages.encodeLeasedPut(key, value, lease));
     },
     renew: (keys) => keepAlive.renew(keys.map((key) => leaseByKey.get(key) ?? 0)),
   };

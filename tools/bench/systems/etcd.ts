@@ -1,9 +1,9 @@
 /**
- * Runs a three-member etcd cluster with default settings, accessed over gRPC and through the JSON gateway.
+ * Runs a three-member etcd cluster, accessed over gRPC.
  *
- * Each protocol has two endpoints. The optimal one connects to the leader, which avoids forwarding, and with
- * gRPC shares a few connections, which saves much CPU time. The `-any` endpoint models independent
- * applications: one connection per client, to an arbitrary member.
+ * The `etcd` endpoint is the fastest way to use etcd: all clients share a few connections to the leader, which
+ * avoids forwarding and saves much CPU time. The `etcd-any` endpoint models independent applications: one
+ * connection per client, to an arbitrary member.
  */
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
@@ -11,12 +11,13 @@ import { roundRobin, times } from '../harness/indexing.js';
 import type { ProcessGroup } from '../harness/process-group.js';
 import { decodePutRevision, decodeRangeValue, encodePut, encodeRange } from '../wire/etcd-messages.js';
 import { GrpcConnection } from '../wire/grpc-connection.js';
-import { HttpConnection } from '../wire/http-connection.js';
 import type { Connection, Endpoint, System } from './system.js';
 
 export const host = '127.0.0.1';
 const members = [0, 1, 2];
 const sharedConnections = 4;
+const installation =
+  'Download etcd 3.6 or later from https://github.com/etcd-io/etcd/releases and add it to the PATH.';
 
 interface MemberStatus {
   header: { member_id: string };
@@ -29,19 +30,35 @@ export const etcd: System = {
     write: 'fsync on 2 of 3 members; survives the loss of any one member',
     read: 'linearizable (read index)',
   },
-  requires: { program: 'etcd', debianPackage: 'etcd-server' },
-  endpoints: ['etcd', 'etcd-any', 'etcd-json', 'etcd-json-any'],
+  requires: { program: 'etcd', installation },
+  endpoints: ['etcd', 'etcd-any'],
   async start(harness, port) {
     const directory = harness.path(this.name);
     mkdirSync(directory);
     const processes = harness.createProcessGroup('SIGKILL');
     for (const member of members) startMember(processes, directory, port, member);
     const leader = await processes.waitUntilReady('etcd', () => leaderPort(port));
-    const all = clientPorts(port);
-    const gateways = [gateway('etcd-json', [leader]), gateway('etcd-json-any', all)];
-    return { processes, endpoints: [await sharedGrpc(leader), dedicatedGrpc(all), ...gateways] };
+    return { processes, endpoints: [await sharedGrpc(leader), dedicatedGrpc(clientPorts(port))] };
   },
 };
+
+/**
+ * Returns the name of an etcd version for a report. Versions before 3.6 are slower, which would flatter Kvorum.
+ *
+ * @param version - The installed version, or null if etcd is not installed.
+ * @throws If etcd is not installed, or if it is outdated and `allowOld` is false.
+ */
+export function describeEtcd(version: string | null, allowOld: boolean): string {
+  if (version === null) throw new Error(`etcd is not installed. ${installation}`);
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  if (major > 3 || (major === 3 && minor >= 6)) return `etcd ${version}`;
+  if (allowOld) return `etcd ${version} (OUTDATED: the targets apply to 3.6 or later)`;
+  throw new Error(`etcd ${version} is too old. ${installation} To use it anyway, pass --allow-old-etcd.`);
+}
+
+export function clientUrls(port: number): URL[] {
+  return clientPorts(port).map((member) => new URL(`http://${host}:${member}`));
+}
 
 export function clientPorts(port: number): number[] {
   return members.map((member) => clientPort(port, member));
@@ -61,6 +78,8 @@ function startMember(processes: ProcessGroup, directory: string, port: number, m
     ...['--listen-peer-urls', peer(member), '--initial-advertise-peer-urls', peer(member)],
     ...['--initial-cluster', members.map((of) => `m${of}=${peer(of)}`).join(',')],
     ...['--initial-cluster-state', 'new', '--logger', 'zap', '--log-level', 'error'],
+    // The history is not compacted, which spares etcd that work but would exceed the default quota of 2 GiB.
+    ...['--quota-backend-bytes', String(8 * 2 ** 30)],
   ];
   // etcd 3.4 requires this variable on architectures that are not tested upstream.
   const env = process.arch === 'x64' ? {} : { ETCD_UNSUPPORTED_ARCH: process.arch };
@@ -105,40 +124,6 @@ export function grpcKeyValue(connection: GrpcConnection): Connection {
     },
     async get(key) {
       return decodeRangeValue(await connection.call('/etcdserverpb.KV/Range', encodeRange(Buffer.from(key))));
-    },
-    close: () => connection.close(),
-  };
-}
-
-function gateway(name: string, ports: readonly number[]): Endpoint {
-  return {
-    name,
-    async connect(client) {
-      const connection = await HttpConnection.open(new URL(`http://${host}:${roundRobin(ports, client)}`));
-      return gatewayKeyValue(connection);
-    },
-  };
-}
-
-function gatewayKeyValue(connection: HttpConnection): Connection {
-  const post = async (endpoint: string, message: object) => {
-    const body = Buffer.from(JSON.stringify(message));
-    const response = await connection.request('POST', `/v3/kv/${endpoint}`, body);
-    if (response.status !== 200)
-      throw new Error(`${endpoint} returned ${response.status}: ${response.body.toString()}`);
-    return response.body;
-  };
-  const base64 = (key: string) => Buffer.from(key).toString('base64');
-  return {
-    async put(key, value) {
-      await post('put', { key: base64(key), value: value.toString('base64') });
-    },
-    async get(key) {
-      const response = JSON.parse((await post('range', { key: base64(key) })).toString()) as {
-        kvs?: { value?: string }[];
-      };
-      const [found] = response.kvs ?? [];
-      return found === undefined ? null : Buffer.from(found.value ?? '', 'base64');
     },
     close: () => connection.close(),
   };

@@ -63,12 +63,8 @@ function apiConnection(connection: HttpConnection): ApiConnection {
     ...keyValueConnection([connection], () => connection),
     putBatch: (keys, value) => post('/v1/batch', operations('put', keys, valueField(value))),
     putTransaction: (keys, value) => post('/v1/txn', `{"do":${operations('put', keys, valueField(value))}}`),
-    async putWithTtl(keys, ttl) {
-      // This is setup, so it uses small batches and retries, which also succeed on an overloaded host.
-      for (let from = 0; from < keys.length; from += 100) {
-        const batch = operations('put', keys.slice(from, from + 100), `"value":"v","ttl":${ttl}`);
-        await retry(() => post('/v1/batch', batch));
-      }
+    async putWithTtl(key, value, ttl) {
+      await request('PUT', `/v1/kv/${key}?ttl=${ttl}`, value);
     },
     async list(prefix, after, limit) {
       const range = `prefix=${encodeURIComponent(prefix)}&after=${encodeURIComponent(after)}`;

@@ -8,12 +8,11 @@ import { hashToken, generateToken } from '../../../platform/access/static-token.
 import type { Harness } from '../harness/harness.js';
 import { roundRobin } from '../harness/indexing.js';
 import type { ProcessGroup } from '../harness/process-group.js';
-import { memoryMegabytes, resetPeakMemory } from '../harness/procfs.js';
+import { cpuMicros, memoryMegabytes, resetPeakMemory } from '../harness/procfs.js';
+import { sum } from '../harness/statistics.js';
 import { HttpConnection, type Credentials } from '../wire/http-connection.js';
+import { distDirectory, launcherPath } from './build.js';
 import type { Connection, Endpoint, System } from './system.js';
-
-/** Directory of the compiled code. */
-export const distDirectory = path.resolve(import.meta.dirname, '../../..');
 
 /** The fields of the controller's `/v1/status` that the benchmarks use. */
 interface Status {
@@ -26,6 +25,8 @@ interface ClusterOptions {
   /** Name of the data directory. Starting a cluster with the same name again reuses its data. */
   name?: string;
   port?: number;
+  /** Directory of the compiled code to run. The default is that of the working tree. */
+  dist?: string;
   /** Additional launcher arguments. */
   args?: string[];
   /** Additional environment variables for every process. */
@@ -53,12 +54,11 @@ export class Cluster {
 
   /** Starts a controller and, by default, four workers. Resolves when all partitions are fully replicated. */
   static async start(harness: Harness, options: ClusterOptions = {}): Promise<Cluster> {
-    const { name = 'kvorum', port = harness.port, args = [], env } = options;
+    const { name = 'kvorum', port = harness.port, dist = distDirectory, args = [], env } = options;
     const directory = harness.path(name);
     const controllerUrl = new URL(`http://127.0.0.1:${port}`);
     const processes = harness.createProcessGroup();
-    const launcher = path.join(distDirectory, 'cli/local/main.js');
-    const launcherArgs = [launcher, '--port', String(port), '--data-dir', directory, ...args];
+    const launcherArgs = [launcherPath(dist), '--port', String(port), '--data-dir', directory, ...args];
     processes.start(process.execPath, launcherArgs, `${directory}.log`, env);
     const ready = await processes.waitUntilReady(name, async () => {
       const status = await getJson<Status>(controllerUrl, '/v1/status');
@@ -77,6 +77,11 @@ export class Cluster {
   async primaries(): Promise<string[]> {
     const ring = await getJson<{ partitions: { primary: { id: string } }[] }>(this.controllerUrl, '/v1/ring');
     return ring.partitions.map(({ primary }) => primary.id);
+  }
+
+  /** Returns the cumulative CPU time of all workers, in microseconds. */
+  workerCpuMicros(): number {
+    return sum(this.workers.map(({ pid }) => cpuMicros(pid)));
   }
 
   /** Returns each worker's peak memory since its start or `resetPeakMemory`, or 0 if it has exited. */
@@ -172,28 +177,21 @@ export function keyValueConnection(
   };
 }
 
-function defineSystem(name: string, args: string[]): System {
-  return {
-    name,
-    guarantees: {
-      write: 'fsync on 2 of 3 replicas; survives the loss of any one worker',
-      read: 'linearizable (read lease)',
-    },
-    requires: null,
-    endpoints: [name, `${name}-primary`],
-    async start(harness, port) {
-      const cluster = await Cluster.start(harness, { name, port, args });
-      const direct = await primaryRouting(cluster, `${name}-primary`);
-      return { processes: cluster.processes, endpoints: [anyWorker(cluster.urls, { name }), direct] };
-    },
-  };
-}
-
 /** Kvorum with the defaults of `npm start`: four workers. */
-export const kvorum = defineSystem('kvorum', []);
-
-/** Kvorum with as many servers as the other systems. Each worker adds overhead when all share one host. */
-export const kvorumThreeWorkers = defineSystem('kvorum-3', ['--workers', '3']);
+export const kvorum: System = {
+  name: 'kvorum',
+  guarantees: {
+    write: 'fsync on 2 of 3 replicas; survives the loss of any one worker',
+    read: 'linearizable (read lease)',
+  },
+  requires: null,
+  endpoints: ['kvorum', 'kvorum-primary'],
+  async start(harness, port) {
+    const cluster = await Cluster.start(harness, { port });
+    const direct = await primaryRouting(cluster, 'kvorum-primary');
+    return { processes: cluster.processes, endpoints: [cluster.endpoint, direct] };
+  },
+};
 
 /** Kvorum with client TLS and token authentication. */
 export const kvorumTls: System = {

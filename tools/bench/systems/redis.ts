@@ -18,7 +18,7 @@ export const redis: System = {
     write: 'fsync on the master and one replica; a failover can lose it',
     read: 'served by the master; can be stale after a failover',
   },
-  requires: { program: 'redis-server', debianPackage: 'redis-server' },
+  requires: { program: 'redis-server', installation: 'On Debian, run: apt install redis-server' },
   endpoints: ['redis'],
   async start(harness, port) {
     const directory = harness.path(this.name);

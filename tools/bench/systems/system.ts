@@ -7,8 +7,8 @@ export interface System {
   name: string;
   /** One-line descriptions of the guarantees for acknowledged writes and for reads. */
   guarantees: { write: string; read: string };
-  /** Required executable and its Debian package, or null for Kvorum itself. */
-  requires: { program: string; debianPackage: string } | null;
+  /** Required executable and how to install it, or null for Kvorum itself. */
+  requires: { program: string; installation: string } | null;
   /** Endpoint names, available before the system starts. */
   endpoints: readonly string[];
   /** Starts the system on up to 20 ports from `port`, with data in `harness.path(name)`. */
@@ -60,8 +60,8 @@ export interface ApiConnection extends Connection {
   putTransaction(keys: readonly string[], value: Buffer): Promise<void>;
   /** Lists the keys with `prefix` that sort after `after`, without values, and returns their count. */
   list(prefix: string, after: string, limit: number): Promise<number>;
-  /** Ensures that the keys exist with a TTL. */
-  putWithTtl(keys: readonly string[], ttlSeconds: number): Promise<void>;
+  /** Writes a value that expires. */
+  putWithTtl(key: string, value: Buffer, ttlSeconds: number): Promise<void>;
   /** Renews the TTLs of keys written by `putWithTtl`. */
   renew(keys: readonly string[], ttlSeconds: number): Promise<void>;
 }
@@ -76,6 +76,6 @@ export function installedVersion({ requires }: System): string | null {
 /** Throws if the system requires an executable that is not installed. */
 export function assertInstalled(system: System): void {
   if (system.requires === null || installedVersion(system) !== null) return;
-  const { program, debianPackage } = system.requires;
-  throw new Error(`${program} is not installed. On Debian, run: apt install ${debianPackage}`);
+  const { program, installation } = system.requires;
+  throw new Error(`${program} is not installed. ${installation}`);
 }

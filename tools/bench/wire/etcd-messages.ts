@@ -1,7 +1,7 @@
 /**
  * Minimal protobuf codec for the etcd messages that the benchmarks use. Handwritten because a
  * generated codec would cost the load generator more than the request itself.
- * Field numbers: etcd 3.4, etcdserver/etcdserverpb/rpc.proto and mvcc/mvccpb/kv.proto.
+ * Field numbers are those of etcd's rpc.proto and kv.proto.
  */
 const lengthDelimited = 2;
 const varint = 0;

@@ -1,0 +1,87 @@
+/** Tests how the comparison selects benchmarks, evaluates results and presents them. */
+import { describe, expect, it } from '@jest/globals';
+import {
+  comparisonRow,
+  failedReading,
+  reportComparisons,
+  type Benchmark,
+  type Comparison,
+} from '../../../tools/bench/comparison/results.js';
+import { renderCharts } from '../../../tools/bench/report/svg.js';
+import { parseRows } from '../../../tools/bench/scenarios/compare.js';
+import { describeEtcd } from '../../../tools/bench/systems/etcd.js';
+
+function comparison(own: number[], reference: number[], changes: Partial<Benchmark> = {}): Comparison {
+  const readings = (values: number[]) => values.map((value) => ({ value, failed: 0, firstError: null }));
+  return {
+    benchmark: { id: 'put', title: 'PUT', unit: 'ops/s', target: { atLeast: 2 }, ...changes },
+    isAgainstEtcd: true,
+    own: readings(own),
+    reference: readings(reference),
+  };
+}
+
+describe('a benchmark comparison', () => {
+  it('is evaluated by the median of the per-round ratios', () => {
+    expect(comparisonRow(comparison([200, 600, 100], [100, 200, 100]))).toMatchObject({
+      Kvorum: 200,
+      etcd: 100,
+      ratio: { median: 2, min: 1, max: 3 },
+      result: 'met',
+    });
+  });
+
+  it('names the better system independently of the target', () => {
+    const row = (own: number, changes: Partial<Benchmark>) =>
+      comparisonRow(comparison([own], [100], changes));
+    expect(row(150, {})).toMatchObject({ better: 'Kvorum', result: 'MISSED' });
+    expect(row(70, { target: { atLeast: 0.6 } })).toMatchObject({ better: 'etcd', result: 'met' });
+    expect(row(70, { unit: 'ms', target: undefined })).toMatchObject({ better: 'Kvorum', result: null });
+  });
+
+  it.each(['own', 'reference'] as const)('misses its target if requests failed on the %s side', (side) => {
+    const flawed = comparison([900], [100]);
+    flawed[side] = flawed[side].map((reading) => ({ ...reading, failed: 3, firstError: 'status 503' }));
+    expect(comparisonRow(flawed)).toMatchObject({
+      result: 'MISSED',
+      errors: expect.stringContaining('3 failed, first with status 503'),
+    });
+  });
+
+  it('has no ratio and no bar if a round could not be measured', () => {
+    const incomplete = comparison([900], [100, 100]);
+    incomplete.own.push(failedReading('rejected'));
+    expect(comparisonRow(incomplete)).toMatchObject({ ratio: null, result: 'MISSED' });
+    expect(reportComparisons([incomplete], 'etcd').charts).toBeUndefined();
+  });
+
+  it('is charted so that a loss is as long as a win by the same factor', () => {
+    const { charts = [] } = reportComparisons([comparison([4], [1]), comparison([1], [4])], 'etcd 3.6.5');
+    const svg = renderCharts(charts);
+    const [win, loss] = [...svg.matchAll(/<rect x="(\d+)" y="\d+" width="(\d+)"/g)].map(([, x, width]) => ({
+      x: Number(x),
+      width: Number(width),
+    }));
+    expect(loss).toEqual({ x: Number(win?.x) - Number(win?.width), width: win?.width });
+    expect(svg).toContain('etcd 3.6.5');
+  });
+});
+
+it('benchmarks are selected by name, by prefix or by having a target', () => {
+  expect(parseRows('get,cpu-*')).toEqual(['get', 'cpu-get', 'cpu-put', 'cpu-mixed']);
+  expect(parseRows('targets')).toContain('watchers');
+  expect(parseRows('targets')).not.toContain('renew');
+  expect(parseRows('all')).toContain('renew');
+  expect(() => parseRows('get,puts')).toThrow('Unknown benchmark puts');
+});
+
+it('the comparison rejects an etcd older than 3.6 unless it is allowed, and then marks it', () => {
+  expect(['3.6.0', '3.10.1', '4.0.0'].map((version) => describeEtcd(version, false))).toEqual([
+    'etcd 3.6.0',
+    'etcd 3.10.1',
+    'etcd 4.0.0',
+  ]);
+  for (const version of ['3.5.21', 'unknown']) expect(() => describeEtcd(version, false)).toThrow('too old');
+  expect(describeEtcd('3.4.23', true)).toContain('OUTDATED');
+  expect(() => describeEtcd(null, true)).toThrow('not installed');
+});
