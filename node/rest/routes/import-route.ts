@@ -5,7 +5,7 @@ import { sendJson, rejectOtherMethods, sendResponse } from '../../../platform/ht
 import { toAsciiJson, problemDetails, problemResponse } from '../../../platform/http/response.js';
 import { randomId } from '../../../platform/random.js';
 import { ImportError, type ImportResult, type ImportSettings } from '../../service/import/file-importer.js';
-import type { KvService } from '../../service/kv-service.js';
+import type { KvService, ServiceMetrics } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
 import type { AuthContext, RequestAuthorizer } from '../auth/authorizer.js';
 import { authorizeRequest } from '../auth/auth-middleware.js';
@@ -18,16 +18,18 @@ export const importPath = '/v1/import';
 export const importParameters = ['partial', 'onConflict', 'dryRun', 'missingOwner'];
 const discardForMs = 2_000;
 
-interface ImportServices {
+export interface ImportServices {
   service: KvService;
   authorizer: RequestAuthorizer | null;
+  requestMetrics: Pick<ServiceMetrics, 'count'>;
 }
 
 type RequestOptions = Pick<ImportSettings, 'isPartial' | 'onConflict' | 'isDryRun' | 'reportsMissingOwners'>;
 
-export function addImportRoute(app: Express, { service, authorizer }: ImportServices): void {
+export function addImportRoute(app: Express, { service, authorizer, requestMetrics }: ImportServices): void {
   const limiter = new ImportLimiter();
   const handle = async (request: Request, response: Response) => {
+    response.once('finish', () => requestMetrics.count(request.method, response.statusCode));
     const auth = authorizeRequest(authorizer, request, { type: 'import' });
     const options = parseOptions(request);
     const file = service.createImport(toCaller(auth, request), {

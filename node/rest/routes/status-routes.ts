@@ -29,12 +29,13 @@ import {
 import { formatReadableJson } from '../../../platform/http/readable-json.js';
 import { requestIdHeader } from '../../../platform/http/response.js';
 import { addDataBrowser, dataBrowserPath } from './data-browser.js';
-import { addImportRoute, importParameters, importPath } from './import-route.js';
+import { addImportRoute, importParameters, importPath, type ImportServices } from './import-route.js';
 import { sanitizeRequestId } from '../request-id.js';
 import { localStatusOnlyHeader, type StatusProviders } from '../../telemetry/status/status-view.js';
 import type { RequestServices } from '../server/connection-context.js';
 
-export interface StatusAppOptions extends ProbeOptions, RequestServices {
+export interface StatusAppOptions
+  extends ProbeOptions, RequestServices, Pick<ImportServices, 'requestMetrics'> {
   workerId: string;
   statusProviders: StatusProviders;
   maxKeyBytes: number;

@@ -115,7 +115,8 @@ export const replicationMetrics = {
   quorumWrite: histogram(
     'kvorum_quorum_write_duration_seconds',
     'Time from the acceptance of a write by its primary until it is durable on a quorum. This is the ' +
-      'main write latency metric.',
+      'main write latency metric. It includes batches, transactions, imports, counters, queues, renewals ' +
+      'and range deletes, but not requests that change nothing, such as a failed conditional write.',
     latencyBuckets,
   ),
   phases: histogram(
