@@ -56,6 +56,8 @@ spec:
               }
             - { name: GF_ANALYTICS_REPORTING_ENABLED, value: 'false' }
             - { name: GF_ANALYTICS_CHECK_FOR_UPDATES, value: 'false' }
+            # The dashboards use only built-in panels, so no plugins are downloaded at startup.
+            - { name: GF_PLUGINS_PREINSTALL_DISABLED, value: 'true' }
           ports:
             - name: http
               containerPort: 3000

@@ -1,6 +1,7 @@
 # Discovers the Kvorum pods in all namespaces by their labels and annotations.
 global:
-  scrape_interval: 15s
+  # Short enough to show the restart of a worker.
+  scrape_interval: 5s
   evaluation_interval: 15s
 rule_files: [/etc/prometheus/alerts.yaml]
 scrape_configs:

@@ -76,22 +76,16 @@ describe.each(shown)('the dashboard $uid', ({ panels, templating }) => {
     );
   });
 
-  it('each Grafana dashboard summarizes availability, durability and performance in its top row', () => {
-    const [heading, ...rest] = panels;
-    expect(heading?.title).toBe('Summary');
-    const top = rest.slice(
-      0,
-      rest.findIndex(({ type }) => type === 'row'),
-    );
-    expect(top.every(({ type }) => type === 'stat')).toBe(true);
-    expect(new Set(top.map(({ title }) => title.split(':')[0]))).toEqual(
-      new Set(['Availability', 'Durability', 'Performance']),
-    );
+  it('each Grafana dashboard shows quorum write latency as a heat map and as quantiles', () => {
+    const types = panels
+      .filter(({ title }) => title.startsWith('Quorum write latency'))
+      .map(({ type }) => type);
+    expect(types).toEqual(expect.arrayContaining(['heatmap', 'timeseries']));
   });
 
-  it('each Grafana dashboard shows quorum latency as a heat map and as quantiles', () => {
-    const types = panels.filter(({ title }) => title.startsWith('Quorum latency')).map(({ type }) => type);
-    expect(types).toEqual(['heatmap', 'timeseries']);
+  it('each Grafana dashboard has unique panel titles', () => {
+    const titles = panels.filter(({ type }) => type !== 'row').map(({ title }) => title);
+    expect(titles.filter((title, index) => titles.indexOf(title) !== index)).toEqual([]);
   });
 
   it('each Grafana dashboard has a description and a query for every panel', () => {
@@ -114,6 +108,20 @@ describe.each(shown)('the dashboard $uid', ({ panels, templating }) => {
       }
     }
   });
+});
+
+it('the overview dashboard starts with write latency, request rate, error rate and replication health', () => {
+  const firstLine = shown
+    .find(({ uid }) => uid === 'kvorum')
+    ?.panels.filter(({ gridPos }) => gridPos.y === 1);
+  expect(firstLine?.map(({ title }) => title)).toEqual([
+    'Quorum write latency p50',
+    'Quorum write latency p99',
+    'Request rate',
+    'Error rate',
+    'Replication health',
+    'Partitions without quorum',
+  ]);
 });
 
 describe('expressions', () => {

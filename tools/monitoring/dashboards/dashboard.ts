@@ -1,4 +1,5 @@
 /** Builds the JSON model of a Grafana dashboard from rows of panels, template variables and annotations. */
+import * as grafana from '@grafana/schema';
 import { dataSource, type Panel } from './panel.js';
 
 const columns = 24;
@@ -35,7 +36,16 @@ export interface DashboardInput {
 export interface Dashboard {
   /** The dashboard's UID, which is also its file name without `.json`. */
   uid: string;
-  json: Record<string, unknown>;
+  json: grafana.Dashboard;
+}
+
+/** An annotation query with the fields that the Prometheus data source adds to Grafana's schema. */
+interface PrometheusAnnotation extends grafana.AnnotationQuery {
+  expr: string;
+  step: string;
+  titleFormat: string;
+  textFormat: string;
+  useValueForTime: boolean;
 }
 
 export function dashboard({
@@ -46,7 +56,7 @@ export function dashboard({
   annotations,
   rows,
 }: DashboardInput): Dashboard {
-  const json = {
+  const json: grafana.Dashboard = {
     uid,
     title,
     description,
@@ -54,9 +64,9 @@ export function dashboard({
     schemaVersion: 39,
     version: 1,
     editable: true,
-    graphTooltip: 1,
+    graphTooltip: grafana.DashboardCursorSync.Crosshair,
     refresh: '10s',
-    time: { from: 'now-30m', to: 'now' },
+    time: { from: 'now-15m', to: 'now' },
     timezone: 'browser',
     links: [
       {
@@ -78,37 +88,34 @@ export function dashboard({
   return { uid, json };
 }
 
-const dataSourceVariable = {
+const dataSourceVariable: grafana.VariableModel = {
   name: 'datasource',
   label: 'Data source',
   type: 'datasource',
   query: 'prometheus',
-  hide: 0,
   includeAll: false,
   multi: false,
-  refresh: 1,
+  refresh: grafana.VariableRefresh.onDashboardLoad,
   regex: '',
 };
 
-function variable({ name, label, query }: Variable): object {
+function variable({ name, label, query }: Variable): grafana.VariableModel {
   return {
     name,
     label,
     type: 'query',
     datasource: dataSource,
-    definition: query,
     query: { query, refId: `variable-${name}` },
-    hide: 0,
     includeAll: false,
     multi: false,
     // Refresh when the time range changes, because the label values can differ between ranges.
-    refresh: 2,
+    refresh: grafana.VariableRefresh.onTimeRangeChanged,
     regex: '',
-    sort: 1,
+    sort: grafana.VariableSort.alphabeticalAsc,
   };
 }
 
-function annotation({ name, expr, color, title }: Annotation): object {
+function annotation({ name, expr, color, title }: Annotation): PrometheusAnnotation {
   return {
     name,
     datasource: dataSource,
@@ -126,13 +133,19 @@ function annotation({ name, expr, color, title }: Annotation): object {
 /**
  * Lays out each row as a heading followed by its panels, from left to right, wrapping at the grid's width.
  */
-function placed(rows: readonly Row[]): object[] {
-  const result: object[] = [];
+function placed(rows: readonly Row[]): (grafana.Panel | grafana.RowPanel)[] {
+  const result: (grafana.Panel | grafana.RowPanel)[] = [];
   let y = 0;
-  const add = (body: object) => result.push({ id: result.length + 1, ...body });
   for (const row of rows) {
     const gridPos = { x: 0, y, w: columns, h: 1 };
-    add({ title: row.title, type: 'row', collapsed: false, gridPos, panels: [] });
+    result.push({
+      id: result.length + 1,
+      title: row.title,
+      type: 'row',
+      collapsed: false,
+      gridPos,
+      panels: [],
+    });
     y += 1;
     let x = 0;
     let height = 0;
@@ -143,7 +156,7 @@ function placed(rows: readonly Row[]): object[] {
         height = 0;
       }
       const place = { x, y, w: panel.width, h: panel.height };
-      add({ title: panel.title, type: panel.type, gridPos: place, ...panel.body });
+      result.push({ id: result.length + 1, gridPos: place, ...panel.model });
       x += panel.width;
       height = Math.max(height, panel.height);
     }

@@ -1,6 +1,4 @@
-/**
- * The cluster overview dashboard. Its top row shows availability, durability and latency as colored stats.
- */
+/** The cluster overview dashboard. */
 import { histogramQuantile } from '../promql.js';
 import { dashboard, type Row } from './dashboard.js';
 import { okThreshold, timeSeriesPanel, statPanel } from './panel.js';
@@ -13,85 +11,18 @@ import {
   select,
   rateWindow,
 } from './shared-variables.js';
+import { summary } from './summary.js';
 
-const partitions = (state: string) => `max(${select('kvorum_cluster_partitions', `state="${state}"`)})`;
-const lackingCopies =
+const underReplicated =
   `max(${select('kvorum_cluster_partitions', 'state="under_replicated"')} or ` +
   `${select('kvorum_cluster_partitions_low_replication_factor')})`;
-const requests = (matchers: string) =>
-  `sum(rate(${select('kvorum_requests_total', matchers)}[${rateWindow}]))`;
-
-const answers: Row = {
-  title: 'Summary',
-  panels: [
-    statPanel({
-      title: 'Availability: partitions without quorum',
-      description: 'Keys in these partitions cannot be read or written.',
-      queries: [{ expr: partitions('without_quorum') }],
-      unit: 'none',
-      steps: [okThreshold, { value: 1, color: 'red' }],
-    }),
-    statPanel({
-      title: 'Availability: workers not ready',
-      description: 'Workers that are starting, suspected, unreachable, leaving or draining.',
-      queries: [{ expr: `sum(max by (state) (${select('kvorum_cluster_workers', 'state!="ready"')}))` }],
-      unit: 'none',
-      steps: [okThreshold, { value: 1, color: 'orange' }, { value: 2, color: 'red' }],
-    }),
-    statPanel({
-      title: 'Availability: active controller',
-      description: 'Without an active controller, requests are served but failover is unavailable.',
-      queries: [{ expr: `max(${select('kvorum_controller_leader')})` }],
-      unit: 'none',
-      steps: [
-        { value: null, color: 'red' },
-        { value: 1, color: 'green' },
-      ],
-      words: { 0: 'no', 1: 'yes' },
-    }),
-    statPanel({
-      title: 'Durability: under-replicated partitions',
-      description: 'Available partitions with fewer in-sync replicas than configured, or fewer than three.',
-      queries: [{ expr: lackingCopies }],
-      unit: 'none',
-      steps: [okThreshold, { value: 1, color: 'orange' }],
-    }),
-    statPanel({
-      title: 'Performance: p99 write latency',
-      description: 'Time from the acceptance of a write until it is durable on a quorum.',
-      queries: [
-        {
-          expr: histogramQuantile(select, 0.99, 'kvorum_quorum_write_duration_seconds', {
-            labels: '',
-            window: rateWindow,
-          }),
-        },
-      ],
-      unit: 's',
-      steps: [okThreshold, { value: 0.1, color: 'orange' }, { value: 0.5, color: 'red' }],
-    }),
-    statPanel({
-      title: 'Performance: error rate',
-      description: 'Share of requests that fail with a 5xx status.',
-      queries: [{ expr: `${requests('code=~"5.."')} / ${requests('')}` }],
-      unit: 'percentunit',
-      steps: [okThreshold, { value: 0.001, color: 'orange' }, { value: 0.01, color: 'red' }],
-    }),
-  ],
-};
 
 const latency: Row = {
   title: 'Requests',
   panels: [
     quorumHeatMap(),
     timeSeriesPanel({
-      title: 'Quorum latency quantiles',
-      description: 'Time from the acceptance of a write until it is durable on a quorum.',
-      queries: quantiles('kvorum_quorum_write_duration_seconds'),
-      unit: 's',
-    }),
-    timeSeriesPanel({
-      title: 'Write latency by phase (p99)',
+      title: 'Write latency p99 by phase',
       description:
         'queue: before submission. local_fsync and first_follower run concurrently, and the slower one ' +
         'determines the commit. reply: from commit to response.',
@@ -107,7 +38,7 @@ const latency: Row = {
       unit: 's',
     }),
     timeSeriesPanel({
-      title: 'Request latency (p99)',
+      title: 'Request latency p99',
       description: 'Successful requests, including routing, forwarding and retries within the cluster.',
       queries: [
         {
@@ -122,11 +53,17 @@ const latency: Row = {
       unit: 's',
     }),
     timeSeriesPanel({
-      title: 'Request rate',
-      description: 'Requests per second, by method and status code.',
-      queries: [{ expr: perSecond('kvorum_requests_total', 'method, code'), legend: '{{method}} {{code}}' }],
-      unit: 'ops',
+      title: 'Requests by method',
+      description: 'Client requests per second. A batch or an import counts as one request.',
+      queries: [{ expr: perSecond('kvorum_requests_total', 'method'), legend: '{{method}}' }],
+      unit: 'reqps',
       stacked: true,
+    }),
+    timeSeriesPanel({
+      title: 'Retry rate',
+      description: 'Retries within the cluster, which hide failovers and handovers from clients.',
+      queries: [{ expr: perSecond('kvorum_request_retries_total', 'instance'), legend: '{{instance}}' }],
+      unit: 'ops',
     }),
     timeSeriesPanel({
       title: 'Quorum failure rate',
@@ -139,14 +76,35 @@ const latency: Row = {
 };
 
 const replication: Row = {
-  title: 'Partitions and replicas',
+  title: 'Replication',
   panels: [
-    timeSeriesPanel({
-      title: 'Partitions by state',
-      description: 'In a healthy cluster, all partitions are fully replicated.',
-      queries: [{ expr: `max by (state) (${select('kvorum_cluster_partitions')})`, legend: '{{state}}' }],
+    statPanel({
+      title: 'Workers not ready',
+      description: 'Workers that are starting, suspected, unreachable, leaving or draining.',
+      queries: [{ expr: `sum(max by (state) (${select('kvorum_cluster_workers', 'state!="ready"')}))` }],
       unit: 'none',
-      stacked: true,
+      steps: [okThreshold, { value: 1, color: 'orange' }, { value: 2, color: 'red' }],
+      height: 8,
+    }),
+    statPanel({
+      title: 'Under-replicated partitions',
+      description: 'Available partitions with fewer in-sync replicas than configured, or fewer than three.',
+      queries: [{ expr: underReplicated }],
+      unit: 'none',
+      steps: [okThreshold, { value: 1, color: 'orange' }],
+      height: 8,
+    }),
+    statPanel({
+      title: 'Active controller',
+      description: 'Without an active controller, requests are served but failover is unavailable.',
+      queries: [{ expr: `max(${select('kvorum_controller_leader')})` }],
+      unit: 'none',
+      steps: [
+        { value: null, color: 'red' },
+        { value: 1, color: 'green' },
+      ],
+      words: { 0: 'no', 1: 'yes' },
+      height: 8,
     }),
     timeSeriesPanel({
       title: 'Workers by state',
@@ -239,7 +197,7 @@ const control: Row = {
       unit: 's',
     }),
     timeSeriesPanel({
-      title: 'Ring write latency (p99)',
+      title: 'Ring write latency p99',
       description: 'A failover requires two ring writes.',
       queries: [
         {
@@ -341,7 +299,7 @@ const resources: Row = {
       max: 1,
     }),
     timeSeriesPanel({
-      title: 'Log commit latency (p99)',
+      title: 'Log commit latency p99',
       description: 'Includes fsync. Concurrent writes share one commit.',
       queries: [
         {
@@ -391,5 +349,5 @@ export const overview = dashboard({
   description: 'Overview of a Kvorum cluster.',
   variables: clusterVariables,
   annotations: failoverAnnotations,
-  rows: [answers, latency, replication, backups, control, resources],
+  rows: [summary, latency, replication, backups, control, resources],
 });

@@ -1,7 +1,11 @@
 /**
  * Builds the JSON models of Grafana panels from the few properties that vary: title, description, queries and
- * unit.
+ * unit. The models are typed with `@grafana/schema`, so that a misspelled option is a compile error.
  */
+import * as grafana from '@grafana/schema';
+import * as heatmap from '@grafana/schema/dist/esm/raw/composable/heatmap/panelcfg/x/HeatmapPanelCfg_types.gen';
+import type * as stat from '@grafana/schema/dist/esm/raw/composable/stat/panelcfg/x/StatPanelCfg_types.gen';
+import type * as timeSeries from '@grafana/schema/dist/esm/raw/composable/timeseries/panelcfg/x/TimeSeriesPanelCfg_types.gen';
 
 /** The data source of every panel. It refers to the dashboard's `datasource` variable. */
 export const dataSource = { type: 'prometheus', uid: '${datasource}' } as const;
@@ -16,7 +20,8 @@ export interface Query {
 }
 
 /** Grafana unit IDs. */
-export type Unit = 's' | 'bytes' | 'Bps' | 'short' | 'ops' | 'percentunit' | 'none' | 'dateTimeFromNow';
+export type Unit =
+  's' | 'bytes' | 'Bps' | 'short' | 'ops' | 'reqps' | 'percentunit' | 'none' | 'dateTimeFromNow';
 
 export interface ThresholdStep {
   /** Lower bound of the threshold step; null for the base step. */
@@ -36,47 +41,63 @@ export interface PanelInput {
 }
 
 export interface Panel {
-  title: string;
-  type: string;
   width: number;
   height: number;
-  /** The panel's JSON model, without its title, type and position. */
-  body: Record<string, unknown>;
+  /** The panel's JSON model, without its ID and position. */
+  model: grafana.Panel;
+}
+
+interface StatInput extends PanelInput {
+  steps: readonly ThresholdStep[];
+  /** Maps values to display texts. */
+  words?: Readonly<Record<string, string>>;
+  /** Text to display if the query returns nothing. Defaults to "No data". */
+  noValue?: string;
+}
+
+/** A query of the Prometheus data source, for which `@grafana/schema` has only the common fields. */
+interface PrometheusQuery extends grafana.DataQuery {
+  editorMode: 'code';
+  expr: string;
+  format: Query['format'];
+  instant: boolean;
+  range: boolean;
+  legendFormat: string;
 }
 
 /** The green base threshold step. */
 export const okThreshold: ThresholdStep = { value: null, color: 'green' };
 
-/** Returns a stat panel: one large value, colored by thresholds. `words` maps values to display texts. */
-export function statPanel(
-  input: PanelInput & { steps: readonly ThresholdStep[]; words?: Readonly<Record<string, string>> },
-): Panel {
+/**
+ * Returns a stat panel: one large value, colored by thresholds. It runs instant queries, because a range
+ * query would keep displaying the last value of a process that no longer reports.
+ */
+export function statPanel({ steps, words, noValue, ...input }: StatInput): Panel {
   const options = Object.fromEntries(
-    Object.entries(input.words ?? {}).map(([value, text], index) => [value, { text, index }]),
+    Object.entries(words ?? {}).map(([value, text], index) => [value, { text, index }]),
   );
-  const mappings = input.words === undefined ? [] : [{ type: 'value', options }];
+  const queries = input.queries.map((query) => ({ ...query, instant: true }));
   return panel(
     'stat',
-    { width: 4, height: 4, ...input },
+    { width: 4, height: 4, ...input, queries },
     {
-      fieldConfig: fields({
-        unit: input.unit,
-        mappings,
-        color: { mode: 'thresholds' },
-        thresholds: { mode: 'absolute', steps: input.steps },
-      }),
-      options: {
-        colorMode: 'background',
-        graphMode: 'none',
-        justifyMode: 'auto',
-        orientation: 'auto',
-        textMode: 'auto',
-        wideLayout: true,
-        showPercentChange: false,
-        percentChangeColorMode: 'standard',
-        reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
-      },
+      unit: input.unit,
+      ...(noValue === undefined ? {} : { noValue }),
+      mappings: words === undefined ? [] : [{ type: grafana.MappingType.ValueToText, options }],
+      color: { mode: grafana.FieldColorModeId.Thresholds },
+      thresholds: { mode: grafana.ThresholdsMode.Absolute, steps: [...steps] },
     },
+    {
+      colorMode: grafana.BigValueColorMode.Background,
+      graphMode: grafana.BigValueGraphMode.None,
+      justifyMode: grafana.BigValueJustifyMode.Auto,
+      orientation: grafana.VizOrientation.Auto,
+      textMode: grafana.BigValueTextMode.Auto,
+      wideLayout: true,
+      showPercentChange: false,
+      percentChangeColorMode: grafana.PercentChangeColorMode.Standard,
+      reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
+    } satisfies stat.Options,
   );
 }
 
@@ -87,30 +108,28 @@ export function timeSeriesPanel(input: PanelInput & { stacked?: boolean; max?: n
     'timeseries',
     { width: 12, height: 8, ...input },
     {
-      fieldConfig: fields({
-        unit: input.unit,
-        min: 0,
-        ...(input.max === undefined ? {} : { max: input.max }),
-        color: { mode: 'palette-classic' },
-        custom: {
-          drawStyle: 'line',
-          lineWidth: 1,
-          fillOpacity: stacked ? 40 : 10,
-          showPoints: 'never',
-          spanNulls: false,
-          stacking: { mode: stacked ? 'normal' : 'none', group: 'A' },
-        },
-      }),
-      options: {
-        legend: {
-          displayMode: 'table',
-          placement: 'bottom',
-          showLegend: true,
-          calcs: ['lastNotNull', 'max'],
-        },
-        tooltip: { mode: 'multi', sort: 'desc' },
-      },
+      unit: input.unit,
+      min: 0,
+      ...(input.max === undefined ? {} : { max: input.max }),
+      color: { mode: grafana.FieldColorModeId.PaletteClassic },
+      custom: {
+        drawStyle: grafana.GraphDrawStyle.Line,
+        lineWidth: 1,
+        fillOpacity: stacked ? 40 : 10,
+        showPoints: grafana.VisibilityMode.Never,
+        spanNulls: false,
+        stacking: { mode: stacked ? grafana.StackingMode.Normal : grafana.StackingMode.None, group: 'A' },
+      } satisfies timeSeries.FieldConfig,
     },
+    {
+      legend: {
+        displayMode: grafana.LegendDisplayMode.Table,
+        placement: 'bottom',
+        showLegend: true,
+        calcs: ['lastNotNull', 'max'],
+      },
+      tooltip: { mode: grafana.TooltipDisplayMode.Multi, sort: grafana.SortOrder.Descending },
+    } satisfies timeSeries.Options,
   );
 }
 
@@ -120,46 +139,47 @@ export function heatmapPanel(input: PanelInput): Panel {
     'heatmap',
     { width: 12, height: 8, ...input },
     {
-      fieldConfig: fields({ custom: { scaleDistribution: { type: 'linear' } } }),
-      options: {
-        calculate: false,
-        cellGap: 1,
-        color: {
-          mode: 'scheme',
-          scheme: 'Oranges',
-          exponent: 0.5,
-          fill: 'dark-orange',
-          steps: 64,
-          reverse: false,
-        },
-        exemplars: { color: 'rgba(255,0,255,0.7)' },
-        filterValues: { le: 1e-9 },
-        legend: { show: true },
-        rowsFrame: { layout: 'auto' },
-        showValue: 'never',
-        selectionMode: 'x',
-        tooltip: { mode: 'single', yHistogram: false, showColorScale: false },
-        yAxis: { axisPlacement: 'left', reverse: false, unit: input.unit },
-      },
+      custom: { scaleDistribution: { type: grafana.ScaleDistribution.Linear } } satisfies heatmap.FieldConfig,
     },
+    {
+      calculate: false,
+      cellGap: 1,
+      color: {
+        mode: heatmap.HeatmapColorMode.Scheme,
+        scheme: 'Oranges',
+        exponent: 0.5,
+        fill: 'dark-orange',
+        steps: 64,
+        reverse: false,
+      },
+      exemplars: { color: 'rgba(255,0,255,0.7)' },
+      filterValues: { le: 1e-9 },
+      legend: { show: true },
+      rowsFrame: { layout: grafana.HeatmapCellLayout.auto },
+      showValue: grafana.VisibilityMode.Never,
+      selectionMode: heatmap.HeatmapSelectionMode.X,
+      tooltip: { mode: grafana.TooltipDisplayMode.Single, yHistogram: false, showColorScale: false },
+      yAxis: { axisPlacement: grafana.AxisPlacement.Left, reverse: false, unit: input.unit },
+    } satisfies heatmap.Options,
   );
-}
-
-function fields(defaults: Record<string, unknown>): Record<string, unknown> {
-  return { defaults, overrides: [] };
 }
 
 function panel(
   type: string,
-  input: PanelInput & { width: number; height: number },
-  rest: Record<string, unknown>,
+  { title, description, queries, width, height }: PanelInput & { width: number; height: number },
+  defaults: grafana.FieldConfig,
+  options: grafana.Panel['options'],
 ): Panel {
-  const { title, description, queries, width, height } = input;
   const targets = queries.map((query, index) => target(query, index));
-  return { title, type, width, height, body: { description, datasource: dataSource, targets, ...rest } };
+  const fieldConfig = { defaults, overrides: [] };
+  return {
+    width,
+    height,
+    model: { title, type, description, datasource: dataSource, targets, fieldConfig, options },
+  };
 }
 
-function target({ expr, legend, instant = false, format = 'time_series' }: Query, index: number): object {
+function target({ expr, legend, instant = false, format = 'time_series' }: Query, index: number) {
   return {
     refId: String.fromCharCode('A'.charCodeAt(0) + index),
     datasource: dataSource,
@@ -169,5 +189,5 @@ function target({ expr, legend, instant = false, format = 'time_series' }: Query
     instant,
     range: !instant,
     legendFormat: legend ?? '__auto',
-  };
+  } satisfies PrometheusQuery;
 }

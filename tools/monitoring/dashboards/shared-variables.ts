@@ -51,7 +51,7 @@ export function quantiles(histogram: string, matchers = ''): Query[] {
 
 export function quorumHeatMap(matchers = ''): Panel {
   return heatmapPanel({
-    title: 'Quorum latency',
+    title: 'Quorum write latency distribution',
     description:
       'Distribution of the time from the acceptance of a write until it is durable on a quorum. ' +
       'Separate bands indicate that some writes take a slower path.',

@@ -16,18 +16,18 @@ import {
 const own = 'instance="$worker"';
 const workerMatcher = 'worker="$worker"';
 
-const answers: Row = {
+const summary: Row = {
   title: 'Summary',
   panels: [
     statPanel({
-      title: 'Availability: heartbeat age',
+      title: 'Heartbeat age',
       description: 'Time since the last heartbeat. By default, the controller probes the worker after 1.5 s.',
       queries: [{ expr: `max(${select('kvorum_cluster_worker_heartbeat_age_seconds', workerMatcher)})` }],
       unit: 's',
       steps: [okThreshold, { value: 1.5, color: 'orange' }, { value: 5, color: 'red' }],
     }),
     statPanel({
-      title: 'Availability: primaries',
+      title: 'Primaries',
       description:
         'Partitions for which this worker is the primary. After a restart, this is 0 until rebalancing.',
       queries: [{ expr: select('kvorum_primaries', own) }],
@@ -35,7 +35,7 @@ const answers: Row = {
       steps: [{ value: null, color: 'blue' }],
     }),
     statPanel({
-      title: 'Durability: replication lag',
+      title: 'Replication lag',
       description:
         'Time for which the slowest voter has been behind, in partitions of which this worker is the ' +
         'primary.',
@@ -44,7 +44,7 @@ const answers: Row = {
       steps: [okThreshold, { value: 5, color: 'orange' }, { value: 30, color: 'red' }],
     }),
     statPanel({
-      title: 'Durability: free disk space',
+      title: 'Free disk space',
       description: 'When the disk is full, the worker rejects new values and hands over its primaries.',
       queries: [
         { expr: `${select('kvorum_disk_free_bytes', own)} / ${select('kvorum_disk_size_bytes', own)}` },
@@ -57,7 +57,7 @@ const answers: Row = {
       ],
     }),
     statPanel({
-      title: 'Performance: p99 log commit latency',
+      title: 'Log commit latency p99',
       description: 'Duration of a log commit, including fsync.',
       queries: [
         {
@@ -72,7 +72,7 @@ const answers: Row = {
       steps: [okThreshold, { value: 0.02, color: 'orange' }, { value: 0.1, color: 'red' }],
     }),
     statPanel({
-      title: 'Performance: event loop utilization',
+      title: 'Event loop utilization',
       description: 'Near 100%, the main thread is saturated.',
       queries: [
         { expr: `sum(rate(${select('kvorum_event_loop_active_seconds_total', own)}[${rateWindow}]))` },
@@ -88,14 +88,14 @@ const requests: Row = {
   panels: [
     quorumHeatMap(own),
     timeSeriesPanel({
-      title: 'Quorum latency quantiles',
+      title: 'Quorum write latency',
       description:
         'Time until a write is durable on a quorum, in partitions of which this worker is the primary.',
       queries: quantiles('kvorum_quorum_write_duration_seconds', own),
       unit: 's',
     }),
     timeSeriesPanel({
-      title: 'Write latency by phase (p99)',
+      title: 'Write latency p99 by phase',
       description:
         'If local_fsync exceeds first_follower, the local disk is the bottleneck; otherwise the network ' +
         'or the followers are.',
@@ -207,7 +207,7 @@ const storage: Row = {
   title: 'Storage',
   panels: [
     heatmapPanel({
-      title: 'Log commit latency',
+      title: 'Log commit latency distribution',
       description: 'Distribution of log commit durations, including fsync.',
       queries: [
         {
@@ -272,7 +272,7 @@ const processRow: Row = {
       unit: 'bytes',
     }),
     timeSeriesPanel({
-      title: 'Event loop delay (p99)',
+      title: 'Event loop delay p99',
       description: 'Values above 50 ms indicate process pauses. A pause of 1.5 s can trigger a failover.',
       queries: [
         {
@@ -313,5 +313,5 @@ export const workerDashboard = dashboard({
     },
   ],
   annotations: failoverAnnotations,
-  rows: [answers, requests, replication, storage, processRow],
+  rows: [summary, requests, replication, storage, processRow],
 });
