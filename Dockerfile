@@ -6,7 +6,7 @@
 # The image contains only the compiled sources, the used parts of their dependencies, and the SQLite binding. The build
 # needs network access only to the npm registry.
 
-FROM --platform=$BUILDPLATFORM node:24-bookworm AS build
+FROM --platform=$BUILDPLATFORM docker.io/library/node:24-bookworm AS build
 WORKDIR /app
 ENV npm_config_nodedir=/usr/local npm_config_update_notifier=false
 # Since Node.js 24.19, ObjectWrap removes a cleanup hook in its destructor. The garbage collector can run that destructor
@@ -59,7 +59,7 @@ RUN for file in dist/packages/*.js; do node "$file" || exit 1; done \
  && mkdir /data /programs && ln -s /app/dist/cli/main.js /programs/kvorum
 
 # This stage has no RUN instruction, so it builds for any architecture without emulation.
-FROM node:24-bookworm-slim
+FROM docker.io/library/node:24-bookworm-slim
 ARG VERSION=dev
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="kvorum" \

@@ -56,6 +56,25 @@ jobs:
           echo "$(go env GOPATH)/bin" >> "$GITHUB_PATH"
       - run: npm test -- --system
 
+  quickstart:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with: { persist-credentials: false }
+      - uses: actions/setup-node@v4
+        with: { node-version: 24, cache: npm }
+      - uses: azure/setup-helm@v4
+      - uses: helm/kind-action@v1
+        with: { install_only: true }
+      - run: npm run kind:up
+      - run: npm run kind:demo
+      - name: Render the dashboards in Grafana
+        run: node tools/scripts/bootstrap.mjs dist/test/cluster/grafana/main.js http://127.0.0.1:3000 "$RUNNER_TEMP/dashboards"
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with: { name: dashboards, path: '${{ runner.temp }}/dashboards' }
+
   kind:
     runs-on: ubuntu-24.04
     timeout-minutes: 40

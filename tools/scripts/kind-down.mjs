@@ -1,7 +1,17 @@
 // npm run kind:down: deletes the kind cluster created by kind:up, including all its data.
-import { clusterName, main, requirePrograms, step } from './kind/steps.mjs';
+import { parseOptions } from './kind/arguments.mjs';
+import { clusterExists } from './kind/cluster.mjs';
+import { clusterName } from './kind/kubectl.mjs';
+import { checkPrerequisites } from './kind/prerequisites.mjs';
+import { main, step } from './kind/steps.mjs';
+
+const usage = `Usage: npm run kind:down
+
+Deletes the kind cluster KIND_CLUSTER_NAME (default: kvorum) and all its data.`;
 
 await main(async () => {
-  requirePrograms({ kind: 'https://kind.sigs.k8s.io' });
-  await step(`Removing the cluster '${clusterName}'`, 'kind', ['delete', 'cluster', '--name', clusterName]);
+  if (parseOptions(usage, {}) === null) return;
+  const engine = await checkPrerequisites({});
+  if (!(await clusterExists())) return console.log(`There is no kind cluster '${clusterName}' in ${engine}.`);
+  await step(`Deleting the cluster '${clusterName}'`, 'kind', ['delete', 'cluster', '--name', clusterName]);
 });

@@ -1,113 +1,76 @@
-// npm run kind:up: creates a local Kubernetes cluster with kind, builds and loads the image, and installs the
-// chart. Rerunning it after a source change builds a new image and performs a rolling upgrade.
-//
-// Optional environment variables:
-//   KIND_CLUSTER_NAME            cluster name; default kvorum
-//   KIND_NODE_IMAGE              node image; defaults to kind's default
-//   KIND_EXPERIMENTAL_PROVIDER   podman or nerdctl instead of docker; also read by kind
-//   KVORUM_IMAGE_BUILD           command that builds and loads the image; receives NAME:TAG and DIRECTORY
+// npm run kind:up: creates a local Kubernetes cluster with kind, and installs Kvorum, Prometheus and Grafana.
+// Rerunning it after a source change performs a rolling upgrade that keeps the data and the settings.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { parseOptions } from './kind/arguments.mjs';
+import { ensureCluster } from './kind/cluster.mjs';
 import { imageTag } from './kind/image-tag.mjs';
-import { tryCapture, clusterName, main, release, requirePrograms, step } from './kind/steps.mjs';
+import { clusterName, release } from './kind/kubectl.mjs';
+import { installMonitoring, monitoringWarnings, waitForMonitoring } from './kind/monitoring.mjs';
+import { linkPlugin } from './kind/plugin.mjs';
+import { checkPrerequisites } from './kind/prerequisites.mjs';
+import { installRelease, waitForRelease } from './kind/release.mjs';
+import { main, step } from './kind/steps.mjs';
 
 const root = path.resolve(import.meta.dirname, '../..');
-const repository = 'kvorum';
-const provider = process.env.KIND_EXPERIMENTAL_PROVIDER || 'docker';
-const buildCommand = process.env.KVORUM_IMAGE_BUILD ?? '';
+/** Qualified, because Docker and Podman expand a short name differently. */
+const repository = 'localhost/kvorum';
+
+const usage = `Usage: npm run kind:up -- [options]
+
+  --no-monitoring      Do not install Prometheus and Grafana
+  --timeout SECONDS    Maximum time to wait for the pods (default: 600)
+
+Environment variables:
+  KIND_CLUSTER_NAME            Name of the kind cluster (default: kvorum)
+  KIND_NODE_IMAGE              Node image (default: the one that kind selects)
+  KIND_EXPERIMENTAL_PROVIDER   docker, podman or nerdctl (default: detected as kind does)`;
 
 await main(async () => {
+  const options = parseOptions(usage, { 'no-monitoring': false, timeout: 600 });
+  if (options === null) return;
+  // Without `--`, npm consumes --no-monitoring and passes it in this variable.
+  const withMonitoring = !options['no-monitoring'] && process.env.npm_config_monitoring !== '';
   process.chdir(root);
-  requirePrograms({
-    kind: 'https://kind.sigs.k8s.io',
-    kubectl: 'https://kubernetes.io/docs/tasks/tools',
-    helm: 'https://helm.sh',
-    ...(buildCommand === '' ? { [provider]: 'or KVORUM_IMAGE_BUILD' } : {}),
-  });
-  await createCluster();
-  const tag = imageTag(root);
-  await buildImage(`${repository}:${tag}`);
-  await installChart(tag);
-  console.log(`
-Kvorum is running in the kind cluster '${clusterName}'. Next steps:
-
-  kubectl get kv
-  kubectl port-forward svc/${release} 8080:80 &
+  const engine = await checkPrerequisites({ kubectl: true, build: true });
+  await ensureCluster(engine, withMonitoring);
+  // The nodes download the monitoring images while the Kvorum image is built.
+  if (withMonitoring) await installMonitoring(engine);
+  const image = { repository, tag: imageTag(root) };
+  await buildImage(engine, `${repository}:${image.tag}`);
+  await installRelease(image);
+  const { cluster } = await waitForRelease(options.timeout, withMonitoring ? monitoringWarnings : undefined);
+  const monitoring = withMonitoring ? await waitForMonitoring(engine, options.timeout) : [];
+  const lines = [
+    `Kvorum is running in the kind cluster '${clusterName}' as the Helm release '${release}'.`,
+    ...monitoring,
+    `Write and read a key:
+  kubectl port-forward svc/${cluster.metadata.name} 8080:80 &
   curl --retry 9 --retry-connrefused -X PUT --data-binary hello localhost:8080/v1/kv/greeting
-  curl localhost:8080/v1/kv/greeting
-
-npm run kind:down removes the cluster and all its data.`);
+  curl localhost:8080/v1/kv/greeting`,
+    `Use the kubectl plugin:\n  ${[...linkPlugin(root), 'kubectl kvorum status'].join('\n  ')}`,
+    'Kill a worker under load:\n  npm run kind:demo',
+    'Delete the cluster and all its data:\n  npm run kind:down',
+  ];
+  console.log(`\n${lines.join('\n\n')}`);
 });
 
-async function createCluster() {
-  const clusters = (tryCapture('kind', ['get', 'clusters']) ?? '').split('\n');
-  if (clusters.includes(clusterName)) {
-    await step(`Using the cluster '${clusterName}'`, 'kind', ['export', 'kubeconfig', '--name', clusterName]);
-  } else {
-    const image = process.env.KIND_NODE_IMAGE ? ['--image', process.env.KIND_NODE_IMAGE] : [];
-    const create = [
-      'create',
-      'cluster',
-      '--name',
-      clusterName,
-      '--config',
-      'manifests/kind.yaml',
-      '--wait',
-      '120s',
-    ];
-    await step(`Creating the cluster '${clusterName}' (a minute or two)`, 'kind', [...create, ...image]);
-  }
-  const wait = ['wait', 'node', '--all', '--for=condition=Ready', '--timeout=120s'];
-  await step('Waiting for the nodes', 'kubectl', [...wait, ...context()]);
-}
-
-async function buildImage(image) {
-  if (buildCommand !== '') {
-    const line = `${buildCommand} "$1" "$2"`;
-    await step(`Building and loading ${image}`, 'bash', ['-c', line, 'bash', image, root], {
-      KIND_CLUSTER_NAME: clusterName,
-    });
-    return;
-  }
-  await step(`Building ${image} (the first build takes a few minutes)`, provider, [
+async function buildImage(engine, image) {
+  await step(`Building ${image} (the first build takes a few minutes)`, engine, [
     'build',
     '--tag',
     image,
-    root,
+    '.',
   ]);
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-image-'));
   try {
-    // Load from an archive, which works with every container provider.
+    // Unlike `kind load docker-image`, an archive works with every container engine.
     const archive = path.join(directory, 'image.tar');
-    await step('Saving the image', provider, ['save', '--output', archive, image]);
-    await step('Loading the image into the nodes', 'kind', [
-      'load',
-      'image-archive',
-      archive,
-      '--name',
-      clusterName,
-    ]);
+    await step('Saving the image', engine, ['save', '--output', archive, image]);
+    const load = ['load', 'image-archive', archive, '--name', clusterName];
+    await step('Loading the image into the nodes', 'kind', load);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
-}
-
-async function installChart(tag) {
-  const values = [`image.repository=${repository}`, `image.tag=${tag}`, 'image.pullPolicy=IfNotPresent'];
-  const install = [
-    'upgrade',
-    '--install',
-    release,
-    'charts/kvorum',
-    ...values.flatMap((value) => ['--set', value]),
-  ];
-  const where = ['--namespace', 'default', '--kube-context', `kind-${clusterName}`];
-  await step('Installing the chart', 'helm', [...install, ...where, '--wait', '--timeout', '5m']);
-  const wait = ['wait', `kvorumcluster/${release}`, '--for=condition=FullyReplicated', '--timeout=300s'];
-  await step('Waiting until the cluster is fully replicated', 'kubectl', [...wait, ...context()]);
-}
-
-function context() {
-  return ['--context', `kind-${clusterName}`];
 }

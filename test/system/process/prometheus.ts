@@ -46,6 +46,10 @@ export class RunningPrometheus {
     return running;
   }
 
+  get url(): string {
+    return `http://127.0.0.1:${this.port}`;
+  }
+
   private async launch(): Promise<void> {
     const child = spawn(
       'prometheus',
@@ -64,7 +68,7 @@ export class RunningPrometheus {
     this.child = child;
     await eventually(
       () => `Prometheus is ready (install it: apt-get install prometheus)\n${this.output}`,
-      async () => (await fetch(`http://127.0.0.1:${this.port}/-/ready`)).ok || undefined,
+      async () => (await fetch(`${this.url}/-/ready`)).ok || undefined,
     );
   }
 
@@ -120,7 +124,7 @@ export class RunningPrometheus {
   }
 
   private async request(address: string): Promise<unknown> {
-    const reply = await fetch(`http://127.0.0.1:${this.port}${address}`, {
+    const reply = await fetch(`${this.url}${address}`, {
       signal: AbortSignal.timeout(10_000),
     });
     const response = (await reply.json()) as Answer;
