@@ -21,6 +21,8 @@ if (launch !== undefined) {
   process.argv.splice(2, 1);
   delete process.env.KVORUM_URL;
   delete process.env.KVORUM_TOKEN;
+  delete process.env.KVORUM_TOKEN_FILE;
+  delete process.env.KVORUM_CA;
   await launch();
 } else {
   const { runCommandLine } = await import('./command-line.js');

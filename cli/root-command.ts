@@ -8,6 +8,7 @@ import { createDurationOption, type CommandActionFactory } from './commands/comm
 import { addHistoryCommands } from './commands/history.js';
 import { addImportExportCommands } from './commands/import-export.js';
 import { addKeyCommands } from './commands/keys.js';
+import { addKubernetesCommands } from './commands/kubernetes.js';
 import { addLockCommand } from './commands/lock.js';
 import { addMultiKeyCommands } from './commands/multi-key.js';
 import { addQueueCommands } from './commands/queue.js';
@@ -39,6 +40,7 @@ const commandGroups = {
     addBackupKeygenCommand,
   ],
   'Administration:': [addServerCommands, addStatusCommands, addUiCommand, addAuthCommands],
+  'Kubernetes:': [addKubernetesCommands],
   'Other commands:': [addCompletionCommands],
 };
 
@@ -58,7 +60,10 @@ export function createProgram(run: CommandRunner): Command {
       '--endpoint <URL>',
       'comma-separated worker URLs (default: KVORUM_URL, or localhost:7401 to 7404)',
     )
-    .option('--ca <FILE>', 'PEM file with the CA certificate to trust (default: KVORUM_CA)')
+    .option(
+      '--ca <FILE>',
+      'PEM file with the CA certificate to trust (default: KVORUM_CA, or /etc/kvorum/ca.crt)',
+    )
     .addOption(createDurationOption('--timeout <TIME>', timeoutHelp, '15s'))
     .addOption(new Option('-o, --output <FORMAT>', 'output format').choices(['text', 'json']).default('text'))
     .addHelpText('after', helpFooter());
@@ -86,7 +91,8 @@ function ownVersion(): string {
 function helpFooter(): string {
   const codes = Object.values(exitCodes).map(({ code, meaning }) => `  ${String(code).padEnd(5)}${meaning}`);
   return `
-To authenticate, set KVORUM_TOKEN to a bearer token.
+To authenticate, set KVORUM_TOKEN to a bearer token, or KVORUM_TOKEN_FILE to a file that contains one
+(default: /etc/kvorum/token).
 TIME is a duration with a unit: ms, s, m, h or d.
 
 Exit codes:

@@ -17,8 +17,8 @@ export interface UiProxyOptions {
   /** Returns the controller URLs. Called per request, because the active controller can change. */
   controllers: () => Promise<readonly string[]>;
   fetch: AgentFetch;
-  /** Token for requests that have no `Authorization` header. */
-  token: string | undefined;
+  /** Returns the current token for requests to a worker that have no `Authorization` header. */
+  readToken: (worker: string) => string | undefined;
 }
 
 const host = '127.0.0.1';
@@ -103,7 +103,7 @@ export class UiProxy {
       response.writeHead(200, { 'Content-Type': 'application/json', 'Cache-Control': 'no-store' });
       response.end(JSON.stringify({ livePage: controllers.length === 0 ? null : '../' }));
     } else if (!isStatusPage) {
-      await this.forward(request, response, this.workersInOrder(), this.options.token);
+      await this.forward(request, response, this.workersInOrder(), this.options.readToken);
     } else if (controllers.length === 0) {
       response.writeHead(303, { Location: '/ui/' }).end();
     } else {
@@ -151,7 +151,7 @@ export class UiProxy {
     request: IncomingMessage,
     response: ServerResponse,
     servers: readonly string[],
-    token?: string,
+    readToken?: UiProxyOptions['readToken'],
   ): Promise<void> {
     const body = await readStreamWithLimit(request, maxBodyBytes);
     if (body === null) {
@@ -162,12 +162,12 @@ export class UiProxy {
     response.on('close', () => disconnect.abort());
     const { method = 'GET', url = '/' } = request;
     const hasBody = method !== 'GET' && method !== 'HEAD';
-    const requestHeaders = selectHeaders(request, token);
-    const init = { ...uncachedGetInit, method, headers: requestHeaders, signal: disconnect.signal };
+    const init = { ...uncachedGetInit, method, body: hasBody ? body : undefined, signal: disconnect.signal };
     for (const server of servers) {
+      const requestHeaders = selectHeaders(request, readToken?.(server));
       let upstream: Response;
       try {
-        upstream = await this.options.fetch(server + url, { ...init, body: hasBody ? body : undefined });
+        upstream = await this.options.fetch(server + url, { ...init, headers: requestHeaders });
       } catch {
         if (disconnect.signal.aborted) return;
         this.worker = (this.options.workers.indexOf(server) + 1) % this.options.workers.length;
@@ -193,8 +193,7 @@ function selectHeaders({ headers }: IncomingMessage, token: string | undefined):
     const value = headers[name];
     return typeof value === 'string' ? [[name, value]] : [];
   });
-  const known: Record<string, string> =
-    token === undefined ? {} : { authorization: `Bearer ${token.trim()}` };
+  const known: Record<string, string> = token === undefined ? {} : { authorization: `Bearer ${token}` };
   return { ...known, ...Object.fromEntries(fields) };
 }
 

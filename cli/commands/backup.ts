@@ -23,9 +23,15 @@ import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeData, writeJson, writeResult } from '../output.js';
 import { resolveEndpoints, readToken, type ConnectionOptions } from '../connection/connection-options.js';
 import { parseJsonWithLegacyNames } from '../connection/legacy-responses.js';
-import { sharedHelpTexts, type CommandActionFactory } from './command-definition.js';
+import { selectKubeCluster, type KubeOptions } from '../connection/kube-options.js';
+import {
+  createWaitTimeoutOption,
+  sharedHelpTexts,
+  type CommandActionFactory,
+  type WaitOptions,
+} from './command-definition.js';
 
-interface BackupCommandOptions extends ControllerLookupOptions {
+interface BackupCommandOptions extends ControllerLookupOptions, KubeOptions, WaitOptions {
   to?: string;
 }
 
@@ -56,10 +62,7 @@ const errorClasses = new Map([
 const testProgram = path.resolve(import.meta.dirname, '../local/test-restore.js');
 
 async function backup(options: BackupCommandOptions): Promise<CommandOutcome> {
-  if (options.kubeCluster !== undefined)
-    throw new UsageError(
-      'on Kubernetes, create a KvorumBackup instead; see kubectl explain kvorumbackup.spec',
-    );
+  if (options.kube === true) return backupOnKubernetes(options);
   const controller = await findController(options);
   if (controller === null)
     throw new UsageError('cannot determine the controller URL from the workers; specify --controller');
@@ -80,6 +83,16 @@ async function backup(options: BackupCommandOptions): Promise<CommandOutcome> {
   printNotice(`backup completed: recovery point ${recoveryPoint}, ${(bytes / 1e6).toFixed(1)} MB`);
   if (options.to !== undefined) printNotice(`to verify it, run: kvorum verify ${options.to}`);
   return 'done';
+}
+
+async function backupOnKubernetes(options: BackupCommandOptions): Promise<CommandOutcome> {
+  if (options.to !== undefined || options.controller !== undefined)
+    throw new UsageError(
+      '--to and --controller do not apply on Kubernetes: backups go to cluster.backup.target',
+    );
+  const cluster = await selectKubeCluster('backup', options);
+  const { createBackup } = await import('../kubernetes/operations.js');
+  return createBackup(cluster, options);
 }
 
 /** Returns the backup target configured with `start --backup-target`, or null if there is none. */
@@ -117,21 +130,20 @@ async function startBackup(controller: string, options: BackupCommandOptions): P
 }
 
 /**
- * Returns the `Authorization` header for a request to the controller, or no header if `KVORUM_TOKEN` is not
- * set.
+ * Returns the `Authorization` header for a request to the controller, or no header if there is no token.
  *
  * @throws UsageError if the workers use TLS and the token would be sent to a remote controller in plaintext.
  */
 function credentialsFor(controller: string, options: ConnectionOptions): Record<string, string> {
-  const token = readToken();
+  const token = readToken(controller);
   if (token === undefined) return {};
   const url = new URL(controller);
   const usesTls = resolveEndpoints(options).some((endpoint) => endpoint.startsWith('https:'));
   if (usesTls && url.protocol === 'http:' && !isLoopbackUrl(url))
     throw new UsageError(
-      `refusing to send KVORUM_TOKEN to ${controller} without TLS; run this command on the controller's host`,
+      `refusing to send the token to ${controller} without TLS; run this command on the controller's host`,
     );
-  return { Authorization: `Bearer ${token.trim()}` };
+  return { Authorization: `Bearer ${token}` };
 }
 
 async function waitForBackup(controller: string, started: BackupProgress): Promise<BackupProgress> {
@@ -271,7 +283,13 @@ export function addBackupCommand(program: Command, action: CommandActionFactory)
     .description('create a consistent full backup of the cluster')
     .option('--to <DIR>', "directory on the cluster's host (default: the cluster's --backup-target)")
     .option('--controller <URL>', sharedHelpTexts.controller)
-    .action(action('read', backup));
+    .optionsGroup('Options on Kubernetes:')
+    .option(
+      '--wait',
+      'wait until the KvorumBackup has finished; outside Kubernetes, the command always waits',
+    )
+    .addOption(createWaitTimeoutOption())
+    .action(action('write', backup));
 }
 
 /** Prints a new key pair in the file format of `age-keygen`. Does not contact a cluster. */

@@ -43,6 +43,17 @@ export function createDurationOption(flags: string, description: string, default
     .default(parseDuration(defaultText), defaultText);
 }
 
+/** The options of a command that can wait for the operator. */
+export interface WaitOptions {
+  wait?: boolean;
+  /** How long to wait, in milliseconds. */
+  waitTimeout: number;
+}
+
+export function createWaitTimeoutOption(): Option {
+  return createDurationOption('--wait-timeout <TIME>', 'how long to wait for the operator', '1h');
+}
+
 /** Converts an optional duration from milliseconds to seconds, the unit of the client's TTLs and delays. */
 export function toSeconds(ms: number | undefined): number | undefined {
   return ms === undefined ? undefined : ms / 1_000;

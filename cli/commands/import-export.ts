@@ -32,6 +32,8 @@ interface VerifyCommandOptions extends ImportCommandOptions, VerifyBackupOptions
   live?: true;
 }
 
+const plainFileHint = 'if the file is plain NDJSON that `kvorum export` did not write, add --partial';
+
 /** Writes an export to stdout. */
 async function runExport(prefix: string, options: ExportCommandOptions): Promise<CommandOutcome> {
   const selection = { prefix: validateArgumentText(prefix), omitExpiring: options.omitExpiring };
@@ -57,6 +59,7 @@ async function runImport(name: string, options: ImportCommandOptions): Promise<C
   } catch (error) {
     if (!isInvalidExport(error)) throw error;
     printNotice(`${name}: ${error.message} Nothing was stored.`);
+    if (error.message.includes('without a trailer')) printNotice(plainFileHint);
     return 'no';
   } finally {
     await spool.close();
@@ -115,7 +118,8 @@ function isInvalidExport(error: unknown): error is InvalidRequestError {
 
 /** Registers `export`, `import` and `verify`. */
 export function addImportExportCommands(program: Command, action: CommandActionFactory): void {
-  const partialHelp = 'accept a file that lacks the final line of an export';
+  const partialHelp =
+    'accept plain NDJSON without the final line of an export; truncation is then not detected';
   program
     .command('export')
     .description('write keys, values and expiry times to stdout, one key per line')

@@ -140,7 +140,7 @@ export function addKeyCommands(program: Command, action: CommandActionFactory): 
     .action(action('write', put));
   program
     .command('rm')
-    .alias('del')
+    .aliases(['del', 'delete'])
     .description('delete a key, or all keys with a prefix')
     .argument('<KEY>', sharedHelpTexts.key)
     .addOption(new Option('--if-match <VERSION>', ifMatchHelp).conflicts('recursive'))

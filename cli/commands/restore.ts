@@ -1,7 +1,7 @@
 /**
  * The `restore PREFIX` command, which restores keys from a backup into a running cluster through the client
  * API. Keys that have already been restored are skipped, so an interrupted restore can be resumed by running
- * the command again.
+ * the command again. On Kubernetes, the operator performs the restore unless `--from` is given.
  */
 import { tmpdir } from 'node:os';
 import { Option, type Command } from 'commander';
@@ -13,15 +13,18 @@ import { runningClusterId, defaultBackupTarget, configureDecryptionKey } from '.
 import { findController, isLoopbackUrl } from '../connection/controller-discovery.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeJson } from '../output.js';
-import {
-  bulkRequestTimeoutMs,
-  createClient,
-  type ConnectionOptions,
-} from '../connection/connection-options.js';
+import { bulkRequestTimeoutMs, createClient } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { parseTimestamp, sharedHelpTexts, type CommandActionFactory } from './command-definition.js';
+import { selectKubeCluster, type KubeOptions } from '../connection/kube-options.js';
+import {
+  createWaitTimeoutOption,
+  parseTimestamp,
+  sharedHelpTexts,
+  type CommandActionFactory,
+  type WaitOptions,
+} from './command-definition.js';
 
-interface RestoreKeysOptions extends ConnectionOptions {
+interface RestoreKeysOptions extends KubeOptions, WaitOptions {
   from?: string;
   /** Recovery target time, in Unix milliseconds. */
   at?: number;
@@ -32,11 +35,36 @@ interface RestoreKeysOptions extends ConnectionOptions {
   dryRun?: true;
 }
 
-async function restoreKeys(prefix: string | undefined, options: RestoreKeysOptions): Promise<CommandOutcome> {
+function restore(prefix: string | undefined, options: RestoreKeysOptions): Promise<CommandOutcome> {
+  const wholeCluster = options.kube === true ? 'install the chart with cluster.restore' : 'use --data-dir';
   if (prefix === undefined)
     throw new UsageError(
-      `specify a key prefix, such as users/ or '' for all keys, or use --data-dir to restore into a new cluster`,
+      `specify a key prefix, such as users/ or '' for all keys, or ${wholeCluster} to restore into a new cluster`,
     );
+  if (options.kube === true && options.from === undefined) return restoreOnKubernetes(prefix, options);
+  if (options.wait === false)
+    throw new UsageError('--no-wait requires --kube, and cannot be used with --from');
+  return restoreKeys(prefix, options);
+}
+
+/** Creates a KvorumRestore. Defaults are omitted from its spec, so that the CRD of release 0.2.0 accepts it. */
+async function restoreOnKubernetes(prefix: string, options: RestoreKeysOptions): Promise<CommandOutcome> {
+  const { at, backup: backupID, sourceCluster, onConflict, dryRun, wait = true } = options;
+  if (options.backupIdentity !== undefined)
+    throw new UsageError(
+      '--backup-identity requires --from; the operator uses the Secret CLUSTER-backup-identity',
+    );
+  const spec = {
+    ...{ prefix: validateArgumentText(prefix), backupID, sourceCluster, dryRun },
+    targetTime: at === undefined ? undefined : new Date(at).toISOString(),
+    onConflict: onConflict === 'skip' ? undefined : onConflict,
+  };
+  const cluster = await selectKubeCluster('restore', options);
+  const { createRestore } = await import('../kubernetes/operations.js');
+  return createRestore(cluster, spec, { ...options, wait });
+}
+
+async function restoreKeys(prefix: string, options: RestoreKeysOptions): Promise<CommandOutcome> {
   const backupModule = await import('../../backup/index.js');
   configureDecryptionKey(options.backupIdentity);
   const from = options.from ?? (await findBackupTarget(options));
@@ -151,7 +179,7 @@ export function addRestoreCommand(program: Command, action: CommandActionFactory
     .argument('[PREFIX]', "prefix of the keys to restore; '' for all keys")
     .option(
       '--from <TARGET>',
-      "backup target: a directory or s3://BUCKET/PREFIX (default: the cluster's --backup-target)",
+      "backup target: a directory or s3://BUCKET/PREFIX (default: the cluster's backup target)",
     )
     .option('--dry-run', 'report the changes without applying them')
     .addOption(
@@ -163,6 +191,10 @@ export function addRestoreCommand(program: Command, action: CommandActionFactory
     .option('--backup <NAME>', 'backup to restore from, such as 2026-12-18T03-17-02Z')
     .option('--source-cluster <ID>', sharedHelpTexts.sourceCluster)
     .option('--backup-identity <FILE>', sharedHelpTexts.backupIdentity)
+    .optionsGroup('Options on Kubernetes:')
+    .option('--wait', 'wait until the KvorumRestore has finished (default)')
+    .option('--no-wait', 'exit after creating the KvorumRestore')
+    .addOption(createWaitTimeoutOption())
     .addHelpText('after', fullRestoreHelp)
-    .action(action('write', restoreKeys));
+    .action(action('write', restore));
 }

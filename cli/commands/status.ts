@@ -96,7 +96,7 @@ async function readStatus(options: ControllerLookupOptions): Promise<StatusRepor
 async function readRestarts(
   controllers: () => Promise<string[]>,
   timeout: number,
-  fetch?: AgentFetch,
+  fetch: AgentFetch,
 ): Promise<RestartSafetyResponse | null> {
   const read = async (path: string) =>
     fetchControllerStatus<RestartSafetyResponse>(await controllers(), path, timeout, fetch);

@@ -9,7 +9,7 @@ import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeResult } from '../output.js';
 import { UiProxy } from '../ui-proxy.js';
 import { resolveEndpoints, createFetch, readToken } from '../connection/connection-options.js';
-import { directFetch, fetchStatus } from '../connection/status-client.js';
+import { fetchStatus } from '../connection/status-client.js';
 import { createIntegerParser, sharedHelpTexts, type CommandActionFactory } from './command-definition.js';
 
 interface UiOptions extends ControllerLookupOptions {
@@ -21,7 +21,7 @@ interface UiOptions extends ControllerLookupOptions {
 async function ui(options: UiOptions): Promise<CommandOutcome> {
   const { kubeCluster, timeout, port = 0 } = options;
   const workers = resolveEndpoints(options);
-  const fetch = createFetch(options) ?? directFetch;
+  const fetch = createFetch(options);
   // Check that the cluster is reachable. An authentication error is accepted: the UI prompts for a token.
   await fetchStatus(workers, '/v1/whoami', timeout, fetch).catch((error: unknown) => {
     if (!(error instanceof AccessError)) throw error;
@@ -29,7 +29,7 @@ async function ui(options: UiOptions): Promise<CommandOutcome> {
   const controller = await findController(options);
   const local = controller === null ? [] : [controller];
   const controllers = kubeCluster?.controllers ?? (() => Promise.resolve(local));
-  const proxy = new UiProxy({ workers, controllers, fetch, token: readToken() });
+  const proxy = new UiProxy({ workers, controllers, fetch, readToken });
   await proxy.listen(port).catch((cause: unknown) => {
     throw new UsageError(`cannot listen on port ${port}: ${String(cause)}`, { cause });
   });

@@ -1,5 +1,6 @@
 /** Connection options shared by all commands: the target cluster, credentials and timeout. */
 import { bytes, connect, whoami, type Codec, type Collection } from '../../client/src/index.js';
+import { createTokenSource } from '../../client/src/runtime/credentials.js';
 import type { AgentFetch } from './http-agent-fetch.js';
 import { fetchWithCa } from './custom-ca-fetch.js';
 import { UsageError } from '../exit-codes.js';
@@ -45,29 +46,42 @@ export function normalizeUrl(address: string): string {
 }
 
 /**
- * Returns the token from `KVORUM_TOKEN`. There is no flag for it, because `ps` shows arguments to all users.
+ * Returns the token options of the client. There is no flag for a token, because `ps` shows arguments to all
+ * users. Passing the variables as options makes the client send the token over plain HTTP too. Without them,
+ * the client uses its default file, whose token it protects from plain HTTP.
  */
-export function readToken(): string | undefined {
+function tokenOptions(): { token?: string; tokenFile?: string | undefined } {
   const token = readEnvironment('KVORUM_TOKEN');
-  if (token === undefined || /^[ -~]*\s*$/.test(token)) return token;
+  if (token === undefined) return { tokenFile: readEnvironment('KVORUM_TOKEN_FILE') };
+  if (/^[ -~]*\s*$/.test(token)) return { token };
   throw new UsageError('KVORUM_TOKEN must contain only printable ASCII characters');
 }
 
 /**
- * Returns the `fetch` function that the CLI needs to reach a cluster in Kubernetes, or a cluster with a
- * private CA. Returns undefined if the built-in `fetch` is sufficient.
+ * Returns the current token for a request to `url` that bypasses the client, or undefined if there is none.
+ *
+ * @throws InvalidRequestError if the token file cannot be read.
  */
-export function createFetch(options: ConnectionOptions): AgentFetch | undefined {
+export function readToken(url: string): string | undefined {
+  const { value } = createTokenSource([url], tokenOptions()).current(url);
+  return typeof value === 'string' && value !== '' ? value : undefined;
+}
+
+/** Returns the `fetch` function for requests that bypass the client. */
+export function createFetch(options: ConnectionOptions): AgentFetch {
   const { kubeCluster, ca = readEnvironment('KVORUM_CA') } = options;
-  if (kubeCluster !== undefined) return kubeCluster.fetch;
-  return ca === undefined ? undefined : fetchWithCa(ca);
+  return kubeCluster?.fetch ?? fetchWithCa(ca);
 }
 
 /** Returns a client for raw byte values, which writes them with `contentType` if given. */
 export function createClient(options: ConnectionOptions, contentType?: string): Collection<Uint8Array> {
+  const { kubeCluster, ca, timeout: timeoutMs } = options;
   const codec: Codec<Uint8Array> = contentType === undefined ? bytes : { ...bytes, contentType };
-  const connection = { timeoutMs: options.timeout, token: readToken(), fetch: createFetch(options) };
-  return connect(resolveEndpoints(options), connection).collection('', codec);
+  const transport = kubeCluster === undefined ? { caFile: ca } : { fetch: kubeCluster.fetch };
+  return connect(resolveEndpoints(options), { timeoutMs, ...tokenOptions(), ...transport }).collection(
+    '',
+    codec,
+  );
 }
 
 function readEnvironment(name: string): string | undefined {

@@ -15,7 +15,7 @@ import {
   normalizeUrl,
   type ConnectionOptions,
 } from './connection-options.js';
-import { directFetch, fetchControllerStatus } from './status-client.js';
+import { fetchControllerStatus } from './status-client.js';
 
 export interface ControllerLookupOptions extends ConnectionOptions {
   controller?: string;
@@ -30,10 +30,10 @@ export async function findController(options: ControllerLookupOptions): Promise<
   if (options.controller !== undefined) return normalizeUrl(options.controller);
   if (options.kubeCluster !== undefined) return null;
   if (isDefaultCluster(options)) return defaultControllerUrl;
-  const fetch = createFetch(options) ?? directFetch;
+  const fetch = createFetch(options);
   for (const worker of resolveEndpoints(options)) {
     const reported = await fetchReportedController(worker, fetch).catch(() => null);
-    if (reported !== null) return (await isControllerOf(worker, reported)) ? reported : null;
+    if (reported !== null) return (await isControllerOf(worker, reported, fetch)) ? reported : null;
   }
   return null;
 }
@@ -52,10 +52,15 @@ async function fetchReportedController(worker: string, fetch: AgentFetch): Promi
   return reported.origin;
 }
 
-async function isControllerOf(worker: string, controller: string): Promise<boolean> {
+async function isControllerOf(worker: string, controller: string, fetch: AgentFetch): Promise<boolean> {
   const { port } = new URL(worker);
   try {
-    const status = await fetchControllerStatus<StatusResponse>([controller], '/v1/status', requestTimeoutMs);
+    const status = await fetchControllerStatus<StatusResponse>(
+      [controller],
+      '/v1/status',
+      requestTimeoutMs,
+      fetch,
+    );
     return status.workers.some(({ url }) => new URL(url).port === port);
   } catch {
     return false;

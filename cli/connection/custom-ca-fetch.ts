@@ -1,28 +1,23 @@
-/**
- * Creates a `fetch` that trusts only the given CA, for clusters whose CA is not in the system trust store.
- */
-import { readFileSync } from 'node:fs';
+/** Creates a `fetch` for the requests that bypass the client library, such as those for the cluster status. */
 import { request as requestPlain } from 'node:http';
 import { Agent, request } from 'node:https';
-import { createSecureContext } from 'node:tls';
+import { createFileReader } from '../../client/src/runtime/credential-file.js';
 import { createAgentFetch, type AgentFetch } from './http-agent-fetch.js';
-import { UsageError } from '../exit-codes.js';
 
-export function fetchWithCa(file: string): AgentFetch {
-  const agent = new Agent({ keepAlive: true, ca: readCa(file) });
-  return createAgentFetch((url, options) =>
-    url.protocol === 'https:' ? request(url, { ...options, agent }) : requestPlain(url, options),
-  );
-}
-
-function readCa(file: string): string {
-  try {
-    const ca = readFileSync(file, 'utf8');
-    if (!ca.includes('BEGIN CERTIFICATE')) throw new Error('the file contains no PEM certificate');
-    createSecureContext({ ca });
-    return ca;
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new UsageError(`cannot read the CA certificate from ${file}: ${reason}`);
-  }
+/**
+ * Returns a `fetch` that trusts only the CA certificates in a file, which it reads for every request.
+ *
+ * @param file - The file. If it is undefined, the client's default file applies if it exists, and otherwise
+ *   the system trust store.
+ * @throws InvalidRequestError if the file cannot be read.
+ */
+export function fetchWithCa(file: string | undefined): AgentFetch {
+  const readCa = createFileReader('CA', file);
+  readCa();
+  const agent = new Agent({ keepAlive: true });
+  return createAgentFetch((url, options) => {
+    if (url.protocol !== 'https:') return requestPlain(url, options);
+    const ca = readCa();
+    return request(url, { ...options, agent, ...(ca === '' ? {} : { ca }) });
+  });
 }

@@ -6,17 +6,20 @@ import { Option, type Command } from 'commander';
 import { KvorumError, UnavailableError } from '../../client/src/index.js';
 import { completionCommandName } from '../commands/completion.js';
 import { UsageError } from '../exit-codes.js';
-import type { ClusterSelectionOptions } from './kubernetes/cluster-discovery.js';
+import type { ClusterSelectionOptions, SelectedCluster } from './kubernetes/cluster-selection.js';
 import { printNotice } from '../output.js';
 import type { ConnectionOptions } from './connection-options.js';
 
-interface KubeOptions extends ClusterSelectionOptions, ConnectionOptions {
+export interface KubeOptions extends ClusterSelectionOptions, ConnectionOptions {
   kube?: true;
 }
 
 const selectionOptions = ['context', 'namespace', 'cluster'] as const;
-/** Commands that skip cluster discovery. */
-const localCommands = new Set(['start', 'unquarantine', 'restore', 'completion', completionCommandName]);
+/** Commands that do not connect to worker pods, so that they also work while there are none. */
+const commandsWithoutWorkers = new Set([
+  ...['start', 'unquarantine', 'token', 'backup-keygen', 'completion', completionCommandName],
+  ...['connect', 'backup', 'restore', 'restart', 'report'],
+]);
 
 export function addKubeOptions(program: Command): void {
   const kube = new Option('--kube', 'connect to a cluster in Kubernetes; implied by `kubectl kvorum`');
@@ -31,9 +34,24 @@ export function addKubeOptions(program: Command): void {
       if (options.kube === undefined && selectionOption !== undefined) {
         throw new UsageError(`--${selectionOption} requires --kube`);
       }
-      if (options.kube === undefined || localCommands.has(command.name())) return;
-      await discoverCluster(program, options);
+      // With `--from`, the CLI reads the backup itself and writes the keys to the workers.
+      const needsWorkers = !commandsWithoutWorkers.has(command.name()) || 'from' in options;
+      if (options.kube === true && needsWorkers) await discoverCluster(program, options);
     });
+}
+
+/**
+ * Selects the cluster for a command that uses only the Kubernetes API.
+ *
+ * @throws UsageError without `--kube`.
+ */
+export async function selectKubeCluster(command: string, options: KubeOptions): Promise<SelectedCluster> {
+  if (options.kube === undefined)
+    throw new UsageError(`${command} works only on Kubernetes: run kubectl kvorum ${command}, or add --kube`);
+  const { selectCluster } = await import('./kubernetes/cluster-selection.js');
+  const cluster = await selectCluster(options, options.timeout);
+  printNotice(cluster.description);
+  return cluster;
 }
 
 /** Discovers the cluster and stores its connection details in the global options. */

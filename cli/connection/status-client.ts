@@ -14,14 +14,14 @@ import { parseJsonWithLegacyNames } from './legacy-responses.js';
 const maxRequestMs = 3_000;
 
 /**
- * Reads a status endpoint of the controller without sending `KVORUM_TOKEN`: these endpoints are public, and
+ * Reads a status endpoint of the controller without sending the token: these endpoints are public, and
  * the controller's port does not support TLS.
  */
 export function fetchControllerStatus<View>(
   urls: readonly string[],
   target: string,
   timeoutMs: number,
-  fetch: AgentFetch = directFetch,
+  fetch: AgentFetch,
 ): Promise<View> {
   return fetchStatus(urls, target, timeoutMs, (url, init) => fetch(url, { ...init, headers: {} }));
 }
@@ -31,7 +31,7 @@ export async function fetchStatus<View>(
   urls: readonly string[],
   target: string,
   timeoutMs: number,
-  fetch: AgentFetch = directFetch,
+  fetch: AgentFetch,
 ): Promise<View> {
   let failure: KvorumError | undefined;
   const deadline = performance.now() + timeoutMs;
@@ -47,14 +47,12 @@ export async function fetchStatus<View>(
 
 const noResponse = { code: 'no-response', applied: 'nothing' } as const;
 
-export const directFetch: AgentFetch = (url, init) => fetch(url, init);
-
 async function requestStatus<View>(
   fetch: AgentFetch,
   url: string,
   limitMs: number,
 ): Promise<View | KvorumError> {
-  const token = readToken();
+  const token = readToken(url);
   const headers: Record<string, string> = token === undefined ? {} : { Authorization: `Bearer ${token}` };
   let status: number;
   let view: unknown;
@@ -64,11 +62,6 @@ async function requestStatus<View>(
     status = response.status;
     view = parseIfJson(await response.text());
   } catch (cause) {
-    const { message } = ((cause as Error).cause ?? {}) as Partial<Error>;
-    if (message === 'bad port') {
-      const errorOptions = { code: 'malformed-address', applied: 'nothing', cause } as const;
-      return new InvalidRequestError(`Node.js blocks the port of ${url}`, errorOptions);
-    }
     return new UnavailableError(`No response from ${url}`, { ...noResponse, cause });
   }
   const problem = (view ?? {}) as { code?: string; detail?: string };

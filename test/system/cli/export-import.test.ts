@@ -41,6 +41,19 @@ it('`kvorum export` and `import` preserve TTLs, and report expired rows', async 
   expect((await api.fetch('/v1/kv/lock?includeTtl=true')).headers.has('Kvorum-Expires-In')).toBe(true);
 });
 
+it('`kvorum import` names the option for plain NDJSON, and `kvorum delete` removes the key again', async () => {
+  const input = '{"key":"plain","value":"1"}\n';
+  const refused = await run(['import', '-'], { input });
+  expect([refused.code, refused.stderr, api.store.rows.size]).toEqual([
+    1,
+    expect.stringContaining('--partial'),
+    0,
+  ]);
+  expect([(await run(['import', '--partial', '-'], { input })).code, api.store.rows.size]).toEqual([0, 1]);
+  expect((await run(['delete', 'plain'])).code).toBe(0);
+  expect((await run(['get', 'plain'])).code).toBe(1);
+});
+
 it('`kvorum import` reads a FIFO once, and leaves no temporary file', async () => {
   const fifo = path.join(directory, 'fifo');
   execFileSync('mkfifo', [fifo]);

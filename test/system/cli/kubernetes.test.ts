@@ -5,11 +5,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { connect } from '@kvorum/client';
-import {
-  findCluster,
-  podSelector,
-  appendClusterFlags,
-} from '../../../cli/connection/kubernetes/cluster-discovery.js';
+import { findCluster, appendClusterFlags } from '../../../cli/connection/kubernetes/cluster-discovery.js';
+import { podSelector } from '../../../cli/connection/kubernetes/cluster-selection.js';
 import { formatLabelSelector, workerSelector } from '../../../operator/kubernetes/objects/object-names.js';
 import { keyCases, runCase } from '../client/cases.js';
 import { RunningApi } from '../../integration/api/running-api.js';
