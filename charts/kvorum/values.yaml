@@ -24,8 +24,10 @@ cluster:
   storage:
     # Size of each worker's volume. It can be increased if the StorageClass allows expansion, but not decreased.
     size: 10Gi
-    # StorageClass of the volumes. Defaults to the default class. It cannot be changed later.
+    # StorageClass of new volumes. Defaults to the default class. Existing volumes keep their class.
     className: ''
+    # Whether to Retain or Delete the PVCs of workers that a scale-down has drained and removed.
+    whenScaled: Retain
   # Resource requests and limits of each worker. Keep a memory limit to protect other pods on the node.
   resources:
     requests:

@@ -27,6 +27,7 @@ import {
   type PodRestartTarget,
 } from './objects/observed-state.js';
 import type { RolloutStep } from './plans/plan-rollout.js';
+import type { UnusedPvc } from './plans/plan-unused-pvcs.js';
 import type { ScalePlan } from './plans/plan-scale.js';
 import type { VolumeExpansion } from './plans/plan-volume-expansion.js';
 import { isVolumeBoundToNode, type LostVolume } from './plans/plan-lost-volumes.js';
@@ -56,8 +57,17 @@ export interface ClusterObjectWriterOptions extends ClusterContext {
 export class ClusterObjectWriter {
   constructor(private readonly options: ClusterObjectWriterOptions) {}
 
-  async apply({ resource, name, body }: DesiredObject): Promise<ApiWriteOutcome> {
-    return this.write(serverSideApplyRequest(this.path(resource, name), body));
+  /** Creates or updates an object. `applied` is the stored object, or null if the request failed. */
+  async apply({
+    resource,
+    name,
+    body,
+  }: DesiredObject): Promise<{ outcome: ApiWriteOutcome; applied: ApiObject | null }> {
+    const response = await this.send(serverSideApplyRequest(this.path(resource, name), body));
+    const applied = response.type === 'done' ? (response.body as ApiObject) : null;
+    // The status 500 reports a misspelled field or an unreachable admission webhook, both of which last.
+    const outcome = toApiWriteOutcome(response);
+    return { outcome: hasErrorStatus(response, 500) ? { ...outcome, type: 'refused' } : outcome, applied };
   }
 
   /**
@@ -87,9 +97,34 @@ export class ClusterObjectWriter {
     }
     const { resourceVersion } = actual?.metadata ?? {};
     const body = { ...desired.body, metadata: { ...desired.body.metadata, resourceVersion } };
-    const response = await this.send(serverSideApplyRequest(this.path('statefulsets', desired.name), body));
-    const applied = response.type === 'done' ? (response.body as StatefulSet) : null;
-    return { outcome: toApiWriteOutcome(response), applied };
+    return this.apply({ ...desired, body });
+  }
+
+  /** Deletes the workers' StatefulSet. Its pods keep running, and the next StatefulSet adopts them. */
+  async deleteStatefulSetOnly(observation: ObservedState): Promise<ApiWriteOutcome> {
+    const problem = await this.recheckCluster(observation);
+    if (problem !== '') return retry(problem);
+    const { name = '', uid = '' } = observation.statefulSet?.metadata ?? {};
+    return this.deleteIf('statefulsets', name, { uid }, { propagationPolicy: 'Orphan' });
+  }
+
+  deletePod({ name, uid }: { name: string; uid: string }): Promise<ApiWriteOutcome> {
+    return this.deleteIf('pods', name, { uid });
+  }
+
+  /**
+   * Deletes a PVC unless it has changed since it was observed, as it does when it is bound. The PVC of a
+   * removed worker is deleted only if the persisted ring confirms that the worker stores no replicas.
+   */
+  async deleteUnusedPvc(unused: UnusedPvc, observation: ObservedState): Promise<ApiWriteOutcome> {
+    const { claim, uid, resourceVersion } = unused;
+    const problem =
+      (await this.recheckCluster(observation)) ||
+      (unused.type === 'drained' ? await this.recheckDrained(unused.ordinal) : '');
+    if (problem !== '') return retry(problem);
+    const outcome = await this.deleteIf('persistentvolumeclaims', claim, { uid, resourceVersion });
+    const pod = unused.type === 'unbound' ? unused.pod : null;
+    return outcome.type === 'done' && pod !== null ? this.deletePod(pod) : outcome;
   }
 
   async applyRolloutStep(step: RolloutStep, observation: ObservedState): Promise<ApiWriteOutcome> {
@@ -158,8 +193,9 @@ export class ClusterObjectWriter {
     resource: Resource,
     name: string,
     preconditions: { uid: string; resourceVersion?: string },
+    options: { propagationPolicy?: 'Orphan' } = {},
   ): Promise<ApiWriteOutcome> {
-    const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions };
+    const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions, ...options };
     return this.write({ method: 'DELETE', path: this.path(resource, name), body });
   }
 

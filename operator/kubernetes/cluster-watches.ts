@@ -17,6 +17,7 @@ import {
   commonLabels,
   clusterObjectNames,
   formatLabelSelector,
+  managedLabels,
   workerSelector,
 } from './objects/object-names.js';
 import { collectionPath, nodesPath, type Resource } from './api/resource-paths.js';
@@ -35,6 +36,10 @@ export class ClusterWatches {
   readonly claims: ListWatch<VolumeClaim>;
   /** Watch cache of the StatefulSets that serve backup volumes. `synced` does not wait for this cache. */
   readonly pvcServers: ListWatch<StatefulSet>;
+  /** Watch caches of the remaining objects that the operator applies. `synced` does not wait for them. */
+  readonly pvcServerPods: ListWatch<Pod>;
+  readonly services: ListWatch<ApiObject>;
+  readonly budgets: ListWatch<ApiObject>;
   /** Watch cache of the KvorumAccess objects. `synced` does not wait for this cache. */
   readonly accesses: ListWatch<ApiObject>;
   /** The zone of each node, by node name; null until the nodes have been listed successfully. */
@@ -54,6 +59,9 @@ export class ClusterWatches {
     this.claims = this.watch('persistentvolumeclaims', labelled);
     const servers = { labelSelector: formatLabelSelector(commonLabels(cluster, 'backups')) };
     this.pvcServers = this.watch('statefulsets', servers);
+    this.pvcServerPods = this.watch('pods', servers);
+    this.services = this.watch('services', { labelSelector: formatLabelSelector(managedLabels(cluster)) });
+    this.budgets = this.watch('poddisruptionbudgets', named(clusterObjectNames(cluster).workers));
     this.accesses = this.watch('kvorumaccesses', {});
   }
 
@@ -63,7 +71,8 @@ export class ClusterWatches {
   }
 
   private get all() {
-    return [this.clusters, this.statefulSets, this.pods, this.claims, this.pvcServers, this.accesses];
+    const supporting = [this.pvcServers, this.pvcServerPods, this.services, this.budgets];
+    return [this.clusters, this.statefulSets, this.pods, this.claims, this.accesses, ...supporting];
   }
 
   start(): void {

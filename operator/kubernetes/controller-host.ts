@@ -66,6 +66,8 @@ interface RunningController {
 const settleMs = 5_000;
 
 export class ControllerHost {
+  /** Why the API server rejected the last write of the ring configuration; '' if it did not. */
+  ringProblem = '';
   private running: RunningController | null = null;
   private count = 0;
   /** The current `spec.acceptDataLoss` of the KvorumCluster. */
@@ -124,6 +126,7 @@ export class ControllerHost {
     const { running } = this;
     if (running === null) return;
     this.running = null;
+    this.ringProblem = '';
     running.cancelTick();
     running.controller.stop();
     running.connections.close();
@@ -228,6 +231,7 @@ export class ControllerHost {
       labels: operatorLabels(cluster.name),
       annotations: secureDefaultsAnnotations,
       owner: ownerReference(cluster),
+      written: (problem) => (this.ringProblem = problem),
       // The controller's own timeout is shorter but grows after timeouts. This caps how long a request stays
       // open.
       timeoutMs: 4 * limits.ringUpdateTimeoutMs,

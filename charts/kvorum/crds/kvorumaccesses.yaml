@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumaccesses.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '3'
-    kvorum.dev/schema-digest: 9d8eebc1cbf715ee
+    kvorum.dev/schema-revision: '4'
+    kvorum.dev/schema-digest: 8a68829e438a87d4
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -44,7 +44,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumAccess, schema revision 3
+          title: KvorumAccess, schema revision 4
           type: object
           description: Grants permissions in a KvorumCluster of the same namespace. Permissions are additive; there are no deny
             rules.
@@ -225,3 +225,11 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - type
+              default:
+                conditions:
+                  - type: Ready
+                    status: Unknown
+                    reason: Pending
+                    message: No operator has processed this object. Check that spec.cluster names a running KvorumCluster in the same
+                      namespace.
+                    lastTransitionTime: '1970-01-01T00:00:00Z'

@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumbackups.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '3'
-    kvorum.dev/schema-digest: 07981f75bfa270e6
+    kvorum.dev/schema-revision: '4'
+    kvorum.dev/schema-digest: daec151bb8f40d97
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -47,7 +47,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumBackup, schema revision 3
+          title: KvorumBackup, schema revision 4
           type: object
           description: A backup of a KvorumCluster. Deleting this object leaves the backup to the retention policy.
           required:
@@ -169,3 +169,6 @@ spec:
                 endedAt:
                   type: string
                   description: 'Deprecated: use completedAt.'
+              default:
+                message: No operator has processed this object. Check that spec.cluster names a running KvorumCluster in the same
+                  namespace.

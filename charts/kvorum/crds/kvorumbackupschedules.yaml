@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumbackupschedules.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '3'
-    kvorum.dev/schema-digest: 383fdf0590ee0f71
+    kvorum.dev/schema-revision: '4'
+    kvorum.dev/schema-digest: 60caf825298b8231
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -44,7 +44,7 @@ spec:
           jsonPath: .status.message
       schema:
         openAPIV3Schema:
-          title: KvorumBackupSchedule, schema revision 3
+          title: KvorumBackupSchedule, schema revision 4
           type: object
           description: Creates KvorumBackup objects on a schedule, and deletes expired backups.
           required:
@@ -229,13 +229,16 @@ spec:
                   description: The scheduled time of the next backup.
                 message:
                   type: string
-                  description: Why the schedule is invalid; empty if it is valid.
+                  description: Why the schedule is invalid, or why its test restore cannot start.
                 lastTestTime:
                   type: string
                   description: When the last test restore succeeded or failed.
                 lastSuccessfulTestTime:
                   type: string
                   description: When a test restore last succeeded.
+                lastTestDigest:
+                  type: string
+                  description: Identifies the settings with which the last test restore ran.
                 testMessage:
                   type: string
                   description: The result of the last test restore.
@@ -251,3 +254,6 @@ spec:
                 testedTime:
                   type: string
                   description: 'Deprecated: use lastSuccessfulTestTime.'
+              default:
+                message: No operator has processed this object. Check that spec.cluster names a running KvorumCluster in the same
+                  namespace.

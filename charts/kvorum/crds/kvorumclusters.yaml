@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '6'
-    kvorum.dev/schema-digest: cd2e952ecf2d9efe
+    kvorum.dev/schema-revision: '7'
+    kvorum.dev/schema-digest: 3d21f720de1438fa
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -61,7 +61,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 6
+          title: KvorumCluster, schema revision 7
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -154,11 +154,15 @@ spec:
                       pattern: ^[0-9]+(\.[0-9]+)?([kMGTPE]|[KMGTPE]i)?$
                     className:
                       type: string
-                      description: StorageClass of the volumes. Defaults to the default class.
+                      description: StorageClass of new volumes. Defaults to the default class. Existing volumes keep their class.
                       maxLength: 253
-                  x-kubernetes-validations:
-                    - rule: "(has(self.className) ? self.className : '') == (has(oldSelf.className) ? oldSelf.className : '')"
-                      message: storage.className cannot be changed, because existing volumes cannot move to another class
+                    whenScaled:
+                      type: string
+                      description: 'What happens to the PVCs of workers that a scale-down removes. Retain (default): they are kept. Delete:
+                        they are deleted once all partitions are fully replicated on the remaining workers.'
+                      enum:
+                        - Retain
+                        - Delete
                 resources:
                   type: object
                   description: Resource requests and limits of the worker containers.
@@ -740,6 +744,8 @@ spec:
                       type: boolean
                     revision6:
                       type: boolean
+                    revision7:
+                      type: boolean
                 observedGeneration:
                   type: integer
                   description: The metadata.generation that this status reflects.
@@ -873,9 +879,12 @@ spec:
                   x-kubernetes-list-map-keys:
                     - type
               default:
+                message: No operator has processed this cluster. Each KvorumCluster needs its own Helm release; if it has one, check the
+                  Deployment of its operator.
                 conditions:
                   - type: Ready
                     status: Unknown
                     reason: Pending
-                    message: Waiting for the operator
+                    message: No operator has processed this cluster. Each KvorumCluster needs its own Helm release; if it has one, check the
+                      Deployment of its operator.
                     lastTransitionTime: '1970-01-01T00:00:00Z'

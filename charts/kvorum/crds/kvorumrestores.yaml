@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumrestores.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '3'
-    kvorum.dev/schema-digest: 7d251863a0f36637
+    kvorum.dev/schema-revision: '4'
+    kvorum.dev/schema-digest: 69db2f45f779647e
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -44,7 +44,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumRestore, schema revision 3
+          title: KvorumRestore, schema revision 4
           type: object
           description: Restores keys from a backup into a running KvorumCluster.
           required:
@@ -246,3 +246,6 @@ spec:
                   description: 'Deprecated: use ownerMissing.'
                   format: int64
                   minimum: 0
+              default:
+                message: No operator has processed this object. Check that spec.cluster names a running KvorumCluster in the same
+                  namespace.

@@ -24,6 +24,9 @@ spec:
     {{- with .Values.cluster.storage.className }}
     className: {{ . }}
     {{- end }}
+    {{- if eq (.Values.cluster.storage.whenScaled | default "Retain") "Delete" }}
+    whenScaled: Delete
+    {{- end }}
   {{- with .Values.cluster.resources }}
   resources:
     {{- toYaml . | nindent 4 }}

@@ -29,9 +29,10 @@ rules:
   - apiGroups: [kvorum.dev]
     resources: [kvorumbackupschedules, kvorumrestores]
     verbs: [get, list, watch]
+  # A StatefulSet is deleted, without its pods, only to replace its immutable volume claim template.
   - apiGroups: [apps]
     resources: [statefulsets]
-    verbs: [get, list, watch, create, patch]
+    verbs: [get, list, watch, create, patch, delete]
   # Test restores of backups.
   - apiGroups: [batch]
     resources: [jobs]
@@ -39,6 +40,10 @@ rules:
   - apiGroups: ['']
     resources: [pods]
     verbs: [get, list, watch, delete]
+  # Only for dry runs, which reveal why a quota or an admission policy rejects a pod or a PVC.
+  - apiGroups: ['']
+    resources: [pods, persistentvolumeclaims]
+    verbs: [create]
   # The UID of the namespace distinguishes this cluster from its clones.
   - apiGroups: ['']
     resources: [namespaces]
@@ -50,7 +55,7 @@ rules:
     verbs: [patch]
   - apiGroups: ['']
     resources: [services]
-    verbs: [get, create, patch]
+    verbs: [get, list, watch, create, patch]
   # The ring, the record of the spec, and the CA certificate.
   - apiGroups: ['']
     resources: [configmaps]
@@ -81,13 +86,13 @@ rules:
     resources: [certificates]
     verbs: [get, create, patch]
   {{- end }}
-  # To expand and label PVCs. A PVC is deleted only if its volume was lost with a deleted node.
+  # To expand and label PVCs. docs/internals/data-deletion.md lists the cases in which one is deleted.
   - apiGroups: ['']
     resources: [persistentvolumeclaims]
     verbs: [get, list, watch, patch, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
-    verbs: [get, create, patch]
+    verbs: [get, list, watch, create, patch]
   # Leader election.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

@@ -34,7 +34,7 @@ import {
   expiredBackupObjects,
 } from './plan-backups.js';
 import type { TestRestoreReconciler } from './test-restore-reconciler.js';
-import { hasErrorStatus } from '../api/api-transport.js';
+import { describeApiFailure, hasErrorStatus } from '../api/api-transport.js';
 import { compareByCreationTime } from '../api/api-objects.js';
 
 export interface BackupReconcilerOptions extends ReconcileLoopOptions {
@@ -45,10 +45,11 @@ export interface BackupReconcilerOptions extends ReconcileLoopOptions {
   stats: BackupStats;
   emit: ClusterEventSink;
   /** Reconciler for test restores; null disables them. */
-  tests: Pick<TestRestoreReconciler, 'reconcileOnce'> | null;
+  tests: Pick<TestRestoreReconciler, 'reconcileOnce' | 'problemOf'> | null;
 }
 
-const retryMs = 60_000;
+const retryMs = 10_000;
+const queued = 'Waiting for another backup to finish.';
 const noTarget = 'The KvorumCluster has no backup target: set spec.backup.target.';
 const interrupted = 'The backup was interrupted by an operator restart or failover.';
 
@@ -61,12 +62,12 @@ export class BackupReconciler {
    */
   private listedState = '';
   /**
-   * The `BackupRunner` that is currently listing the backups, or null if no listing is in progress. The
-   * runner is stored instead of a flag because it can be replaced when the controller restarts. The old
-   * runner then never responds, so the listing must be repeated with the new one.
+   * The last listing that was started, and the time before which it is not repeated. A change of the target
+   * starts another one immediately. So does a new runner, because the old one never responds after the
+   * controller has restarted.
    */
-  private listingRunner: BackupRunner | null = null;
-  private retryAt = -Infinity;
+  private listing: { runner: BackupRunner; state: string; retryAt: number } | null = null;
+  private listingError = '';
   /** UIDs of backups whose final event was emitted. Prevents duplicates while the watch cache lags. */
   private readonly notified = new Set<string>();
 
@@ -92,8 +93,12 @@ export class BackupReconciler {
     const own = found.filter((backup) => backup.cluster === cluster);
     for (const uid of this.notified) if (!own.some((backup) => backup.uid === uid)) this.notified.delete(uid);
     for (const backup of own) await this.updateProgress(backup, runner);
-    const pending = nextPendingBackup(own);
-    if (pending !== null && runner.current === null) await this.startBackup(pending, runner);
+    const pending = runner.current === null ? nextPendingBackup(own) : null;
+    if (pending !== null) await this.startBackup(pending, runner);
+    for (const backup of own) {
+      const isQueued = backup.status.phase === undefined && backup !== pending;
+      if (isQueued) await this.writeStatus(backup, { phase: 'Pending', message: queued });
+    }
     const all = this.loop.all('kvorumbackupschedules').map(parseSchedule);
     const schedules = all.filter((schedule) => schedule.cluster === cluster);
     for (const schedule of schedules) await this.reconcileSchedule(schedule);
@@ -162,10 +167,15 @@ export class BackupReconciler {
         const body = { apiVersion: kvorumApiVersion, kind: 'KvorumBackup', metadata, spec };
         const created = await saveObject(this.options, 'kvorumbackups', body);
         // A 409 means that the object already exists, which counts as success.
-        if (created.type !== 'done' && !hasErrorStatus(created, 409)) return;
+        if (created.type !== 'done' && !hasErrorStatus(created, 409)) {
+          const message = `Cannot create the KvorumBackup: ${describeApiFailure(created)}`;
+          if (created.type === 'refused') await this.writeSchedule(schedule, { nextMs: due, message });
+          return;
+        }
       }
       const nextMs = nextScheduledTime(cron, timeZone, wall);
-      await this.writeSchedule(schedule, { lastMs: due ?? undefined, nextMs, message: '' });
+      const message = this.options.tests?.problemOf(schedule) ?? '';
+      await this.writeSchedule(schedule, { lastMs: due ?? undefined, nextMs, message });
     } catch (error) {
       await this.writeSchedule(schedule, { nextMs: null, message: `schedule: ${(error as Error).message}` });
     }
@@ -194,18 +204,20 @@ export class BackupReconciler {
     const successful = own.filter(({ status }) => status.phase === 'Completed');
 
     const state = JSON.stringify([target, successful.sort(compareByCreationTime).at(-1)?.uid]);
+    if (this.listedState !== state) this.listedState = '';
     if (target === null || this.listedState === state) return;
-    if (this.listingRunner === runner || timers.now() < this.retryAt) return;
-    this.listingRunner = runner;
+    const { listing: last } = this;
+    if (last?.runner === runner && last.state === state && timers.now() < last.retryAt) return;
+    const listing = { runner, state, retryAt: Infinity };
+    this.listing = listing;
     const policy = successful.length === 0 ? null : retentionPolicy(schedules, own, timers.wall());
     runner.list(target, policy, ({ expired, reason }) => {
-      this.listingRunner = null;
-      this.listedState = reason === '' ? state : '';
-      if (reason !== '') {
-        this.retryAt = timers.now() + retryMs;
-        warn('cannot list the backups', { reason });
-      }
       for (const { name } of expiredBackupObjects(own, expired)) void this.remove(name);
+      if (this.listing !== listing) return;
+      listing.retryAt = reason === '' ? -Infinity : timers.now() + retryMs;
+      this.listedState = reason === '' ? state : '';
+      if (reason !== '' && reason !== this.listingError) warn('cannot list the backups', { reason });
+      this.listingError = reason;
     });
   }
 

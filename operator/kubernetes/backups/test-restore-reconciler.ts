@@ -5,7 +5,15 @@
  */
 import type { ClusterEventSink } from '../../events/event-batcher.js';
 import type { BackupStats } from '../../metrics/backup-stats.js';
-import { apiListItems, type ApiList, type Condition } from '../api/api-objects.js';
+import {
+  apiListItems,
+  isTerminating,
+  nameOf,
+  uidOf,
+  type ApiList,
+  type Condition,
+  type Pod,
+} from '../api/api-objects.js';
 import {
   describeApiFailure,
   hasErrorStatus,
@@ -15,6 +23,9 @@ import {
 import { collectionPath, objectPath, type Resource } from '../api/resource-paths.js';
 import { patchStatus, getObject, saveObject } from '../object-requests.js';
 import type { KvorumCluster } from '../objects/cluster-spec.js';
+import { digestOf, withDigest } from '../objects/object-digest.js';
+import { podFailureReason, toStatusLine } from '../objects/pod-failure-reason.js';
+import { explainPendingPod, explainRejection, podFromTemplate } from '../pod-diagnosis.js';
 import type { KvorumBackup, KvorumBackupSchedule } from './backup-objects.js';
 import {
   testedBackupAnnotation,
@@ -38,7 +49,7 @@ export interface TestRestoreReconcilerOptions extends ApiContext {
 const pollMs = 10_000;
 /**
  * Delay before a failed test restore is retried, in milliseconds. If the schedule's regular test interval is
- * shorter, that interval is used instead.
+ * shorter, that interval is used instead. A test is retried immediately if its settings have changed.
  */
 const retryMs = 86_400_000;
 const missingReport: TestRestoreReport = {
@@ -49,10 +60,12 @@ const missingReport: TestRestoreReport = {
 export class TestRestoreReconciler {
   private polledAt = -Infinity;
   /**
-   * Time of the last test restore attempt, by schedule name. It prevents a duplicate test while the watch
+   * The last test restore attempt, by schedule name. It prevents a duplicate test while the watch
    * cache still shows the old status.
    */
-  private readonly attemptedAtMs = new Map<string, number>();
+  private readonly attempts = new Map<string, { atMs: number; digest: string }>();
+  /** Why the test restore cannot start, by schedule name. */
+  private problems = new Map<string, string>();
 
   constructor(private readonly options: TestRestoreReconcilerOptions) {}
 
@@ -71,12 +84,55 @@ export class TestRestoreReconciler {
     this.updateStats(testing);
     if (timers.now() - this.polledAt < pollMs) return;
     this.polledAt = timers.now();
+    const problems = new Map<string, string>();
     for (const { schedule, everyMs } of testing) {
-      const job = await this.getJob(schedule);
-      if (job === 'unknown') continue;
-      if (job !== null && isJobFinished(job)) await this.recordResult(schedule, backups, job);
-      else if (job === null && this.isDue(schedule, everyMs)) await this.startJob(schedule, backups);
+      const problem = await this.reconcileSchedule(schedule, everyMs, backups);
+      if (problem === '') continue;
+      const message = `The test restore cannot start: ${problem}`;
+      if (this.problemOf(schedule) === '') this.options.emit('Warning', 'TestRestoreBlocked', message);
+      problems.set(schedule.name, message);
     }
+    this.problems = problems;
+  }
+
+  /** Returns why the schedule's test restore cannot start, or '' if nothing is known to prevent it. */
+  problemOf({ name }: KvorumBackupSchedule): string {
+    return this.problems.get(name) ?? '';
+  }
+
+  /** Advances the test restore of one schedule. Returns why it cannot start, or ''. */
+  private async reconcileSchedule(
+    schedule: KvorumBackupSchedule,
+    everyMs: number,
+    backups: readonly KvorumBackup[],
+  ): Promise<string> {
+    const job = await this.getJob(schedule);
+    if (job === 'unknown') return '';
+    const latest = latestSuccessful(backups);
+    const desired = latest === undefined ? null : this.desiredJob(schedule, latest);
+    if (job === null) {
+      const isDue = desired !== null && this.isDue(schedule, everyMs, digestOf(desired));
+      return isDue ? this.startJob(desired, latest?.name ?? '') : '';
+    }
+    const pods = await this.listPods(job);
+    if (pods === null) return '';
+    if (isJobFinished(job)) await this.recordResult(schedule, backups, job, pods);
+    else if (pods.some(({ status }) => status?.phase === 'Running' || status?.phase === 'Succeeded'))
+      return '';
+    // The pod template of a Job is immutable, so corrected settings need a new Job.
+    else if (desired !== null && digestOf(desired) !== digestOf(job)) await this.deleteJob(job);
+    else return this.explainStall(job, pods);
+    return '';
+  }
+
+  /** Returns why a Job has no running pod, or '' if one may still start. */
+  private async explainStall(job: Job, pods: readonly Pod[]): Promise<string> {
+    const { options } = this;
+    const pod = pods.find((one) => one.status?.phase === 'Pending' && !isTerminating(one));
+    if (pod !== undefined)
+      return podFailureReason(pod, options.timers.wall(), await explainPendingPod(options, pod));
+    const owner = { ...job, apiVersion: 'batch/v1', kind: 'Job' };
+    return explainRejection(options, 'pods', podFromTemplate(owner, job.spec?.template, nameOf(job)));
   }
 
   /**
@@ -92,9 +148,12 @@ export class TestRestoreReconciler {
     this.options.stats.setTestSchedule(first ?? { everyMs: 0, lastMs: 0, sinceMs: 0 });
   }
 
-  private isDue({ name, status }: KvorumBackupSchedule, everyMs: number): boolean {
-    const attemptedAtMs = Math.max(this.attemptedAtMs.get(name) ?? 0, parseTime(status.lastTestTime));
+  private isDue({ name, status }: KvorumBackupSchedule, everyMs: number, digest: string): boolean {
+    const attempt = this.attempts.get(name);
+    const attemptedAtMs = Math.max(attempt?.atMs ?? 0, parseTime(status.lastTestTime));
     const hasFailed = attemptedAtMs > parseTime(status.lastSuccessfulTestTime);
+    const isCorrected = ![attempt?.digest, status.lastTestDigest ?? digest].includes(digest);
+    if (hasFailed && isCorrected) return true;
     const pauseMs = hasFailed ? Math.min(retryMs, everyMs) : everyMs;
     return this.options.timers.wall() >= attemptedAtMs + pauseMs;
   }
@@ -105,31 +164,55 @@ export class TestRestoreReconciler {
     return hasErrorStatus(response, 404) ? null : 'unknown';
   }
 
-  private async startJob(schedule: KvorumBackupSchedule, backups: readonly KvorumBackup[]): Promise<void> {
-    const { emit, warn } = this.options;
+  /** Returns the Job that tests `backup`, or null if the cluster has no backup target. */
+  private desiredJob(schedule: KvorumBackupSchedule, backup: KvorumBackup): Job | null {
     const cluster = this.options.cluster();
     const target = cluster?.spec.backup.target ?? null;
-    const latest = latestSuccessful(backups);
-    if (cluster === null || target === null || latest === undefined) return;
+    if (cluster === null || target === null) return null;
     const { decryptionSecret } = schedule;
-    const tested = { name: jobName(schedule), backup: latest.status.id ?? '', target, decryptionSecret };
-    const response = await saveObject(this.options, 'jobs', testRestoreJob(cluster, tested));
-    if (response.type === 'done')
-      emit('Normal', 'TestRestoreStarted', `Started a test restore of ${latest.name}`);
-    else warn('cannot create the test restore Job', { reason: describeApiFailure(response) });
+    const tested = { name: jobName(schedule), backup: backup.status.id ?? '', target, decryptionSecret };
+    const job = testRestoreJob(cluster, tested);
+    // The digest covers only the spec, so that a new backup does not count as a change of the settings.
+    const { metadata } = withDigest<Job>({ spec: job.spec });
+    const annotations = { ...job.metadata?.annotations, ...metadata?.annotations };
+    return { ...job, metadata: { ...job.metadata, annotations } };
+  }
+
+  /** Creates the Job. Returns why that failed, or ''. */
+  private async startJob(job: Job, backup: string): Promise<string> {
+    const { emit, warn } = this.options;
+    const response = await saveObject(this.options, 'jobs', job);
+    if (response.type === 'done') {
+      emit('Normal', 'TestRestoreStarted', `Started a test restore of ${backup}`);
+      return '';
+    }
+    const reason = toStatusLine(describeApiFailure(response));
+    warn('cannot create the test restore Job', { reason });
+    return `its Job cannot be created: ${reason}`;
+  }
+
+  /** Returns the pods of a Job, or null if they cannot be listed. */
+  private async listPods(job: Job): Promise<Pod[] | null> {
+    const { transport, namespace } = this.options;
+    const query = { labelSelector: `job-name=${nameOf(job)}` };
+    const found = await transport.request({ method: 'GET', path: collectionPath('pods', namespace), query });
+    return found.type === 'done' ? apiListItems(found.body as ApiList) : null;
+  }
+
+  private async deleteJob(job: Job): Promise<void> {
+    const { transport, namespace } = this.options;
+    const body = { propagationPolicy: 'Background', preconditions: { uid: uidOf(job) } };
+    await transport.request({ method: 'DELETE', path: objectPath('jobs', namespace, nameOf(job)), body });
   }
 
   private async recordResult(
     schedule: KvorumBackupSchedule,
     backups: readonly KvorumBackup[],
     job: Job,
+    pods: readonly Pod[],
   ): Promise<void> {
-    const { transport, namespace, timers, emit } = this.options;
-    const name = jobName(schedule);
-    const query = { labelSelector: `job-name=${name}` };
-    const found = await transport.request({ method: 'GET', path: collectionPath('pods', namespace), query });
-    if (found.type !== 'done') return;
-    const report = findTestRestoreReport(apiListItems(found.body as ApiList)) ?? missingReport;
+    const { timers, emit } = this.options;
+    const report = findTestRestoreReport(pods) ?? missingReport;
     const id = report.backup === '' ? job.metadata?.annotations?.[testedBackupAnnotation] : report.backup;
     const backup = backups.find(({ status }) => id !== undefined && status.id === id);
     const isSuccess = report.reason === '';
@@ -139,14 +222,13 @@ export class TestRestoreReconciler {
     const text = isSuccess ? summary : report.reason;
     if (backup !== undefined && !(await this.setCondition(backup, isSuccess, text, wallMs))) return;
     const success = isSuccess ? { lastSuccessfulTestTime: now } : {};
-    const result = { lastTestTime: now, testMessage: text, ...success };
+    const result = { lastTestTime: now, lastTestDigest: digestOf(job), testMessage: text, ...success };
     if (!(await this.patch('kvorumbackupschedules', schedule.name, result))) return;
-    this.attemptedAtMs.set(schedule.name, wallMs);
+    this.attempts.set(schedule.name, { atMs: wallMs, digest: digestOf(job) });
     const message = `${backup?.name ?? id ?? 'a backup'}: ${text}`;
     if (isSuccess) emit('Normal', 'TestRestored', message);
     else emit('Warning', 'TestRestoreFailed', message);
-    const path = objectPath('jobs', namespace, name);
-    await transport.request({ method: 'DELETE', path, body: { propagationPolicy: 'Background' } });
+    await this.deleteJob(job);
   }
 
   private setCondition(

@@ -94,7 +94,11 @@ function resolveSpec(parsed: ParsedFields<ClusterSpecFields>, defaultImage: stri
     image: fields.image ?? defaultImage ?? '',
     imagePullPolicy: fields.imagePullPolicy,
     imagePullSecrets: fields.imagePullSecrets ?? [],
-    storage: { size: String(storage.size), className: storage.className ?? '' },
+    storage: {
+      size: String(storage.size),
+      className: storage.className ?? '',
+      whenScaled: storage.whenScaled ?? 'Retain',
+    },
     resources: (fields.resources ?? {}) as Json<V1ResourceRequirements>,
     heartbeatIntervalMs: heartbeat.intervalMs,
     heartbeatTimeoutMs: heartbeat.timeoutMs,

@@ -45,8 +45,8 @@ export const emptyLastCompleteSpec: LastCompleteSpec = {
  * from the operator's saved copy of the spec if an outdated CRD may have removed them.
  */
 const neverRetained = new Set([
-  // This field authorizes an unsafe operation.
-  'acceptDataLoss',
+  // These fields authorize the loss or deletion of data.
+  ...['acceptDataLoss', 'storage.whenScaled'],
   // Every released CRD defines these, so only a user can have removed them.
   ...['replicationFactor', 'image', 'imagePullSecrets', 'storage.className'],
   ...['resources', 'resources.requests', 'resources.limits'],

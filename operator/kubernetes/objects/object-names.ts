@@ -75,6 +75,12 @@ export function workerPvcName(names: ObjectNames, ordinal: number): string {
   return `${dataVolumeName}-${workerName(names, ordinal)}`;
 }
 
+/** Returns the worker ordinal in a PVC's name, or null if the PVC is not that of a worker of this cluster. */
+export function parsePvcOrdinal(names: ObjectNames, claim: string): number | null {
+  const prefix = `${dataVolumeName}-`;
+  return claim.startsWith(prefix) ? parsePodOrdinal(names, claim.slice(prefix.length)) : null;
+}
+
 /** Returns the worker labels that selectors use. They must never change. */
 export function workerSelector(cluster: string): Record<string, string> {
   return {
@@ -93,6 +99,12 @@ export function commonLabels(cluster: string, component: Component): Record<stri
     'app.kubernetes.io/part-of': 'kvorum',
     'app.kubernetes.io/managed-by': 'kvorum-operator',
   };
+}
+
+/** Returns the labels that all objects of a cluster's operator share, whatever their component. */
+export function managedLabels(cluster: string): Record<string, string> {
+  const { 'app.kubernetes.io/component': _component, ...labels } = commonLabels(cluster, 'operator');
+  return labels;
 }
 
 /** Formats labels as a `labelSelector` query parameter. */

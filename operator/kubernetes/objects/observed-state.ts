@@ -16,15 +16,19 @@ import {
   nameOf,
   uidOf,
   findPodCondition,
+  type ApiObject,
   type Pod,
   type StatefulSet,
   type VolumeClaim,
 } from '../api/api-objects.js';
 import type { KvorumCluster } from './cluster-spec.js';
+import type { DesiredObject } from './desired-objects.js';
+import { creationKey, podFailureReason, type Findings } from './pod-failure-reason.js';
 import {
   clusterObjectNames,
   parsePodOrdinal,
   workerName,
+  workerPvcName,
   maxWorkerCount,
   type ObjectNames,
 } from './object-names.js';
@@ -61,6 +65,12 @@ export interface ObservedState {
   claims: readonly VolumeClaim[];
   /** StatefulSets whose pods serve backup volumes. */
   pvcServers: readonly StatefulSet[];
+  pvcServerPods: readonly Pod[];
+  /** The Services that the operator has created; null if they cannot be listed. */
+  services: readonly ApiObject[] | null;
+  /** The PodDisruptionBudgets that the operator has created; null if they cannot be listed. */
+  budgets: readonly ApiObject[] | null;
+  findings: Findings;
   /** Zone label of each node; null if nodes cannot be read. */
   zones: ReadonlyMap<string, string> | null;
   /** The state of the cluster's controller; null if this operator is not running it. */
@@ -72,6 +82,16 @@ export interface ObservedState {
   certificateProblem: string;
   /** The current time, in milliseconds since the Unix epoch. */
   wallMs: number;
+}
+
+/** Returns the observed state of a desired object: null if it does not exist, or undefined if that is unknown. */
+export function findObserved(
+  { services, budgets, statefulSet, pvcServers }: ObservedState,
+  { resource, name }: DesiredObject,
+): ApiObject | null | undefined {
+  const sets = statefulSet === null ? pvcServers : [statefulSet, ...pvcServers];
+  const objects = resource === 'statefulsets' ? sets : resource === 'services' ? services : budgets;
+  return objects === null ? undefined : (objects.find((object) => nameOf(object) === name) ?? null);
 }
 
 /**
@@ -100,6 +120,9 @@ export interface ObservedWorker {
   id: WorkerId;
   pod: Pod | null;
   uid: string;
+  claim: VolumeClaim | null;
+  /** Why the pod is broken or cannot be created; '' if it is ready or may still become ready. */
+  failure: string;
   /** Whether the pod exists, is ready and is not terminating. */
   podReady: boolean;
   /** Whether the operator, and not the kubelet, marked the pod as not ready. */
@@ -137,37 +160,38 @@ export interface ObservedCluster {
 
 /** Combines the observed pods, StatefulSet and controller state into one entry per worker. */
 export function observeCluster(observation: ObservedState): ObservedCluster {
-  const { cluster, statefulSet, pods, controller } = observation;
+  const { cluster, statefulSet, pods, claims, controller, findings, wallMs } = observation;
   const names = clusterObjectNames(cluster.name);
   const currentReplicas = Math.min(statefulSet?.spec?.replicas ?? 0, maxWorkerCount);
   const holders = replicaHostOrdinals(names, controller?.ring ?? null);
-  const status = statefulSet?.status;
-  const generation = statefulSet?.metadata?.generation ?? 0;
-  const revision = status?.updateRevision ?? '';
-  const revisionKnown = revision !== '' && (status?.observedGeneration ?? 0) >= generation;
+  const revision = statefulSet === null ? null : latestRevision(statefulSet);
   const count = Math.max(currentReplicas, ...[...holders].map((ordinal) => ordinal + 1));
   const podOf = new Map(pods.map((pod) => [nameOf(pod), pod]));
+  const claimOf = new Map(claims.map((claim) => [nameOf(claim), claim]));
   const statusOf = new Map(controller?.status.workers.map((worker) => [worker.id, worker]) ?? []);
   const workers = Array.from({ length: count }, (_, ordinal): ObservedWorker => {
     const id = workerName(names, ordinal);
     const pod = podOf.get(id) ?? null;
     const terminating = pod !== null && isTerminating(pod);
+    const finding = findings.get(pod === null ? creationKey(statefulSet ?? {}, id) : uidOf(pod)) ?? '';
     return {
       ordinal,
       id,
       pod,
       uid: pod === null ? '' : uidOf(pod),
+      claim: claimOf.get(workerPvcName(names, ordinal)) ?? null,
+      failure: pod === null ? finding : podFailureReason(pod, wallMs, finding),
       podReady: pod !== null && !terminating && isPodReady(pod),
       markedNotReady: pod !== null && findPodCondition(pod, 'Ready')?.reason === markedNotReadyReason,
       terminating,
-      outdated: pod === null || !revisionKnown ? null : revisionOf(pod) !== revision,
+      outdated: pod === null || revision === null ? null : revisionOf(pod) !== revision,
       worker: statusOf.get(id) ?? null,
       hasReplicas: holders.has(ordinal),
     };
   });
   const counts = controller?.status.partitions;
   const fullyReplicated = counts !== undefined && counts.total > 0 && counts.fullyReplicated === counts.total;
-  return { names, workers, currentReplicas, revisionKnown, fullyReplicated };
+  return { names, workers, currentReplicas, revisionKnown: revision !== null, fullyReplicated };
 }
 
 /**
@@ -182,7 +206,14 @@ export function reportedPartitionCounts(controller: ObservedController | null): 
   return { ...counts, fullyReplicated, underReplicated, settling: 0 };
 }
 
-function revisionOf(pod: Pod): string {
+/** Returns the revision of a StatefulSet's pod template, or null until its controller has processed it. */
+export function latestRevision({ metadata, status }: StatefulSet): string | null {
+  const { updateRevision = '', observedGeneration = 0 } = status ?? {};
+  return updateRevision !== '' && observedGeneration >= (metadata?.generation ?? 0) ? updateRevision : null;
+}
+
+/** Returns the revision of the StatefulSet template from which a pod was created. */
+export function revisionOf(pod: Pod): string {
   return pod.metadata?.labels?.['controller-revision-hash'] ?? '';
 }
 

@@ -1,22 +1,52 @@
 /** Diagnoses why a pod is not ready, based on its Kubernetes status. */
-import { findPodCondition, type ContainerStatus, type Pod } from '../api/api-objects.js';
-import type { ObservedWorker } from './observed-state.js';
+import {
+  findPodCondition,
+  isPodReady,
+  uidOf,
+  type ApiObject,
+  type ContainerStatus,
+  type Pod,
+} from '../api/api-objects.js';
+
+/**
+ * Causes of failures that no object's status contains, such as the reason why a pod cannot be created. The
+ * keys are pod UIDs, or come from {@link creationKey} and {@link secretKey}. `workload-inspector.ts` collects
+ * the values.
+ */
+export type Findings = ReadonlyMap<string, string>;
+
+/** Returns the key of the finding about a pod that the current spec of `owner` cannot create. */
+export function creationKey(owner: ApiObject, pod: string): string {
+  return `${uidOf(owner)}/${owner.metadata?.generation ?? 0}/${pod}`;
+}
+
+/** Returns the key of the finding about a missing Secret. */
+export function secretKey(name: string): string {
+  return `secret/${name}`;
+}
 
 /** Container waiting reasons that are part of a normal startup. */
 const startupReasons = new Set(['ContainerCreating', 'PodInitializing']);
-/** How long a worker pod may stay not ready before the operator reports it as failing, in milliseconds. */
+/** How long a pod may stay not ready before the operator reports it as failing, in milliseconds. */
 const graceMs = 120_000;
+/** How long after its last exit a restarted container still counts as crashing, in milliseconds. */
+const crashMs = 30_000;
+const maxMessageLength = 500;
 
-/** Returns why a worker's pod is broken, or '' if it is ready or may still become ready. */
-export function podFailureReason({ pod, podReady }: ObservedWorker, wallMs: number): string {
-  if (pod === null || podReady) return '';
-  for (const status of pod.status?.containerStatuses ?? []) {
-    const reason = containerFailure(status);
-    if (reason !== '') return reason;
-  }
-  const scheduled = findPodCondition(pod, 'PodScheduled');
-  if (scheduled?.status === 'False')
-    return `it cannot be scheduled: ${scheduled.message ?? scheduled.reason ?? ''}`;
+/**
+ * Returns why a pod is broken, or '' if it is ready or may still become ready.
+ *
+ * @param finding - The cause that the Events of the pod or its PVCs report, if any.
+ */
+export function podFailureReason(pod: Pod, wallMs: number, finding = ''): string {
+  if (isPodReady(pod)) return '';
+  const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
+  const reasons = [
+    pod.status?.phase === 'Pending' ? finding : '',
+    ...[...initContainerStatuses, ...containerStatuses].map((status) => containerFailure(status, wallMs)),
+    schedulingFailure(pod),
+  ].filter((reason) => reason !== '');
+  if (reasons.length > 0) return reasons.join('; ');
   const ms = unreadyMs(pod, wallMs);
   return ms >= graceMs ? `it has not been ready for ${Math.round(ms / 1_000)} s` : '';
 }
@@ -29,21 +59,28 @@ export function hasPodTerminated({ status }: Pod): boolean {
   return containers.length > 0 && containers.every(hasTerminated);
 }
 
-function containerFailure({ state, lastState, restartCount }: ContainerStatus): string {
-  const { reason = '', message = '' } = state?.waiting ?? {};
-  const ended = state?.terminated ?? lastState?.terminated;
-  const code = ended?.exitCode === undefined ? '' : `, exit code ${ended.exitCode}`;
-  if (reason !== '' && !startupReasons.has(reason)) {
-    const detail = message === '' ? '' : `: ${firstLine(message)}`;
-    return `${reason}${detail}${code}`;
-  }
-  if ((restartCount ?? 0) >= 3 && state?.running === undefined)
-    return `its container exited ${restartCount ?? 0} times${code}`;
-  return '';
+/** Shortens a message from Kubernetes to one line that fits into a status. */
+export function toStatusLine(text: string): string {
+  return text.replaceAll(/\s+/g, ' ').trim().slice(0, maxMessageLength);
 }
 
-function firstLine(text: string): string {
-  return (text.split('\n')[0] ?? '').slice(0, 200);
+function schedulingFailure(pod: Pod): string {
+  const { status, message, reason = '' } = findPodCondition(pod, 'PodScheduled') ?? {};
+  return status === 'False' ? `it cannot be scheduled: ${toStatusLine(message ?? reason)}` : '';
+}
+
+function containerFailure(status: ContainerStatus, wallMs: number): string {
+  const { state, lastState, restartCount = 0, ready } = status;
+  const { reason = '', message = '' } = state?.waiting ?? {};
+  const { exitCode, reason: cause = 'Error', finishedAt } = state?.terminated ?? lastState?.terminated ?? {};
+  const exit = exitCode === undefined ? '' : `, exit code ${exitCode} (${cause})`;
+  if (reason !== '' && !startupReasons.has(reason))
+    return `${reason}${message === '' ? '' : `: ${toStatusLine(message)}`}${exit}`;
+  // Between two crashes, the container briefly runs.
+  const isDown = state?.running === undefined || wallMs - Date.parse(finishedAt ?? '') < crashMs;
+  return restartCount >= 2 && ready !== true && isDown
+    ? `its container exited ${restartCount} times${exit}`
+    : '';
 }
 
 /**

@@ -5,7 +5,7 @@
  */
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { ExpectedWorker } from '../../ports.js';
-import { nameOf } from '../api/api-objects.js';
+import { isTerminating, nameOf } from '../api/api-objects.js';
 import {
   desiredPodDisruptionBudget,
   desiredServices,
@@ -19,7 +19,11 @@ import {
   type ObservedCluster,
   type ObservedState,
 } from '../objects/observed-state.js';
-import { planBackupPvcServers } from './plan-backup-pvcs.js';
+import { withDigest } from '../objects/object-digest.js';
+import { planBackupPvcServers, planStuckServerPods } from './plan-backup-pvcs.js';
+import { planInspections, type Inspection } from './plan-inspections.js';
+import { isClaimTemplateOutdated, planUnusedPvcs, type UnusedPvc } from './plan-unused-pvcs.js';
+import { unappliedObjects } from './status-causes.js';
 import { planRollout, type RolloutPlan } from './plan-rollout.js';
 import { planScale, type ScalePlan } from './plan-scale.js';
 import { planLostVolumes, type LostVolume } from './plan-lost-volumes.js';
@@ -36,24 +40,33 @@ export interface ClusterPlan {
   /** Names of the PVCs that lack the Velero exclusion label. */
   claimsToLabel: string[];
   lostVolumes: LostVolume[];
+  unusedPvcs: UnusedPvc[];
+  stuckServerPods: { name: string; uid: string }[];
+  inspections: Inspection[];
   notReadyMarks: PodNotReadyUpdate[];
   expected: ExpectedWorker[];
   supportingObjects: DesiredObject[];
   /** The StatefulSet to apply; null to leave it unchanged. */
   statefulSet: DesiredObject | null;
+  /** Whether to delete the StatefulSet, but not its pods, so that it is recreated with a new claim template. */
+  recreatesStatefulSet: boolean;
+  /** Kinds and names of the objects that do not reflect the spec yet. */
+  unapplied: string[];
 }
 
 export function planCluster(observation: ObservedState): ClusterPlan {
   const view = observeCluster(observation);
   const scale = planScale(observation, view);
-  const { cluster, controller } = observation;
+  const { cluster, controller, statefulSet } = observation;
   const { paused } = cluster.spec;
   // Without a usable cluster key, a new or restarted worker could not start.
   const isBlocked = observation.isSuspended || observation.keyProblem !== '';
   const frozen = paused || cluster.deleted || cluster.problems.length > 0 || isBlocked;
   const rollout = planRollout(observation, view, scale.leaving);
+  const isTemplateOutdated = isClaimTemplateOutdated(observation, view, scale);
+  const isSetReplaced = isTemplateOutdated || (statefulSet !== null && isTerminating(statefulSet));
   // Until the controller has settled, a missing heartbeat does not mean that a worker is down.
-  if (frozen || controller?.settled !== true) rollout.steps = [];
+  if (frozen || isSetReplaced || controller?.settled !== true) rollout.steps = [];
   const count = Math.max(view.currentReplicas, scale.replicas, podCount(observation, view));
   const desiredStates = new Map<WorkerId, DesiredWorkerState>();
   if (!frozen) {
@@ -63,22 +76,37 @@ export function planCluster(observation: ObservedState): ClusterPlan {
       desiredStates.set(workerName(view.names, ordinal), 'remove');
     }
   }
+  const workers = cluster.problems.length > 0 ? null : annotated(planStatefulSet(observation, scale));
+  const supporting =
+    workers === null
+      ? []
+      : [...desiredServices(cluster), ...planBackupPvcServers(observation)].map(annotated);
+  const unapplied = unappliedObjects(observation, workers === null ? [] : [workers, ...supporting]);
   return {
     view,
     scale,
     rollout,
     expansions: frozen ? [] : planVolumeExpansion(observation),
     claimsToLabel: frozen ? [] : unlabeledPvcs(observation),
-    lostVolumes: frozen ? [] : planLostVolumes(observation, view),
+    lostVolumes: frozen || isSetReplaced ? [] : planLostVolumes(observation, view),
+    unusedPvcs: frozen || isSetReplaced ? [] : planUnusedPvcs(observation, view),
+    stuckServerPods: frozen ? [] : planStuckServerPods(observation),
+    inspections: planInspections(observation, view),
     // This is part of failover, so it continues while other changes are frozen.
     notReadyMarks: planNotReadyPods(observation, view),
     expected: listExpectedWorkers(observation, view, count, desiredStates),
     supportingObjects: [
-      ...(frozen ? [] : [...desiredServices(cluster), ...planBackupPvcServers(observation)]),
-      ...planDisruptionBudget(observation, frozen),
+      ...(frozen ? [] : supporting),
+      ...planDisruptionBudget(observation, frozen).map(annotated),
     ],
-    statefulSet: frozen ? null : planStatefulSet(observation, scale),
+    statefulSet: frozen ? null : workers,
+    recreatesStatefulSet: !frozen && isTemplateOutdated,
+    unapplied: isSetReplaced ? [`StatefulSet ${view.names.workers}`] : unapplied,
   };
+}
+
+function annotated(object: DesiredObject): DesiredObject {
+  return { ...object, body: withDigest(object.body) };
 }
 
 /**
@@ -92,7 +120,8 @@ export function planCluster(observation: ObservedState): ClusterPlan {
  */
 function planDisruptionBudget(observation: ObservedState, frozen: boolean): DesiredObject[] {
   const { cluster, controller, statefulSet } = observation;
-  if (statefulSet === null) return frozen ? [] : [desiredPodDisruptionBudget(cluster, 1)];
+  if (statefulSet === null && !controller?.ring)
+    return frozen ? [] : [desiredPodDisruptionBudget(cluster, 1)];
   const counts = reportedPartitionCounts(controller);
   // Leave the budget unchanged while the replication state is unknown.
   if (controller?.settled !== true || counts.total === 0) return [];

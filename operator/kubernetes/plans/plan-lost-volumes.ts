@@ -5,7 +5,6 @@
  * a quorum without it.
  */
 import { nameOf, uidOf, type NodeSelectorTerm, type Volume, type VolumeClaim } from '../api/api-objects.js';
-import { workerPvcName } from '../objects/object-names.js';
 import type { ObservedCluster, ObservedState, ObservedWorker } from '../objects/observed-state.js';
 
 export interface LostVolume {
@@ -25,15 +24,14 @@ const nodeAnnotation = 'volume.kubernetes.io/selected-node';
 const graceMs = 15_000;
 
 export function planLostVolumes(observation: ObservedState, view: ObservedCluster): LostVolume[] {
-  const { controller, zones, claims, wallMs } = observation;
+  const { controller, zones, wallMs } = observation;
   const counts = controller?.status.partitions;
   if (zones === null || controller?.settled !== true || controller.ring === null) return [];
   if (counts === undefined || counts.total === 0 || counts.withoutQuorum > 0) return [];
-  const claimOf = new Map(claims.map((claim) => [nameOf(claim), claim]));
   return view.workers.flatMap((worker) => {
-    const claim = claimOf.get(workerPvcName(view.names, worker.ordinal));
-    const node = claim === undefined ? '' : nodeOf(claim);
-    if (claim === undefined || node === '' || zones.has(node) || !isStranded(worker, wallMs)) return [];
+    const { claim } = worker;
+    const node = claim === null ? '' : nodeOf(claim);
+    if (claim === null || node === '' || zones.has(node) || !isStranded(worker, wallMs)) return [];
     return [{ worker: worker.id, podUid: worker.uid, claim: nameOf(claim), claimUid: uidOf(claim), node }];
   });
 }

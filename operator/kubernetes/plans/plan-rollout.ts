@@ -12,8 +12,7 @@
  * a pod that is down need not wait for the others.
  */
 import { describeRestartBlocker } from '../../../core/control/status/restart-safety.js';
-import type { WorkerId } from '../../../core/ring/ring-record.js';
-import { podFailureReason } from '../objects/pod-failure-reason.js';
+import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import {
   parseRestartAnnotation,
   type ObservedCluster,
@@ -52,7 +51,8 @@ export function planRollout(
   view: ObservedCluster,
   leaving: readonly WorkerId[],
 ): RolloutPlan {
-  const members = membersOf(view);
+  const target = parseRestartAnnotation(observation.statefulSet);
+  const members = view.workers.slice(0, view.currentReplicas);
   const outdated = members.filter((worker) => worker.outdated === true).map(({ id }) => id);
   const steps = members.filter((worker) => worker.outdated === true && isDown(worker)).map(deletePodStep);
   const plan: RolloutPlan = {
@@ -63,36 +63,47 @@ export function planRollout(
     waitingFor: '',
     stuck: false,
   };
-  const target = parseRestartAnnotation(observation.statefulSet);
-  if (target !== null) continueRestart(target, view, plan);
-  else if (outdated.length > 0) chooseNext(view, leaving, plan);
-  const broken = members.find(
-    (worker) => worker.outdated === false && podFailureReason(worker, observation.wallMs) !== '',
+  const scope: RolloutScope = {
+    members: members.filter((worker) => worker.id === target?.pod || !isWaitingForRoom(worker)),
+    fullyReplicated: view.fullyReplicated,
+    ring: observation.controller?.ring ?? null,
+  };
+  if (target !== null) continueRestart(target, scope, plan);
+  else if (outdated.length > 0) chooseNext(scope, leaving, plan);
+  const broken = scope.members.find(
+    (worker) => (worker.outdated === false || worker.pod === null) && worker.failure !== '',
   );
   if (broken !== undefined && (outdated.length > 0 || target !== null)) {
     plan.stuck = plan.steps.length === 0;
-    const reason = podFailureReason(broken, observation.wallMs);
-    plan.waitingFor = `${broken.id} is failing after the update: ${reason}`;
+    plan.waitingFor = `${broken.id} is failing after the update: ${broken.failure}`;
   }
   return plan;
 }
 
-/**
- * Returns the workers whose pod ordinal is below the StatefulSet's current `spec.replicas`. This excludes
- * workers that a scale-down has removed.
- */
-function membersOf({ workers, currentReplicas }: ObservedCluster): ObservedWorker[] {
-  return workers.filter(({ ordinal }) => ordinal < currentReplicas);
+/** The part of the cluster that a rolling restart considers. */
+interface RolloutScope {
+  /** The workers of the StatefulSet whose health the restart depends on. */
+  members: ObservedWorker[];
+  fullyReplicated: boolean;
+  ring: RingRecord | null;
 }
 
-function continueRestart(target: PodRestartTarget, view: ObservedCluster, plan: RolloutPlan): void {
-  const worker = membersOf(view).find(({ id }) => id === target.pod);
+/**
+ * Whether a worker stores no replicas and its pod cannot be created or scheduled. It must not block a
+ * rollout, which may be what frees the quota or the node capacity that it needs.
+ */
+function isWaitingForRoom({ hasReplicas, failure, pod }: ObservedWorker): boolean {
+  return !hasReplicas && failure !== '' && (pod?.spec?.nodeName ?? '') === '';
+}
+
+function continueRestart(target: PodRestartTarget, scope: RolloutScope, plan: RolloutPlan): void {
+  const worker = scope.members.find(({ id }) => id === target.pod);
   if (worker === undefined) {
     plan.steps.push({ type: 'deselect', target });
     return;
   }
   plan.restarting = worker.id;
-  if (worker.uid === target.uid) return planPodDeletion(worker, view, plan);
+  if (worker.uid === target.uid) return planPodDeletion(worker, scope, plan);
   if (worker.pod === null || worker.terminating) {
     plan.waitingFor = `the pod ${worker.id} to be recreated`;
     return;
@@ -103,13 +114,13 @@ function continueRestart(target: PodRestartTarget, view: ObservedCluster, plan: 
     plan.steps.push({ type: 'select', target: { pod: worker.id, uid: worker.uid } });
     return;
   }
-  const blocker = findHealthBlocker(view);
+  const blocker = findHealthBlocker(scope);
   if (blocker === '') plan.steps.push({ type: 'deselect', target });
   else plan.waitingFor = blocker;
 }
 
 /** Plans the next step while the pod selected for the restart still exists. */
-function planPodDeletion(worker: ObservedWorker, view: ObservedCluster, plan: RolloutPlan): void {
+function planPodDeletion(worker: ObservedWorker, scope: RolloutScope, plan: RolloutPlan): void {
   if (worker.terminating) {
     plan.shouldHandOver = true;
     plan.waitingFor = `${worker.id} to terminate`;
@@ -125,19 +136,19 @@ function planPodDeletion(worker: ObservedWorker, view: ObservedCluster, plan: Ro
     plan.waitingFor = 'the StatefulSet to observe its updated template';
     return;
   }
-  const blocker = isDown(worker) ? '' : findDeletionBlocker(worker, view);
+  const blocker = isDown(worker) ? '' : findDeletionBlocker(worker, scope);
   plan.waitingFor = blocker === '' ? `${worker.id} to be restarted` : blocker;
   if (blocker === '' && !isDown(worker)) plan.steps.push(deletePodStep(worker));
 }
 
-function chooseNext(view: ObservedCluster, leaving: readonly WorkerId[], plan: RolloutPlan): void {
-  const candidates = membersOf(view).filter(
+function chooseNext(scope: RolloutScope, leaving: readonly WorkerId[], plan: RolloutPlan): void {
+  const candidates = scope.members.filter(
     (worker) => worker.outdated === true && !worker.terminating && !leaving.includes(worker.id),
   );
   const unready = candidates.find(
-    (worker) => !worker.podReady && !isDown(worker) && findHealthBlocker(view, worker) === '',
+    (worker) => !worker.podReady && !isDown(worker) && findHealthBlocker(scope, worker) === '',
   );
-  const blocker = unready === undefined ? findHealthBlocker(view) : '';
+  const blocker = unready === undefined ? findHealthBlocker(scope) : '';
   if (blocker !== '' || leaving.length > 0) {
     plan.waitingFor = blocker === '' ? `${leaving.join(', ')} to be drained` : blocker;
     return;
@@ -171,24 +182,28 @@ function isDown({ podReady, markedNotReady, terminating, worker }: ObservedWorke
 }
 
 /** Returns the condition that must be met before the pod can be deleted, or '' if it can be deleted now. */
-function findDeletionBlocker(worker: ObservedWorker, view: ObservedCluster): string {
-  const blocker = findHealthBlocker(view, worker);
+function findDeletionBlocker(worker: ObservedWorker, scope: RolloutScope): string {
+  const blocker = findHealthBlocker(scope, worker);
   if (blocker !== '') return blocker;
-  const primaries = worker.worker?.primaries ?? 0;
-  return primaries === 0 ? '' : `${worker.id} to hand over ${primaries} primaries`;
+  // The only replica of a partition has no successor, so its restart causes a short outage.
+  const alone = scope.ring?.partitions.filter(
+    ({ primary, voters }) => primary.id === worker.id && voters.length === 1,
+  );
+  const primaries = (worker.worker?.primaries ?? 0) - (alone?.length ?? 0);
+  return primaries <= 0 ? '' : `${worker.id} to hand over ${primaries} primaries`;
 }
 
 /**
  * Returns what a rolling restart must wait for, such as `kv-worker-1 to become ready`, or '' if the workers
  * are healthy. The worker `except` is not checked. A pod with an outdated template can still be healthy.
  */
-function findHealthBlocker(view: ObservedCluster, except?: ObservedWorker): string {
-  const workers = membersOf(view).filter(({ id }) => id !== except?.id);
+function findHealthBlocker(scope: RolloutScope, except?: ObservedWorker): string {
+  const workers = scope.members.filter(({ id }) => id !== except?.id);
   for (const { id, pod, podReady, terminating } of workers) {
     if (pod === null) return `the pod ${id} to be created`;
     if (terminating) return `${id} to terminate`;
     if (!podReady) return `${id} to become ready`;
   }
   const known = workers.map(({ id, worker }) => ({ id, state: worker?.state ?? ('starting' as const) }));
-  return describeRestartBlocker(known, view.fullyReplicated);
+  return describeRestartBlocker(known, scope.fullyReplicated);
 }

@@ -4,7 +4,7 @@
  */
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { nameOf } from '../api/api-objects.js';
-import { dataVolumeName, parsePodOrdinal, workerName } from '../objects/object-names.js';
+import { parsePvcOrdinal, workerName } from '../objects/object-names.js';
 import { replicaHostOrdinals, type ObservedCluster, type ObservedState } from '../objects/observed-state.js';
 
 export interface ScalePlan {
@@ -42,11 +42,6 @@ export function planScale(observation: ObservedState, view: ObservedCluster): Sc
  * plus one. It is used when a cluster is reinstalled on the volumes of a previous installation.
  */
 function volumeCount({ claims }: ObservedState, { names }: ObservedCluster): number {
-  const ordinals = claims.map((claim) => {
-    const name = nameOf(claim);
-    return name.startsWith(`${dataVolumeName}-`)
-      ? parsePodOrdinal(names, name.slice(dataVolumeName.length + 1))
-      : null;
-  });
+  const ordinals = claims.map((claim) => parsePvcOrdinal(names, nameOf(claim)));
   return Math.max(0, ...ordinals.map((ordinal) => (ordinal === null ? 0 : ordinal + 1)));
 }

@@ -1,9 +1,7 @@
-/**
- * Plans volume expansion. The StatefulSet's claim template is immutable, so new volumes are created at the
- * original size and expanded immediately afterwards.
- */
-import { nameOf, type VolumeClaim } from '../api/api-objects.js';
+/** Plans volume expansion, and describes the volumes that differ from `spec.storage`. */
+import { isTerminating, nameOf, type VolumeClaim } from '../api/api-objects.js';
 import { parseQuantity } from '../objects/cluster-spec.js';
+import { clusterObjectNames, parsePvcOrdinal } from '../objects/object-names.js';
 import type { ObservedState } from '../objects/observed-state.js';
 import { hasVeleroExcludeLabel } from '../objects/velero.js';
 
@@ -14,15 +12,16 @@ export interface VolumeExpansion {
   to: string;
 }
 
-export function planVolumeExpansion({ claims, cluster }: ObservedState): VolumeExpansion[] {
-  const to = cluster.spec.storage.size;
+export function planVolumeExpansion(observation: ObservedState): VolumeExpansion[] {
+  const to = observation.cluster.spec.storage.size;
   const wanted = parseQuantity(to);
   if (wanted === null) return [];
-  return claims.flatMap((claim) => {
+  return claimsInUse(observation).flatMap((claim) => {
     const from = requestOf(claim);
-    const now = parseQuantity(from);
-    if (claim.status?.phase !== 'Bound' || now === null || now >= wanted) return [];
-    return [{ claim: nameOf(claim), from, to }];
+    const now = parseQuantity(from) ?? wanted;
+    // Kubernetes allows lowering the request of an expansion that has not succeeded.
+    const isCorrection = now > wanted && capacityOf(claim) < wanted;
+    return now < wanted || isCorrection ? [{ claim: nameOf(claim), from, to }] : [];
   });
 }
 
@@ -31,24 +30,45 @@ export function unlabeledPvcs({ claims }: ObservedState): string[] {
   return claims.filter((claim) => !hasVeleroExcludeLabel(claim)).map(nameOf);
 }
 
-/** Returns a message for each volume that is larger than the spec requests. Volumes are never shrunk. */
-export function oversizedVolumeWarnings({ claims, cluster }: ObservedState): string[] {
-  const { size } = cluster.spec.storage;
-  const wanted = parseQuantity(size) ?? Infinity;
-  return claims
-    .filter((claim) => (parseQuantity(requestOf(claim)) ?? 0) > wanted)
-    .map((claim) => `PVC ${nameOf(claim)} cannot shrink from ${requestOf(claim)} to ${size}`);
+/** Returns a message for each volume that is still smaller than the spec requests. */
+export function pendingExpansions(observation: ObservedState): string[] {
+  const { size } = observation.cluster.spec.storage;
+  return claimsInUse(observation)
+    .filter((claim) => capacityOf(claim) < (parseQuantity(size) ?? 0))
+    .map((claim) => {
+      const { capacity, conditions = [] } = claim.status ?? {};
+      const details = conditions.map(({ type = '', message = type }) => ` (${message})`).join('');
+      return `PVC ${nameOf(claim)} to expand from ${capacity?.storage ?? ''} to ${size}${details}`;
+    });
+}
+
+/** Returns a message for each volume that needs an administrator, because the operator cannot correct it. */
+export function volumeWarnings(observation: ObservedState): string[] {
+  const { size, className } = observation.cluster.spec.storage;
+  return claimsInUse(observation).flatMap((claim) => {
+    const subject = `PVC ${nameOf(claim)}`;
+    const actualClass = claim.spec?.storageClassName ?? '';
+    if (isTerminating(claim)) return [`${subject} is being deleted, and will be replaced with its pod`];
+    if (className !== '' && actualClass !== className)
+      return [`${subject} keeps the StorageClass "${actualClass}"; only new volumes use "${className}"`];
+    const isOversized = (parseQuantity(requestOf(claim)) ?? 0) > (parseQuantity(size) ?? Infinity);
+    return isOversized ? [`${subject} cannot shrink from ${requestOf(claim)} to ${size}`] : [];
+  });
+}
+
+/** Returns the bound PVCs, except those that a scale-down has left behind. */
+function claimsInUse({ claims, cluster, statefulSet }: ObservedState): VolumeClaim[] {
+  const names = clusterObjectNames(cluster.name);
+  const count = statefulSet?.spec?.replicas ?? 0;
+  return claims.filter(
+    (claim) => claim.status?.phase === 'Bound' && (parsePvcOrdinal(names, nameOf(claim)) ?? count) < count,
+  );
 }
 
 function requestOf(claim: VolumeClaim): string {
   return claim.spec?.resources?.requests?.storage ?? '';
 }
 
-/** Returns the names of the PVCs whose requested expansion has not completed. */
-export function expandingPvcs({ claims }: ObservedState): string[] {
-  const isExpanding = (claim: VolumeClaim) => {
-    const capacity = parseQuantity(claim.status?.capacity?.storage ?? '') ?? Infinity;
-    return capacity < (parseQuantity(requestOf(claim)) ?? 0);
-  };
-  return claims.filter(isExpanding).map(nameOf);
+function capacityOf(claim: VolumeClaim): number {
+  return parseQuantity(claim.status?.capacity?.storage ?? '') ?? Infinity;
 }

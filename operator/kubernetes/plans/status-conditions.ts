@@ -13,7 +13,8 @@ import { requiresClusterKey } from '../objects/cluster-key-volume.js';
 import type { RolloutPlan } from './plan-rollout.js';
 import type { ScalePlan } from './plan-scale.js';
 import { parseAccessStatus } from '../access/access-status.js';
-import { podFailureReason } from '../objects/pod-failure-reason.js';
+import { pendingExpansions, volumeWarnings } from './plan-volume-expansion.js';
+import { backupDependencyFailures, joinCauses, workerFailures } from './status-causes.js';
 
 export interface StatusSummaryInput {
   observation: ObservedState;
@@ -24,11 +25,8 @@ export interface StatusSummaryInput {
    * Messages about changes that could not be applied, such as rejected objects and failed volume expansions.
    */
   rejections: readonly string[];
-  /**
-   * True if the StatefulSet that `view` describes does not reflect the latest spec yet. Its pods then appear
-   * up to date although they may have to be replaced.
-   */
-  isSpecPending?: boolean;
+  /** Kinds and names of the objects that do not reflect the spec yet. */
+  unapplied: readonly string[];
 }
 
 export interface StatusSummary {
@@ -64,11 +62,13 @@ const starting: ConditionState = {
 
 export function summarizeStatus(input: StatusSummaryInput): StatusSummary {
   const degradation = findDegradation(input);
-  const { phase, reason, message, isProgressing } = determinePhase(input);
+  const { phase, reason, message: activity, isProgressing } = determinePhase(input);
   const { observation } = input;
+  const message = withCause(activity, input);
+  const isReady = isSettled(input);
   const states: Record<string, ConditionState> = {
     // Helm and other generic tools wait for this condition.
-    Ready: isSettled(input) ? settledCondition(input, message) : condition(false, reason, message),
+    Ready: condition(isReady, isReady ? 'Ready' : reason, message),
     Available: availableCondition(observation),
     Progressing:
       observation.cluster.spec.paused && !isProgressing
@@ -83,6 +83,21 @@ export function summarizeStatus(input: StatusSummaryInput): StatusSummary {
     BackupHealthy: backupCondition(observation),
   };
   return { phase, message, conditions: Object.entries(states).map(([type, state]) => ({ type, ...state })) };
+}
+
+/** Appends the most important cause of failure to the message, because `kubectl get` shows no conditions. */
+function withCause(message: string, { observation, view, rejections }: StatusSummaryInput): string {
+  const { cluster, backup, certificateProblem } = observation;
+  const hasBackupFailed = cluster.spec.backup.target !== null && backup.state === 'failed';
+  const [cause = ''] = [
+    ...rejections,
+    ...workerFailures(view),
+    certificateProblem,
+    ...backupDependencyFailures(observation),
+    hasBackupFailed ? backup.message : '',
+  ].filter((text) => text !== '');
+  // The message of a stalled upgrade already contains the cause, without the name of the pod.
+  return message.includes(cause.slice(cause.indexOf(':') + 1)) ? message : `${message} (${cause})`;
 }
 
 function determinePhase(input: StatusSummaryInput): PhaseText {
@@ -108,8 +123,7 @@ function determinePhase(input: StatusSummaryInput): PhaseText {
   if (isUpgrading(rollout)) return progressingPhase('Upgrading', describeUpgrade(input));
   if (scale.leaving.length > 0 || scale.shrinks) return drainingPhase(input);
   const waitingFor = view.workers.filter(({ ordinal, podReady }) => ordinal < scale.wanted && !podReady);
-  const isScalingUp =
-    view.workers.length < scale.wanted || waitingFor.some((worker) => isJoining(worker, observation.wallMs));
+  const isScalingUp = view.workers.length < scale.wanted || waitingFor.some(isJoining);
   if (isScalingUp) return waitingPhase('ScalingUp', `${missingWorkers(input)} to become ready`);
   if (counts.underReplicated > 0) return waitingPhase('Repairing', controller.status.waitingFor);
   if (counts.moving > 0) return waitingPhase('Balancing', `${counts.moving} partitions to move`);
@@ -117,11 +131,29 @@ function determinePhase(input: StatusSummaryInput): PhaseText {
     const message = `All partitions are fully replicated, but these workers are not ready: ${missingWorkers(input)}`;
     return steadyPhase('Degraded', message, 'WorkersMissing');
   }
+  const pending = pendingChange(input);
+  if (pending !== null) return pending;
   const phase = cluster.spec.paused ? 'Paused' : 'Running';
   const available = `All ${counts.total} partitions are available`;
   if (counts.lowReplicationFactor === 0)
     return steadyPhase(phase, `${available} and fully replicated`, 'Reconciled');
   return steadyPhase(phase, `${available}, but ${describeLowReplication(controller.ring)}`, 'Reconciled');
+}
+
+/** Describes the part of the spec that is not in effect yet, or returns null if all of it is. */
+function pendingChange({ observation, view, unapplied }: StatusSummaryInput): PhaseText | null {
+  const objects =
+    view.revisionKnown || unapplied.length > 0 ? unapplied : [`StatefulSet ${view.names.workers}`];
+  const changes = [
+    ...objects.map((object) => `${object} to reflect the latest spec`),
+    ...pendingExpansions(observation),
+    ...(observation.certificateProblem === '' ? [] : ['the serving certificate']),
+  ];
+  if (changes.length === 0) return null;
+  const message = `Waiting for ${joinCauses(changes)}`;
+  return observation.cluster.spec.paused
+    ? steadyPhase('Paused', `${message}; spec.paused is set`)
+    : { ...progressingPhase('Updating', message), reason: 'Pending' };
 }
 
 function isUpgrading({ outdated, restarting }: RolloutPlan): boolean {
@@ -145,12 +177,9 @@ function describeLowReplication({ replicationFactor }: RingRecord): string {
  * failed. Being unreachable does not count as failure while the worker has a pod that is neither failing nor
  * terminating, because a recreated pod is reported as unreachable until its first heartbeat.
  */
-function isJoining(view: ObservedWorker, wallMs: number): boolean {
-  const { hasReplicas, worker, pod, terminating } = view;
+function isJoining({ hasReplicas, worker, pod, terminating, failure }: ObservedWorker): boolean {
   if (hasReplicas) return false;
-  return (
-    worker?.state !== 'unreachable' || (pod !== null && !terminating && podFailureReason(view, wallMs) === '')
-  );
+  return worker?.state !== 'unreachable' || (pod !== null && !terminating && failure === '');
 }
 
 /**
@@ -175,10 +204,8 @@ function restoreFailure({ controller }: ObservedState): Explanation | null {
   return failure?.permanent === true ? { reason: 'RestoreFailed', message: failure.message } : null;
 }
 
-function creatingPhase(input: StatusSummaryInput): PhaseText {
-  const broken = brokenWorkers(input)[0];
-  const waitingFor = input.observation.controller?.status.waitingFor ?? 'workers';
-  return waitingPhase('Creating', broken === undefined ? waitingFor : `${waitingFor} (${broken})`);
+function creatingPhase({ observation }: StatusSummaryInput): PhaseText {
+  return waitingPhase('Creating', observation.controller?.status.waitingFor ?? 'workers');
 }
 
 function drainingPhase({ scale, view, observation }: StatusSummaryInput): PhaseText {
@@ -215,14 +242,10 @@ function upgradeCondition(input: StatusSummaryInput): ConditionState {
   return condition(true, input.rollout.stuck ? 'UpgradeStalled' : 'RollingOut', describeUpgrade(input));
 }
 
-/** Returns the `Ready` condition of a healthy cluster, which is false until the latest spec has been applied. */
-function settledCondition({ isSpecPending, view }: StatusSummaryInput, message: string): ConditionState {
-  if (isSpecPending !== true && view.revisionKnown) return condition(true, 'Ready', message);
-  return condition(false, 'Pending', 'Waiting for the StatefulSet to reflect the latest spec');
-}
-
-/** Returns whether all desired workers are ready and fully replicated, with no rollout in progress. */
-function isSettled({ observation, view, scale, rollout }: StatusSummaryInput): boolean {
+/** Returns whether the spec is in effect, and all desired workers are ready and fully replicated. */
+function isSettled(input: StatusSummaryInput): boolean {
+  const { observation, view, scale, rollout } = input;
+  if (observation.cluster.problems.length > 0 || pendingChange(input) !== null) return false;
   const required = [availableCondition(observation), replicationCondition(observation)];
   if (required.some(({ status }) => status !== 'True') || isUpgrading(rollout)) return false;
   const present = view.workers.filter(({ podReady, ordinal }) => podReady && ordinal < scale.wanted).length;
@@ -285,12 +308,16 @@ function securedCondition({ cluster, pods, keyProblem, certificateProblem }: Obs
 }
 
 /**
- * Returns the `BackupHealthy` condition of a KvorumCluster. Backup problems do not also set the `Degraded`
- * condition, because the cluster can serve clients without backups.
+ * Returns the `BackupHealthy` condition of a KvorumCluster. A failed or overdue backup does not also set the
+ * `Degraded` condition, because the cluster can serve clients without backups.
  */
-function backupCondition({ cluster, backup: { state, message } }: ObservedState): ConditionState {
+function backupCondition(observation: ObservedState): ConditionState {
+  const { cluster, backup } = observation;
+  const { state, message } = backup;
   if (cluster.spec.backup.target === null)
     return condition(false, 'NoBackup', 'Backups are disabled: spec.backup.target is not set');
+  const failures = backupDependencyFailures(observation);
+  if (failures.length > 0) return condition(false, 'BackupBlocked', joinCauses(failures));
   if (state === 'unknown') return { status: 'Unknown', reason: 'Unknown', message };
   const reasons = { good: 'Completed', late: 'Overdue', failed: 'Failed', none: 'NoBackup' };
   return condition(state === 'good', reasons[state], message);
@@ -309,13 +336,13 @@ function findDegradation(input: StatusSummaryInput): Explanation | null {
   const failure = restoreFailure(observation);
   if (failure !== null) return failure;
   if (rollout.stuck) return { reason: 'UpgradeStalled', message: rollout.waitingFor };
-  const isLost = (known: ObservedWorker) =>
-    known.worker?.state === 'unreachable' && !isJoining(known, observation.wallMs);
-  const lost = view.workers.filter(isLost).map(({ id }) => id);
-  if (lost.length > 0)
-    return { reason: 'WorkersUnreachable', message: `Unreachable workers: ${lost.join(', ')}` };
-  const broken = brokenWorkers(input);
-  if (broken[0] !== undefined) return { reason: 'PodsNotReady', message: broken.join('; ') };
+  const broken = workerFailures(view);
+  const lost = view.workers.filter((known) => known.worker?.state === 'unreachable' && !isJoining(known));
+  if (lost.length > 0 && controller?.ring) {
+    const summary = `Unreachable workers: ${lost.map(({ id }) => id).join(', ')}`;
+    return { reason: 'WorkersUnreachable', message: joinCauses([summary, ...broken]) };
+  }
+  if (broken.length > 0) return { reason: 'PodsNotReady', message: joinCauses(broken) };
   const { certificateProblem } = observation;
   if (certificateProblem !== '') return { reason: 'NoCertificate', message: certificateProblem };
   const full = controller?.status.workers.filter(({ diskFull }) => diskFull).map(({ id }) => id) ?? [];
@@ -333,7 +360,11 @@ function findDegradation(input: StatusSummaryInput): Explanation | null {
     const remedy = 'Their previous values stay in effect. Apply the manifest or run helm upgrade again';
     return { reason: 'FieldsPruned', message: `An outdated CRD removed these fields: ${fields}. ${remedy}` };
   }
-  if (rejections[0] !== undefined) return { reason: 'APIRequestRejected', message: rejections.join('; ') };
+  if (rejections[0] !== undefined) return { reason: 'APIRequestRejected', message: joinCauses(rejections) };
+  const dependencies = backupDependencyFailures(observation);
+  if (dependencies.length > 0) return { reason: 'BackupBlocked', message: joinCauses(dependencies) };
+  const volumes = volumeWarnings(observation);
+  if (volumes.length > 0) return { reason: 'VolumeMismatch', message: joinCauses(volumes) };
   if (lowReplicationFactor > 0 && controller?.ring) {
     const remedy =
       'For three replicas, run at least three workers and set spec.replicationFactor to 3 or omit it';
@@ -341,11 +372,4 @@ function findDegradation(input: StatusSummaryInput): Explanation | null {
     return { reason: 'LowReplicationFactor', message };
   }
   return null;
-}
-
-function brokenWorkers({ view, observation }: StatusSummaryInput): string[] {
-  return view.workers.flatMap((worker: ObservedWorker) => {
-    const reason = podFailureReason(worker, observation.wallMs);
-    return reason === '' ? [] : [`${worker.id}: ${reason}`];
-  });
 }

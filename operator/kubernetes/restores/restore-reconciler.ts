@@ -29,6 +29,7 @@ export interface RestoreReconcilerOptions extends ReconcileLoopOptions {
   emit: ClusterEventSink;
 }
 
+const queued = 'Waiting for another restore to finish.';
 const noTarget = 'The KvorumCluster has no backup target: set spec.backup.target.';
 
 export class RestoreReconciler {
@@ -64,7 +65,12 @@ export class RestoreReconciler {
     for (const restore of own) if (!isRestoreFinished(restore)) await this.updateProgress(restore, runner);
     // Skip finished restores, so that a failed status write does not block the next one.
     const next = oldestUnfinishedRestore(own.filter(({ uid }) => runner.progress(uid) === null));
-    if (next !== null && runner.currentId === null) await this.startRestore(next, runner);
+    const started = runner.currentId === null ? next : null;
+    if (started !== null) await this.startRestore(started, runner);
+    for (const restore of own) {
+      const isQueued = restore.status.phase === undefined && runner.progress(restore.uid) === null;
+      if (isQueued && restore !== started) await this.write(restore, { phase: 'Pending', message: queued });
+    }
   }
 
   private async updateProgress(restore: KvorumRestore, runner: KeyRestoreRunner): Promise<void> {

@@ -10,6 +10,7 @@ import type { ConfigMap, OwnerReference } from '../api/api-objects.js';
 import {
   describeApiFailure,
   isNotFound,
+  isPermanentFailure,
   parseStatusDetails,
   type ApiResponse,
   type ApiTransport,
@@ -26,6 +27,8 @@ export interface ConfigMapRingStoreOptions {
   /** Reference to the KvorumCluster that owns the ConfigMap. Kubernetes deletes the two together. */
   owner: OwnerReference;
   timeoutMs: number;
+  /** Called after each write, with the reason if the API server rejected it and with '' otherwise. */
+  written?: (problem: string) => void;
 }
 
 export class ConfigMapRingStore implements RingStore {
@@ -47,7 +50,12 @@ export class ConfigMapRingStore implements RingStore {
     notes: RingMetadata,
     done: (result: RingUpdateOutcome) => void,
   ): void {
-    void this.write(expected, { record, notes }).then((response) => done(this.outcome(response)));
+    void this.write(expected, { record, notes }).then((response) => {
+      const { name, written } = this.options;
+      const isRejected = isPermanentFailure(response) && !isNotFound(response, name);
+      written?.(isRejected ? `ConfigMap ${name} cannot be written: ${describeApiFailure(response)}` : '');
+      done(this.outcome(response));
+    });
   }
 
   private async read(): Promise<RingLoadOutcome> {

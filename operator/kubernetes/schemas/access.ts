@@ -3,7 +3,7 @@
  * of the `spec` is in `platform/access`, because the workers also use it.
  */
 import { z } from 'zod';
-import { conditions, observedGenerationSchema } from './fields.js';
+import { conditions, observedGenerationSchema, pendingCondition, unservedMessage } from './fields.js';
 
 export const accessObjectStatus = z
   .object({
@@ -11,4 +11,5 @@ export const accessObjectStatus = z
     enforcedBy: z.string().describe('Workers that enforce this object, out of all workers.'),
     conditions,
   })
-  .partial();
+  .partial()
+  .meta({ default: { conditions: [pendingCondition(unservedMessage)] } });

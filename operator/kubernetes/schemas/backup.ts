@@ -7,9 +7,12 @@ import {
   countFieldSchema,
   decryptionKeySchema,
   timestampFieldSchema,
+  unservedMessage,
 } from './fields.js';
 
 export const defaultBackupTimeout = '6h';
+
+const unserved = { default: { message: unservedMessage } };
 
 const timeout = z
   .string()
@@ -53,7 +56,8 @@ export const backupStatus = z
     id: z.string().describe('ID of the backup in the target.'),
     size: z.string().describe('Amount of data written.'),
   })
-  .partial();
+  .partial()
+  .meta(unserved);
 
 const retained = z.int32().min(0).max(1_000);
 
@@ -97,12 +101,14 @@ export const scheduleStatus = z
   .object({
     lastScheduleTime: z.string().describe('The scheduled time of the last backup.'),
     nextScheduleTime: z.string().describe('The scheduled time of the next backup.'),
-    message: z.string().describe('Why the schedule is invalid; empty if it is valid.'),
+    message: z.string().describe('Why the schedule is invalid, or why its test restore cannot start.'),
     lastTestTime: z.string().describe('When the last test restore succeeded or failed.'),
     lastSuccessfulTestTime: z.string().describe('When a test restore last succeeded.'),
+    lastTestDigest: z.string().describe('Identifies the settings with which the last test restore ran.'),
     testMessage: z.string().describe('The result of the last test restore.'),
   })
-  .partial();
+  .partial()
+  .meta(unserved);
 
 export const restoreSpec = z
   .object({
@@ -146,4 +152,5 @@ export const restoreStatus = z
       'Dependent keys that were not restored because their owner does not exist.',
     ),
   })
-  .partial();
+  .partial()
+  .meta(unserved);

@@ -12,6 +12,7 @@ import {
   countFieldSchema,
   objectNameSchema,
   observedGenerationSchema,
+  pendingCondition,
 } from './fields.js';
 
 export const partitionCounts = Array.from({ length: 13 }, (_, exponent) => 2 ** exponent);
@@ -26,28 +27,30 @@ const quantities = z
   .record(z.string(), intOrString(/^[0-9]+(\.[0-9]+)?([eE][0-9]+|[numkMGTPE]|[KMGTPE]i)?$/))
   .meta({ maxProperties: 16 });
 
-const storage = z
-  .object({
-    size: intOrString(/^[0-9]+(\.[0-9]+)?([kMGTPE]|[KMGTPE]i)?$/)
-      .default('10Gi')
-      .meta({
-        description: 'Size of each volume. Volumes expand if the StorageClass allows it, and never shrink.',
-        maxLength: 32,
-        ...celRules([
-          "quantity(string(self)).isGreaterThan(quantity('0'))",
-          'storage.size must be greater than 0',
-        ]),
-      }),
-    className: objectNameSchema
-      .optional()
-      .describe('StorageClass of the volumes. Defaults to the default class.'),
-  })
-  .meta(
-    celRules([
-      "(has(self.className) ? self.className : '') == (has(oldSelf.className) ? oldSelf.className : '')",
-      'storage.className cannot be changed, because existing volumes cannot move to another class',
-    ]),
-  );
+const storage = z.object({
+  size: intOrString(/^[0-9]+(\.[0-9]+)?([kMGTPE]|[KMGTPE]i)?$/)
+    .default('10Gi')
+    .meta({
+      description: 'Size of each volume. Volumes expand if the StorageClass allows it, and never shrink.',
+      maxLength: 32,
+      ...celRules([
+        "quantity(string(self)).isGreaterThan(quantity('0'))",
+        'storage.size must be greater than 0',
+      ]),
+    }),
+  className: objectNameSchema
+    .optional()
+    .describe(
+      'StorageClass of new volumes. Defaults to the default class. Existing volumes keep their class.',
+    ),
+  whenScaled: z
+    .enum(['Retain', 'Delete'])
+    .optional()
+    .describe(
+      'What happens to the PVCs of workers that a scale-down removes. Retain (default): they are kept. ' +
+        'Delete: they are deleted once all partitions are fully replicated on the remaining workers.',
+    ),
+});
 
 const heartbeat = z.object({
   intervalMs: z
@@ -297,6 +300,10 @@ export const clusterAccessStatusSchema = z
   })
   .partial();
 
+const unservedClusterMessage =
+  'No operator has processed this cluster. Each KvorumCluster needs its own Helm release; if it has one, ' +
+  'check the Deployment of its operator.';
+
 export const clusterStatus = z
   .object({
     // The CRD generator adds one `revisionN` marker per schema revision.
@@ -336,17 +343,7 @@ export const clusterStatus = z
   .meta({
     description: 'The observed state of the cluster.',
     // Without a condition, health checks such as kstatus would consider a new object ready.
-    default: {
-      conditions: [
-        {
-          type: 'Ready',
-          status: 'Unknown',
-          reason: 'Pending',
-          message: 'Waiting for the operator',
-          lastTransitionTime: '1970-01-01T00:00:00Z',
-        },
-      ],
-    },
+    default: { message: unservedClusterMessage, conditions: [pendingCondition(unservedClusterMessage)] },
   });
 
 export type ClusterStatusFields = z.infer<typeof clusterStatus>;

@@ -47,3 +47,16 @@ export const conditions = z
   )
   .describe('Standard Kubernetes status conditions.')
   .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['type'] });
+
+/**
+ * The status message of an object until an operator replaces it. The CRD supplies it as a default, because no
+ * operator handles an object that names the wrong cluster or is in the wrong namespace.
+ */
+export const unservedMessage =
+  'No operator has processed this object. Check that spec.cluster names a running KvorumCluster in the same namespace.';
+
+/** Returns the `Ready` condition of an object that no operator has processed. */
+export function pendingCondition(message: string) {
+  const lastTransitionTime = '1970-01-01T00:00:00Z';
+  return { type: 'Ready', status: 'Unknown', reason: 'Pending', message, lastTransitionTime };
+}

@@ -163,7 +163,7 @@ describe('KvorumBackup', () => {
     startReconciler();
     await reached(() => statusOf('a')?.phase === 'Running');
     await reached(() => false, 5_000).catch(() => undefined);
-    expect(statusOf('b')?.phase).toBeUndefined();
+    expect(statusOf('b')).toEqual({ phase: 'Pending', message: 'Waiting for another backup to finish.' });
     backups.end('Failed', 'AccessDenied');
     await reached(() => statusOf('b')?.phase === 'Running');
     expect(statusOf('a')).toMatchObject({ phase: 'Failed', message: 'AccessDenied' });

@@ -86,11 +86,6 @@ const rejections: { what: string; spec: object; message: RegExp }[] = [
     message: /cannot be lowered below 3/,
   },
   {
-    what: 'another storage class',
-    spec: { storage: { className: 'other' } },
-    message: /storage.className cannot be changed/,
-  },
-  {
     what: 'a heartbeat interval that is too short',
     spec: { heartbeat: { timeoutMs: 600 } },
     message: /at least twice heartbeat.intervalMs/,

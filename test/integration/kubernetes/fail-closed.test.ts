@@ -141,10 +141,14 @@ describe('a new cluster requires a token and TLS', () => {
   it.each(cases)('when $when', async ({ spec, faults, arrange, degraded }) => {
     const cluster = newModel();
     arrange?.(cluster);
-    await running(spec, faults, cluster);
+    cluster.createCluster({ workers: 3, partitions: 2, ...spec });
+    cluster.startOperator(faults);
+    const phase = degraded === 'NoCertificate' ? 'Updating' : 'Running';
+    await until(cluster, () => cluster.status.phase === phase && policyOf(cluster) !== undefined);
     expect(policyOf(cluster)).toMatchObject({ mode: 'enforce', tls: 'required', grants: [] });
     if (degraded !== undefined)
       await until(cluster, () => conditionOf(cluster, 'Degraded')?.reason === degraded);
+    if (degraded === 'NoCertificate') expect(cluster.condition('Ready')).toBe('False');
   });
 });
 

@@ -332,6 +332,7 @@ export class ModelCluster implements WorkerDependencies {
   }
 
   private isReady(pod: string): boolean {
+    if (!pod.includes('-worker-')) return true;
     const worker = this.workers.get(pod);
     return worker?.alive === true && worker.ring !== null && !worker.leaving;
   }

@@ -30,7 +30,8 @@ export class SafetyChecker {
       this.ending.add(uid);
       if (type === 'MODIFIED' && !this.suspended) this.checkTermination(name);
     }
-    if (collection === 'apis/apps/v1/statefulsets' && type === 'MODIFIED') this.checkReplicas(object);
+    if (collection === 'apis/apps/v1/statefulsets' && type !== 'DELETED' && name === 'kv-worker')
+      this.checkReplicas(object);
     if (collection === 'api/v1/configmaps') this.checkRing(type === 'DELETED' ? null : this.cluster.ring());
   }
 

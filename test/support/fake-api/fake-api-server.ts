@@ -31,6 +31,12 @@ export interface Change {
   version: number;
 }
 
+interface DeleteOptions {
+  preconditions?: unknown;
+  gracePeriodSeconds?: number;
+  propagationPolicy?: string;
+}
+
 export type ChangeListener = (change: Change) => void;
 
 const withoutGeneration = new Set([
@@ -61,6 +67,8 @@ export class FakeApiServer {
   readonly documents = new Map<string, unknown>();
   /** Storage classes that do not support volume expansion. */
   readonly fixedClasses = new Set<string>();
+  /** Admission control: returns why the creation of an object is forbidden, or '' to allow it. */
+  admit: (resource: string, object: Record<string, unknown>) => string = () => '';
   private readonly objects = new Map<string, StoredObject>();
   private readonly appliedBy = new Map<string, unknown>();
   private readonly listeners = new Set<ChangeListener>();
@@ -81,7 +89,7 @@ export class FakeApiServer {
     const { method } = request;
     if (method === 'GET')
       return path.name === null ? this.list(path, request.query) : this.get(path, path.name);
-    if (method === 'POST' && path.name === null) return this.create(path, request.body);
+    if (method === 'POST' && path.name === null) return this.create(path, request);
     if (path.name === null) return failure(405, 'MethodNotAllowed', 'not on a collection');
     if (method === 'PUT') return this.replace(path, path.name, request.body);
     if (method === 'DELETE') return this.remove(path, path.name, request.body);
@@ -132,13 +140,16 @@ export class FakeApiServer {
     const gone = structuredClone(current);
     gone.metadata.resourceVersion = String(this.version);
     this.notify('DELETED', this.collectionOf(current), gone);
-    const owned = [...this.objects.values()].filter((other) =>
-      other.metadata.ownerReferences?.some(({ uid }) => uid === current.metadata.uid),
-    );
-    for (const other of owned) {
+    for (const other of this.ownedBy(current)) {
       if (other.kind === 'Pod') this.terminate(other, null);
       else this.erase(other);
     }
+  }
+
+  private ownedBy({ metadata }: StoredObject): StoredObject[] {
+    return [...this.objects.values()].filter((other) =>
+      other.metadata.ownerReferences?.some(({ uid }) => uid === metadata.uid),
+    );
   }
 
   /** Returns the object as the installed CRD shows it. Reads do not change the stored object; writes do. */
@@ -177,7 +188,7 @@ export class FakeApiServer {
     };
   }
 
-  private create(path: ObjectPath, body: unknown): ApiResponse {
+  private create(path: ObjectPath, { body, query }: FakeRequest): ApiResponse {
     if (!isObject(body)) return failure(400, 'BadRequest', 'the body is not an object');
     const { name } = body.metadata as { name?: string };
     if (name === undefined) return failure(422, 'Invalid', 'name is required');
@@ -185,7 +196,9 @@ export class FakeApiServer {
     if (this.objects.has(key)) {
       return failure(409, 'AlreadyExists', `${path.resource} "${name}" already exists`, name);
     }
-    return { status: 201, body: shown(this.insert(path, key, body)) };
+    const rejection = this.admit(path.resource, body);
+    if (rejection !== '') return failure(403, 'Forbidden', rejection, name);
+    return { status: 201, body: query.dryRun === 'All' ? body : shown(this.insert(path, key, body)) };
   }
 
   private insert(path: ObjectPath, key: string, body: Record<string, unknown>): StoredObject {
@@ -250,6 +263,8 @@ export class FakeApiServer {
     const manager = `${key} ${query.fieldManager}`;
     if (current === undefined) {
       if (_version !== undefined) return failure(409, 'Conflict', 'it does not exist', name);
+      const rejection = this.admit(path.resource, applied);
+      if (rejection !== '') return failure(403, 'Forbidden', rejection, name);
       const object = this.insert(path, key, applied);
       this.appliedBy.set(manager, structuredClone(applied));
       return { status: 201, body: shown(object) };
@@ -311,9 +326,12 @@ export class FakeApiServer {
   private remove(path: ObjectPath, name: string, body: unknown): ApiResponse {
     const current = this.objects.get(this.key(path, name));
     if (current === undefined) return this.notFound(path, name);
-    const options = (isObject(body) ? body : {}) as { preconditions?: unknown; gracePeriodSeconds?: number };
+    const options = (isObject(body) ? body : {}) as DeleteOptions;
     const stale = this.staleness(current, options.preconditions);
     if (stale !== null) return stale;
+    if (options.propagationPolicy === 'Orphan')
+      for (const owned of this.ownedBy(current))
+        this.update(owned, (copy) => delete copy.metadata.ownerReferences);
     if (current.kind === 'Pod') this.terminate(current, options.gracePeriodSeconds ?? null);
     else this.erase(current);
     return { status: 200, body: shown(current) };

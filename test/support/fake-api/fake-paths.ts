@@ -31,5 +31,6 @@ export function selects(query: Record<string, string>, object: StoredObject): bo
     return name === '' || labels[name] === value;
   });
   const [field, desired] = (query.fieldSelector ?? '').split('=');
+  if (field === 'regarding.uid') return (object.regarding as { uid?: string } | undefined)?.uid === desired;
   return fitting && (field !== 'metadata.name' || object.metadata.name === desired);
 }

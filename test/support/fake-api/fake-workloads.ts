@@ -3,7 +3,7 @@
  * node starts, probes and stops the pods. A dead node does nothing, so its deleted pods remain in
  * Terminating.
  */
-import type { Pod, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
+import type { Pod, StatefulSet, VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
 import { canonical, type StoredObject } from './fake-objects.js';
 import type { Change, FakeApiServer } from './fake-api-server.js';
 import type { VirtualTime } from './memory-transport.js';
@@ -23,6 +23,8 @@ const startMs = 150;
 const probeMs = 250;
 const nodeGraceMs = 20_000;
 const orphanMs = 40_000;
+/** The StorageClass that does not exist. PVCs that use it stay pending. */
+const missingClass = 'missing';
 const nodeAnnotation = 'volume.kubernetes.io/selected-node';
 
 interface RunningPod {
@@ -126,6 +128,12 @@ export class FakeWorkloads {
     };
     const revision = `${set.metadata.name}-${hashOf(canonical(template))}`;
     const replicas = spec.replicas ?? 0;
+    for (const pod of this.server.all('api/v1/pods')) {
+      const { name, ownerReferences, labels } = pod.metadata;
+      const isOrphan = ownerReferences === undefined && labels?.['controller-revision-hash'] !== undefined;
+      if (isOrphan && name.startsWith(`${set.metadata.name}-`))
+        this.server.update(pod, (copy) => (copy.metadata.ownerReferences = [referenceTo(set)]));
+    }
     const own = this.server
       .all('api/v1/pods')
       .filter((pod) => pod.metadata.ownerReferences?.some(({ uid }) => uid === set.metadata.uid));
@@ -154,10 +162,14 @@ export class FakeWorkloads {
     set: StoredObject,
     name: string,
     revision: string,
-    template: { metadata?: { labels?: Record<string, string> }; spec?: object },
+    template: Pick<Pod, 'metadata' | 'spec'>,
   ): void {
-    const { namespace = '', uid } = set.metadata;
+    const { namespace = '' } = set.metadata;
     const claim = this.claimOf(set, name);
+    if (claim === 'rejected') return;
+    const claimed = claim
+      ? [{ name: 'data', persistentVolumeClaim: { claimName: claim.metadata.name } }]
+      : [];
     const { status, body } = this.server.handle({
       method: 'POST',
       path: `/api/v1/namespaces/${namespace}/pods`,
@@ -168,28 +180,28 @@ export class FakeWorkloads {
         metadata: {
           name,
           labels: { ...template.metadata?.labels, 'controller-revision-hash': revision },
-          ownerReferences: [
-            { apiVersion: 'apps/v1', kind: 'StatefulSet', name: set.metadata.name, uid, controller: true },
-          ],
+          ownerReferences: [referenceTo(set)],
         },
-        spec: structuredClone(template.spec ?? {}),
+        spec: structuredClone({ ...template.spec, volumes: [...(template.spec?.volumes ?? []), ...claimed] }),
         status: { phase: 'Pending', conditions: [] },
-        volume: claim.metadata.uid,
+        volume: claim?.metadata.uid,
       },
     });
     if (status !== 201) return;
     this.time.after(startMs, () => this.schedule(body as StoredObject));
   }
 
-  private claimOf(set: StoredObject, pod: string): StoredObject {
+  private claimOf(set: StoredObject, pod: string): StoredObject | 'rejected' | null {
     const template = (set as StatefulSet).spec?.volumeClaimTemplates?.[0];
-    const name = `${template?.metadata?.name ?? 'data'}-${pod}`;
+    if (template === undefined) return null;
+    const name = `${template.metadata?.name ?? 'data'}-${pod}`;
     const existing = this.server.find('api/v1/persistentvolumeclaims', name);
     if (existing !== undefined) return existing;
     const { namespace = '' } = set.metadata;
     const { selector } = (set.spec ?? {}) as { selector?: { matchLabels?: Record<string, string> } };
-    const spec = { storageClassName: 'standard', ...template?.spec };
-    const { body } = this.server.handle({
+    const spec = { storageClassName: 'standard', ...template.spec };
+    const bound = { phase: 'Bound', capacity: { ...spec.resources?.requests } };
+    const { status, body } = this.server.handle({
       method: 'POST',
       path: `/api/v1/namespaces/${namespace}/persistentvolumeclaims`,
       query: {},
@@ -198,15 +210,21 @@ export class FakeWorkloads {
         kind: 'PersistentVolumeClaim',
         metadata: { name, labels: { ...selector?.matchLabels } },
         spec: structuredClone(spec),
-        status: { phase: 'Bound', capacity: { ...spec.resources?.requests } },
+        status: spec.storageClassName === missingClass ? { phase: 'Pending' } : bound,
       },
     });
-    return body as StoredObject;
+    return status === 201 ? (body as StoredObject) : 'rejected';
   }
 
   private schedule(created: StoredObject): void {
     const pod = this.current(created);
     if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) return;
+    const message = this.volumeObstacle(pod);
+    if (message !== '') {
+      const conditions = [{ type: 'PodScheduled', status: 'False', message }];
+      this.server.update(pod, (copy) => (copy.status = { phase: 'Pending', conditions }));
+      return this.time.after(1_000, () => this.schedule(created));
+    }
     const claim = this.claimNamed(pod);
     const bound = claim?.metadata.annotations?.[nodeAnnotation];
     const isFit = (name: string) => !this.localVolumes || bound === undefined || bound === name;
@@ -218,6 +236,17 @@ export class FakeWorkloads {
       copy.spec = { ...(copy.spec as object), nodeName: node };
     });
     this.run(pod, node);
+  }
+
+  /** Returns the scheduler's message if one of the pod's PVCs is missing or unbound, and otherwise ''. */
+  private volumeObstacle(pod: Pod): string {
+    for (const { persistentVolumeClaim: { claimName } = {} } of pod.spec?.volumes ?? []) {
+      if (claimName === undefined) continue;
+      const claim: VolumeClaim | undefined = this.server.find('api/v1/persistentvolumeclaims', claimName);
+      if (claim === undefined) return `persistentvolumeclaim "${claimName}" not found`;
+      if (claim.status?.phase === 'Pending') return 'pod has unbound immediate PersistentVolumeClaims';
+    }
+    return '';
   }
 
   private makeVolume(claim: StoredObject, node: string): void {
@@ -319,6 +348,10 @@ export class FakeWorkloads {
     const now = this.server.find('api/v1/pods', pod.metadata.name);
     return now?.metadata.uid === pod.metadata.uid ? now : undefined;
   }
+}
+
+function referenceTo({ metadata: { name, uid } }: StoredObject) {
+  return { apiVersion: 'apps/v1', kind: 'StatefulSet', name, uid, controller: true };
 }
 
 function isReady(pod: StoredObject): boolean {

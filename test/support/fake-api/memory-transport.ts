@@ -99,8 +99,13 @@ export class MemoryTransport implements ApiTransport {
     });
   }
 
-  private isCounted({ method, path }: ApiRequest): boolean {
-    return method !== 'GET' && !path.includes('/leases') && !path.includes('/events');
+  private isCounted({ method, path, query }: ApiRequest): boolean {
+    return (
+      method !== 'GET' &&
+      query?.dryRun === undefined &&
+      !path.includes('/leases') &&
+      !path.includes('/events')
+    );
   }
 
   private faultFor(request: ApiRequest): 'before' | 'after' | null {

@@ -72,6 +72,7 @@ export function buildObservedState(overrides: StateDescription): ObservedState {
     pods: workers.flatMap((worker, ordinal) => podOf(worker, ordinal)),
     claims: overrides.claims ?? [],
     pvcServers: overrides.claimServers ?? [],
+    ...{ pvcServerPods: [], services: null, budgets: null, findings: new Map() },
     backup: overrides.backup ?? noBackup,
     certificateProblem: '',
     zones: overrides.zones === undefined ? null : new Map(Object.entries(overrides.zones)),

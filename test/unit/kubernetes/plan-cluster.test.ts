@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import type { VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
-import { oversizedVolumeWarnings } from '../../../operator/kubernetes/plans/plan-volume-expansion.js';
+import { volumeWarnings } from '../../../operator/kubernetes/plans/plan-volume-expansion.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { buildObservedState, type StateDescription } from './observed-state-builder.js';
 
@@ -128,7 +128,7 @@ describe('volumes', () => {
   it('are never shrunk, and are reported when they exceed the requested size', () => {
     const claims = [claim(0), claim(1, { size: '20Gi' })];
     const reported = (size: string) =>
-      oversizedVolumeWarnings(buildObservedState({ spec: { storage: { size } }, workers: [{}, {}], claims }));
+      volumeWarnings(buildObservedState({ spec: { storage: { size } }, workers: [{}, {}], claims }));
     expect(reported('10Gi')).toEqual(['PVC data-kv-worker-1 cannot shrink from 20Gi to 10Gi']);
     expect(reported('20Gi')).toEqual([]);
     expect(planCluster(buildObservedState({ workers: [{}, {}], claims })).expansions).toEqual([]);

@@ -16,8 +16,8 @@ const ready = { state: 'ready' } as const;
 
 function statusOf(overrides: Partial<StateDescription>) {
   const observation = buildObservedState({ workers: [ready, ready, ready, ready], ...overrides });
-  const { view, scale, rollout } = planCluster(observation);
-  const status = planStatus({ observation, view, scale, rollout, rejections: [] });
+  const plan = planCluster(observation);
+  const status = planStatus({ observation, ...plan, unapplied: [], rejections: [] });
   const condition = (type: string) => status?.conditions.find((known) => known.type === type)?.status;
   const { phase, message, replicated, partitions } = status ?? {};
   const degraded = status?.conditions.find(({ type }) => type === 'Degraded')?.message;
@@ -94,8 +94,8 @@ describe('the BackupHealthy condition', () => {
       spec: { backup: { target: { persistentVolumeClaim: { claimName: 'backups' } } } },
       backup: { state: 'late', ...late },
     });
-    const { view, scale, rollout } = planCluster(observation);
-    const status = planStatus({ observation, view, scale, rollout, rejections: [] });
+    const plan = planCluster(observation);
+    const status = planStatus({ observation, ...plan, rejections: [] });
     const condition = (type: string) => status?.conditions.find((known) => known.type === type);
     expect(condition('BackupHealthy')).toMatchObject({
       status: 'False',

@@ -52,7 +52,7 @@ const cluster = clusterSpec.omit({ image: true, imagePullPolicy: true, imagePull
   // A size without a unit is almost certainly a mistake.
   storage: section(
     { size: z.string().regex(/^[0-9]+(\.[0-9]+)?([kMGTPE]|[KMGTPE]i)$/) },
-    { className: optionalName },
+    { whenScaled: z.enum(['Retain', 'Delete']), className: optionalName },
   ),
   resources: resources.optional(),
   // Helm stores large integers in floating-point notation.

@@ -12,10 +12,12 @@ const clusterPhases = {
   Balancing: 'Partitions are moving to even out the load.',
   Repairing: 'All keys are available, and missing replicas are being rebuilt.',
   Upgrading: 'Workers are being restarted one at a time.',
-  Paused: '`spec.paused` is set.',
+  Updating:
+    'The cluster is healthy, but an object, a volume size or the certificate does not match the spec yet.',
+  Paused: '`spec.paused` is set. `Ready` is false if a change of the spec is waiting to be applied.',
   Degraded: 'All partitions are fully replicated, but some workers are not ready.',
   Unavailable: `Some partitions have no quorum. Bring their workers back, and do not delete any PVC. See ${runbook('KvorumQuorumLost')}.`,
-  UpgradeStalled: `An updated pod does not become ready. Correct the spec or roll back. See ${runbook('KvorumRolloutStuck')}.`,
+  UpgradeStalled: `An updated pod cannot be created or does not become ready. Correct the spec or roll back. See ${runbook('KvorumRolloutStuck')}.`,
   InvalidSpec: 'The spec is invalid. Correct the field that the message names.',
   Blocked:
     'The operator cannot create or read the cluster key Secret, and starts no workers. Correct the Secret or the permission.',
@@ -40,7 +42,7 @@ const clusterConditions = [
     'Ready',
     'The cluster matches its spec. `helm --wait` can use this condition.',
     '`Ready`',
-    '`Pending`, or as for `Progressing`',
+    'As for `Progressing`',
   ],
   [
     'Available',
@@ -57,7 +59,7 @@ const clusterConditions = [
   [
     'Progressing',
     'The operator is waiting for a change to complete.',
-    'The phase, or `PartitionsWithoutQuorum`',
+    'The phase, `Pending` or `PartitionsWithoutQuorum`',
     'The phase, `Reconciled`, `WorkersMissing` or `NoClusterKey`',
   ],
   [
@@ -77,14 +79,14 @@ const clusterConditions = [
     'BackupHealthy',
     'The latest backup succeeded, and none is overdue.',
     '`Completed`',
-    '`NoBackup`, `Failed`, `Overdue`, `Unknown`',
+    '`NoBackup`, `BackupBlocked`, `Failed`, `Overdue`, `Unknown`',
   ],
 ];
 
 const degradedReasons = {
   NoClusterKey: 'The cluster key Secret is unusable. No workers are started or restarted.',
   WorkersUnreachable: `The controller cannot reach some workers. See ${runbook('KvorumWorkerDown')}.`,
-  PodsNotReady: 'A pod cannot be scheduled or does not start.',
+  PodsNotReady: 'A worker pod cannot be created or scheduled, or does not start.',
   NoCertificate: 'TLS is enabled, but there is no usable [certificate](../how-to/tls.md).',
   DiskFull: `A worker rejects writes because its volume is full. See ${runbook('KvorumDiskFull')}.`,
   UnderReplicated: `Some partitions lack a replica. See ${runbook('KvorumUnderReplicated')}.`,
@@ -92,6 +94,9 @@ const degradedReasons = {
   FieldsPruned:
     'An [outdated CRD](../how-to/upgrade-and-rollback.md#crd-upgrades) removed fields from the spec.',
   APIRequestRejected: 'The API server rejected a change, such as a volume expansion.',
+  BackupBlocked:
+    'The pod that serves a backup PVC does not start, or a Secret with S3 credentials is missing.',
+  VolumeMismatch: 'A PVC is larger than `spec.storage.size`, has another StorageClass, or is being deleted.',
   LowReplicationFactor: `The spec asks for fewer than three replicas. See ${runbook('KvorumLowReplicationFactor')}.`,
 };
 
@@ -113,7 +118,7 @@ export const statusSections = [
     ['Condition', 'Meaning if true', 'Reasons if true', 'Other reasons'],
     clusterConditions.map(([type, ...cells]) => [code(type), ...cells]),
   ),
-  'A `KvorumAccess` has the condition `Ready`. It is true with the reason `Enforced`, `PermissiveMode` or `AuthDisabled`, and false with `Propagating` or `InvalidSpec`.',
+  'A `KvorumAccess` has the condition `Ready`. It is true with the reason `Enforced`, `PermissiveMode` or `AuthDisabled`, false with `Propagating` or `InvalidSpec`, and unknown with `Pending` until an operator has processed the object.',
   'A `KvorumBackup` or `KvorumRestore` has the condition `Complete`, which is true if it succeeded. A backup also has `Verified`, which is true once it has been read back from the target.',
   '### Degraded reasons',
   '`Degraded` reports only the most severe problem. Its reason is one of the phases `InvalidSpec`, `ControllerHalted`, `RestoreFailed` and `UpgradeStalled`, or one of the following:',

@@ -1,0 +1,209 @@
+/** Carries out the plan of one reconciliation, and keeps the API server's rejections for the status. */
+import { isTerminating, uidOf, type ApiObject } from './api/api-objects.js';
+import type { ClusterContext } from './api/api-transport.js';
+import type { ApiWriteOutcome, ClusterObjectWriter } from './cluster-object-writer.js';
+import type { EventRecorder } from './event-recorder.js';
+import type { DesiredObject } from './objects/desired-objects.js';
+import { digestOf } from './objects/object-digest.js';
+import { findObserved, type ObservedState } from './objects/observed-state.js';
+import { toStatusLine } from './objects/pod-failure-reason.js';
+import type { ClusterPlan } from './plans/plan-cluster.js';
+import { PvcLabeler } from './pvc-labels.js';
+import { reportRolloutStep, reportStatefulSetApplied } from './reconcile-events.js';
+
+interface PlanExecutorOptions extends ClusterContext {
+  events: EventRecorder;
+  /** Returns whether this operator is still the active one. */
+  isActive: () => boolean;
+}
+
+interface Applied {
+  digest: string;
+  /** Identifies the object's state in the API server after it was applied. */
+  version: string;
+  at: number;
+}
+
+/**
+ * Interval at which objects are applied again although nothing is known to have changed, in milliseconds.
+ * This restores objects that the operator is not allowed to watch.
+ */
+const reapplyMs = 300_000;
+/** Minimum time before a modified object is applied again, in case another controller keeps changing it. */
+const revertMs = 1_000;
+const expansionRetryMs = 15_000;
+
+export class PlanExecutor {
+  private readonly applied = new Map<string, Applied>();
+  /** The API server's last rejection of a volume expansion, by PVC name. */
+  private readonly rejectedExpansions = new Map<string, { to: string; at: number; reason: string }>();
+  /** The rejections during the current or last execution, by the object that was written. */
+  private rejected = new Map<string, string>();
+  private previouslyRejected = new Map<string, string>();
+  private readonly pvcLabeler: PvcLabeler;
+
+  constructor(
+    private readonly options: PlanExecutorOptions,
+    private readonly actions: ClusterObjectWriter,
+  ) {
+    this.pvcLabeler = new PvcLabeler(options, actions);
+  }
+
+  /** One message for each change in the last plan that the API server rejected. */
+  get rejections(): string[] {
+    return [
+      ...[...this.rejected].map(([subject, reason]) => `${subject}: ${reason}`),
+      ...[...this.rejectedExpansions].map(
+        ([claim, { to, reason }]) => `PVC ${claim} cannot be expanded to ${to}: ${reason}`,
+      ),
+    ];
+  }
+
+  /** Discards the record of applied objects, because another operator may have changed them. */
+  reset(): void {
+    this.applied.clear();
+  }
+
+  /** Executes `plan`, which was computed from `observation`. Returns whether all steps succeeded. */
+  async execute(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {
+    [this.previouslyRejected, this.rejected] = [this.rejected, new Map<string, string>()];
+    // Marking a pod as not ready is best effort: a failure does not block the remaining steps.
+    for (const update of plan.notReadyMarks)
+      this.check(await this.actions.markNotReady(update), 'status of pods');
+    // These stages are independent, so that a rejected Service, for example, does not block a rollout.
+    const stages = [
+      () => this.applySupportingObjects(plan, observation),
+      async () => (await this.applyStatefulSet(plan, observation)) && this.replacePods(plan, observation),
+      () => this.updateVolumes(plan),
+    ];
+    let succeeded = true;
+    for (const stage of stages) succeeded = this.options.isActive() && (await stage()) && succeeded;
+    return succeeded;
+  }
+
+  private async applySupportingObjects(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {
+    let succeeded = true;
+    for (const object of plan.supportingObjects) {
+      if (this.isApplied(object, observation)) continue;
+      const { outcome, applied } = await this.actions.apply(object);
+      if (applied !== null) this.recordApplied(object, applied);
+      if (outcome.type === 'retry') return false;
+      succeeded = this.check(outcome, `${object.body.kind ?? ''} ${object.name}`) && succeeded;
+    }
+    for (const pod of plan.stuckServerPods)
+      succeeded = this.check(await this.actions.deletePod(pod), `Pod ${pod.name}`) && succeeded;
+    return succeeded;
+  }
+
+  private async applyStatefulSet(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {
+    const { statefulSet: desired, scale } = plan;
+    const { events } = this.options;
+    const before = observation.statefulSet;
+    if (desired === null || (before !== null && isTerminating(before))) return true;
+    const subject = `StatefulSet ${desired.name}`;
+    if (plan.recreatesStatefulSet) {
+      const outcome = await this.actions.deleteStatefulSetOnly(observation);
+      const note = `Recreating ${subject} to apply spec.storage; its pods and volumes are kept`;
+      if (outcome.type === 'done') events.emit('Normal', 'StorageChanged', note);
+      return this.check(outcome, subject);
+    }
+    if (before !== null && this.isApplied(desired, observation)) return true;
+    const { outcome, applied } = await this.actions.applyStatefulSet(desired, observation, scale);
+    if (applied !== null) {
+      this.recordApplied(desired, applied);
+      reportStatefulSetApplied(events, before, applied, scale.replicas);
+    }
+    return this.check(outcome, subject);
+  }
+
+  private async replacePods(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {
+    const { events, isActive } = this.options;
+    for (const step of plan.rollout.steps) {
+      if (!isActive()) return false;
+      const outcome = await this.actions.applyRolloutStep(step, observation);
+      if (outcome.type === 'done') reportRolloutStep(events, step);
+      if (!this.check(outcome, step.type === 'deletePod' ? `Pod ${step.id}` : 'rolling restart'))
+        return false;
+    }
+    for (const lost of plan.lostVolumes) {
+      if (!isActive()) return false;
+      const outcome = await this.actions.replaceVolume(lost, observation);
+      const { claim, node, worker } = lost;
+      const note = `Replacing PVC ${claim} of ${worker}: its node ${node} no longer exists`;
+      if (outcome.type === 'done') events.emit('Warning', 'VolumeReplaced', note);
+      if (!this.check(outcome, `PVC ${claim}`)) return false;
+    }
+    for (const unused of plan.unusedPvcs) {
+      if (!isActive()) return false;
+      const outcome = await this.actions.deleteUnusedPvc(unused, observation);
+      const reason =
+        unused.type === 'drained'
+          ? 'its worker was drained and removed'
+          : 'it was never bound and does not match spec.storage';
+      if (outcome.type === 'done')
+        events.emit('Normal', 'PVCDeleted', `Deleted PVC ${unused.claim}: ${reason}`);
+      if (!this.check(outcome, `PVC ${unused.claim}`)) return false;
+    }
+    return true;
+  }
+
+  private async updateVolumes({ claimsToLabel, expansions }: ClusterPlan): Promise<boolean> {
+    const { events, timers } = this.options;
+    await this.pvcLabeler.add(claimsToLabel);
+    for (const claim of this.rejectedExpansions.keys())
+      if (!expansions.some((expansion) => expansion.claim === claim)) this.rejectedExpansions.delete(claim);
+    let succeeded = true;
+    for (const expansion of expansions) {
+      const { claim, from, to } = expansion;
+      const rejection = this.rejectedExpansions.get(claim);
+      if (rejection?.to === to && timers.now() - rejection.at < expansionRetryMs) continue;
+      const { type, reason } = await this.actions.expandVolume(expansion);
+      if (type === 'done') {
+        this.rejectedExpansions.delete(claim);
+        events.emit('Normal', 'VolumeExpanding', `Expanding PVC ${claim} from ${from} to ${to}`);
+      } else if (type === 'retry') succeeded = false;
+      else {
+        if (rejection?.reason !== reason)
+          events.emit('Warning', 'VolumeExpansionFailed', `${claim}: ${reason}`);
+        this.rejectedExpansions.set(claim, { to, at: timers.now(), reason });
+      }
+    }
+    return succeeded;
+  }
+
+  /** Returns whether `object` was applied, and has been neither modified nor deleted since. */
+  private isApplied(object: DesiredObject, observation: ObservedState): boolean {
+    const known = this.applied.get(`${object.resource}/${object.name}`);
+    if (known?.digest !== digestOf(object.body)) return false;
+    const found = findObserved(observation, object);
+    const isIntact = found === undefined || (found !== null && versionOf(found) === known.version);
+    return this.options.timers.now() - known.at < (isIntact ? reapplyMs : revertMs);
+  }
+
+  private recordApplied({ resource, name, body }: DesiredObject, applied: ApiObject): void {
+    const record = { digest: digestOf(body), version: versionOf(applied), at: this.options.timers.now() };
+    this.applied.set(`${resource}/${name}`, record);
+  }
+
+  /**
+   * Returns whether a write to the API server succeeded or was unnecessary. If the API server rejected the
+   * write, also records the error for the status, and logs it unless it is a repeat. `subject` names the
+   * object that was written.
+   */
+  private check(outcome: ApiWriteOutcome, subject: string): boolean {
+    if (outcome.type !== 'refused') return outcome.type !== 'retry';
+    const reason = toStatusLine(outcome.reason);
+    if (this.previouslyRejected.get(subject) !== reason) {
+      this.options.warn('API request rejected', { subject, reason });
+      this.options.events.emit('Warning', 'APIRequestRejected', `${subject}: ${reason}`);
+    }
+    this.rejected.set(subject, reason);
+    return false;
+  }
+}
+
+/** Returns a value that changes if an object is recreated, or its spec or digest is modified. */
+function versionOf(object: ApiObject): string {
+  const { generation, resourceVersion = '' } = object.metadata ?? {};
+  return `${uidOf(object)}/${generation ?? resourceVersion}/${digestOf(object)}`;
+}
