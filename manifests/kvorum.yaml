@@ -10,8 +10,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '5'
-    kvorum.dev/schema-digest: 32326892a5bac876
+    kvorum.dev/schema-revision: '7'
+    kvorum.dev/schema-digest: 3d21f720de1438fa
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -66,7 +66,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 5
+          title: KvorumCluster, schema revision 7
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -159,11 +159,15 @@ spec:
                       pattern: ^[0-9]+(\.[0-9]+)?([kMGTPE]|[KMGTPE]i)?$
                     className:
                       type: string
-                      description: StorageClass of the volumes. Defaults to the default class.
+                      description: StorageClass of new volumes. Defaults to the default class. Existing volumes keep their class.
                       maxLength: 253
-                  x-kubernetes-validations:
-                    - rule: "(has(self.className) ? self.className : '') == (has(oldSelf.className) ? oldSelf.className : '')"
-                      message: storage.className cannot be changed, because existing volumes cannot move to another class
+                    whenScaled:
+                      type: string
+                      description: 'What happens to the PVCs of workers that a scale-down removes. Retain (default): they are kept. Delete:
+                        they are deleted once all partitions are fully replicated on the remaining workers.'
+                      enum:
+                        - Retain
+                        - Delete
                 resources:
                   type: object
                   description: Resource requests and limits of the worker containers.
@@ -318,6 +322,28 @@ spec:
                           maxLength: 253
                       required:
                         - name
+                    caSecretName:
+                      type: string
+                      description: Name of a Secret with a self-signed CA (tls.crt and tls.key) with which the operator signs the serving
+                        certificate. The operator never modifies it. Defaults to a CA that the operator creates and
+                        renews.
+                      maxLength: 253
+                    caNamespaces:
+                      type: array
+                      description: Namespaces in which the operator keeps the ConfigMap <name>-ca current. The chart creates that ConfigMap
+                        and the permission to update it.
+                      maxItems: 256
+                      items:
+                        type: string
+                        maxLength: 63
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                    caOverlapSeconds:
+                      type: integer
+                      description: Time between the steps of a CA rotation, in which clients must load the new CA certificate. Defaults to
+                        300.
+                      format: int32
+                      minimum: 10
+                      maximum: 2592000
                     extraSANs:
                       type: array
                       description: DNS names and IP addresses to add to the serving certificate, in addition to those of the Service.
@@ -721,6 +747,10 @@ spec:
                       type: boolean
                     revision5:
                       type: boolean
+                    revision6:
+                      type: boolean
+                    revision7:
+                      type: boolean
                 observedGeneration:
                   type: integer
                   description: The metadata.generation that this status reflects.
@@ -854,11 +884,14 @@ spec:
                   x-kubernetes-list-map-keys:
                     - type
               default:
+                message: No operator has processed this cluster. Each KvorumCluster needs its own Helm release; if it has one, check the
+                  Deployment of its operator.
                 conditions:
                   - type: Ready
                     status: Unknown
                     reason: Pending
-                    message: Waiting for the operator
+                    message: No operator has processed this cluster. Each KvorumCluster needs its own Helm release; if it has one, check the
+                      Deployment of its operator.
                     lastTransitionTime: '1970-01-01T00:00:00Z'
 ---
 # Generated from operator/kubernetes/schemas by `npm run generate`. Do not edit.
@@ -868,8 +901,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumaccesses.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '3'
-    kvorum.dev/schema-digest: 9d8eebc1cbf715ee
+    kvorum.dev/schema-revision: '4'
+    kvorum.dev/schema-digest: 8a68829e438a87d4
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -907,7 +940,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumAccess, schema revision 3
+          title: KvorumAccess, schema revision 4
           type: object
           description: Grants permissions in a KvorumCluster of the same namespace. Permissions are additive; there are no deny
             rules.
@@ -1088,6 +1121,14 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - type
+              default:
+                conditions:
+                  - type: Ready
+                    status: Unknown
+                    reason: Pending
+                    message: No operator has processed this object. Check that spec.cluster names a running KvorumCluster in the same
+                      namespace.
+                    lastTransitionTime: '1970-01-01T00:00:00Z'
 ---
 # Generated from operator/kubernetes/schemas by `npm run generate`. Do not edit.
 # Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
@@ -1096,8 +1137,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumbackups.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '3'
-    kvorum.dev/schema-digest: 07981f75bfa270e6
+    kvorum.dev/schema-revision: '4'
+    kvorum.dev/schema-digest: daec151bb8f40d97
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -1138,7 +1179,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumBackup, schema revision 3
+          title: KvorumBackup, schema revision 4
           type: object
           description: A backup of a KvorumCluster. Deleting this object leaves the backup to the retention policy.
           required:
@@ -1260,6 +1301,9 @@ spec:
                 endedAt:
                   type: string
                   description: 'Deprecated: use completedAt.'
+              default:
+                message: No operator has processed this object. Check that spec.cluster names a running KvorumCluster in the same
+                  namespace.
 ---
 # Generated from operator/kubernetes/schemas by `npm run generate`. Do not edit.
 # Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
@@ -1268,8 +1312,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumbackupschedules.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '3'
-    kvorum.dev/schema-digest: 383fdf0590ee0f71
+    kvorum.dev/schema-revision: '4'
+    kvorum.dev/schema-digest: 60caf825298b8231
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -1307,7 +1351,7 @@ spec:
           jsonPath: .status.message
       schema:
         openAPIV3Schema:
-          title: KvorumBackupSchedule, schema revision 3
+          title: KvorumBackupSchedule, schema revision 4
           type: object
           description: Creates KvorumBackup objects on a schedule, and deletes expired backups.
           required:
@@ -1492,13 +1536,16 @@ spec:
                   description: The scheduled time of the next backup.
                 message:
                   type: string
-                  description: Why the schedule is invalid; empty if it is valid.
+                  description: Why the schedule is invalid, or why its test restore cannot start.
                 lastTestTime:
                   type: string
                   description: When the last test restore succeeded or failed.
                 lastSuccessfulTestTime:
                   type: string
                   description: When a test restore last succeeded.
+                lastTestDigest:
+                  type: string
+                  description: Identifies the settings with which the last test restore ran.
                 testMessage:
                   type: string
                   description: The result of the last test restore.
@@ -1514,6 +1561,9 @@ spec:
                 testedTime:
                   type: string
                   description: 'Deprecated: use lastSuccessfulTestTime.'
+              default:
+                message: No operator has processed this object. Check that spec.cluster names a running KvorumCluster in the same
+                  namespace.
 ---
 # Generated from operator/kubernetes/schemas by `npm run generate`. Do not edit.
 # Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
@@ -1522,8 +1572,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumrestores.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '3'
-    kvorum.dev/schema-digest: 7d251863a0f36637
+    kvorum.dev/schema-revision: '4'
+    kvorum.dev/schema-digest: 69db2f45f779647e
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -1561,7 +1611,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumRestore, schema revision 3
+          title: KvorumRestore, schema revision 4
           type: object
           description: Restores keys from a backup into a running KvorumCluster.
           required:
@@ -1763,6 +1813,9 @@ spec:
                   description: 'Deprecated: use ownerMissing.'
                   format: int64
                   minimum: 0
+              default:
+                message: No operator has processed this object. Check that spec.cluster names a running KvorumCluster in the same
+                  namespace.
 ---
 # Source: kvorum/templates/access.yaml
 # An access policy contains only token hashes, no secrets.
@@ -2049,9 +2102,10 @@ rules:
   - apiGroups: [kvorum.dev]
     resources: [kvorumbackupschedules, kvorumrestores]
     verbs: [get, list, watch]
+  # A StatefulSet is deleted, without its pods, only to replace its immutable volume claim template.
   - apiGroups: [apps]
     resources: [statefulsets]
-    verbs: [get, list, watch, create, patch]
+    verbs: [get, list, watch, create, patch, delete]
   # Test restores of backups.
   - apiGroups: [batch]
     resources: [jobs]
@@ -2059,6 +2113,10 @@ rules:
   - apiGroups: ['']
     resources: [pods]
     verbs: [get, list, watch, delete]
+  # Only for dry runs, which reveal why a quota or an admission policy rejects a pod or a PVC.
+  - apiGroups: ['']
+    resources: [pods, persistentvolumeclaims]
+    verbs: [create]
   # The UID of the namespace distinguishes this cluster from its clones.
   - apiGroups: ['']
     resources: [namespaces]
@@ -2070,7 +2128,7 @@ rules:
     verbs: [patch]
   - apiGroups: ['']
     resources: [services]
-    verbs: [get, create, patch]
+    verbs: [get, list, watch, create, patch]
   # The ring, the record of the spec, and the CA certificate.
   - apiGroups: ['']
     resources: [configmaps]
@@ -2088,13 +2146,13 @@ rules:
     resources: [secrets]
     resourceNames: [kv-tls, kv-tls-authority]
     verbs: [get, update]
-  # To expand and label PVCs. A PVC is deleted only if its volume was lost with a deleted node.
+  # To expand and label PVCs. docs/internals/data-deletion.md lists the cases in which one is deleted.
   - apiGroups: ['']
     resources: [persistentvolumeclaims]
     verbs: [get, list, watch, patch, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
-    verbs: [get, create, patch]
+    verbs: [get, list, watch, create, patch]
   # Leader election.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

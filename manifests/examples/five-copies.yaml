@@ -4,16 +4,9 @@ kind: KvorumCluster
 metadata:
   name: kv
 spec:
-  workers: 7
+  workers: 6
   replicationFactor: 5
-  storage:
-    size: 100Gi
-  pod:
-    # Run only on dedicated nodes.
-    nodeSelector:
-      workload: storage
-    tolerations:
-      - key: workload
-        operator: Equal
-        value: storage
-        effect: NoSchedule
+  # To run only on dedicated nodes:
+  # pod:
+  #   nodeSelector: { workload: storage }
+  #   tolerations: [{ key: workload, operator: Equal, value: storage, effect: NoSchedule }]

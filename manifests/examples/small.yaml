@@ -1,4 +1,4 @@
-# The smallest cluster that tolerates the loss of a worker: three workers with small volumes.
+# The smallest cluster that tolerates the loss of a worker: three workers with little memory.
 # An operator manages only the KvorumCluster whose name it was installed with (KVORUM_CLUSTER).
 apiVersion: kvorum.dev/v1alpha1
 kind: KvorumCluster
@@ -6,12 +6,13 @@ metadata:
   name: kv
 spec:
   workers: 3
-  partitions: 64
-  storage:
-    size: 1Gi
+  replicationFactor: 3
   resources:
     requests:
       cpu: 50m
       memory: 192Mi
     limits:
       memory: 512Mi
+  # For a new cluster, whose partition count is not fixed yet and whose volumes can still be smaller:
+  # partitions: 64
+  # storage: { size: 1Gi }

@@ -7,17 +7,11 @@ metadata:
 spec:
   workers: 6
   replicationFactor: 3
-  partitions: 512
-  storage:
-    size: 200Gi
-    className: fast
-  resources:
-    requests:
-      cpu: '2'
-      memory: 4Gi
-    limits:
-      memory: 8Gi
   replacementDelaySeconds: 120
   rebalance:
     maxConcurrentTransfers: 4
     maxBytesPerSecond: 134217728
+  # For a new cluster in production, with a StorageClass and nodes to match:
+  # partitions: 512
+  # storage: { size: 200Gi, className: fast }
+  # resources: { requests: { cpu: '2', memory: 4Gi }, limits: { memory: 8Gi } }

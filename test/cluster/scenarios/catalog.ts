@@ -4,7 +4,6 @@
 import type { Fault } from '../commands.js';
 import type { Trial } from '../trial.js';
 import { accessControl } from './access.js';
-import { accessGuide } from './access-guide.js';
 import { applications } from './applications.js';
 import { backupProcedures } from './backup-procedures.js';
 import { misbehavingClients } from './misbehaving-clients.js';
@@ -22,6 +21,8 @@ import {
   upgrade,
 } from './planned-changes.js';
 import { disasterRecovery } from './disaster-recovery.js';
+import { connectApplication, tokenExpiry } from './connect-application.js';
+import { documentedManifests } from './documented-manifests.js';
 import { noClusterKey } from './no-cluster-key.js';
 import { helmTest, install, pastedCommands, reinstall } from './installation.js';
 import { networkPartition, permanentNodeLoss, powerLoss, powerLossWithOperator } from './node-loss.js';
@@ -48,7 +49,6 @@ export const scenarios: Scenario[] = [
   { name: 'documented-commands', needs: [], run: pastedCommands },
   { name: 'kubectl-kvorum', needs: [], run: kubectlKvorum },
   { name: 'unauthenticated-peers', needs: [], run: unauthenticatedPeers },
-  { name: 'access-guide', needs: [], run: accessGuide },
   { name: 'access-control', needs: [], run: accessControl },
   { name: 'pod-deleted', needs: [], run: podDeleted, isRepeated: true },
   { name: 'process-killed', needs: ['NODE_EXEC'], run: processKilled, isRepeated: true },
@@ -80,7 +80,10 @@ export const scenarios: Scenario[] = [
   { name: 'reinstall', needs: [], run: reinstall },
   { name: 'disaster-recovery', needs: [], run: disasterRecovery },
   { name: 'backup-procedures', needs: [], run: backupProcedures },
-  // These three install their own clusters, in other namespaces. The last also removes the main one.
+  // These install their own clusters, in other namespaces. The last also removes the main one.
+  { name: 'connect-application', needs: [], run: connectApplication },
+  { name: 'token-expiry', needs: [], run: tokenExpiry },
+  { name: 'documented-manifests', needs: [], run: documentedManifests },
   { name: 'operations-guides', needs: [], run: operationsGuides },
   { name: 'no-cluster-key', needs: [], run: noClusterKey },
   { name: 'crd-downgrade', needs: [], run: crdDowngrade },

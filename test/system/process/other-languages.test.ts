@@ -1,4 +1,7 @@
-/** Runs the documented Python, Go and Java code unchanged, and kills the primary of its key while it runs. */
+/**
+ * Runs the documented Python, Go and Java code unchanged. While it runs, the primary of its key is killed, and
+ * its token and CA are replaced.
+ */
 import { spawn } from 'node:child_process';
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,6 +11,7 @@ import { connect } from '@kvorum/client';
 import type { Dependency } from '../../support/optional-dependencies.js';
 import { itWith } from '../../support/conditional-tests.js';
 import { eventually, ProcessCluster } from './cluster.js';
+import { withRotatingCredentials } from './rotating-credentials.js';
 
 interface Language {
   need: Dependency;
@@ -52,29 +56,41 @@ afterAll(async () => {
 });
 
 describe.each(Object.entries(languages))('the documented code for %s', (name, language) => {
-  itWith(language.need)('runs, preserves binary values, and survives a worker failure', async () => {
-    const place = path.join(directory, name);
-    mkdirSync(place);
-    writeFiles(name, place, language);
-    const [greeting, check] = language.programs;
-    const [start = [], ...preparing] = [...language.commands].reverse();
-    for (const command of preparing) await run(command, place);
-    expect(await run([...start, greeting], place)).toContain('current value: hello');
-    const store = connect(urls);
-    await store.delete('stop');
-    const output = await run([...start, check], place, async () => {
+  itWith(language.need)(
+    'runs, preserves binary values, and survives a worker failure and new credentials',
+    async () => {
+      const place = path.join(directory, name);
+      mkdirSync(place);
+      writeFiles(name, place, language);
+      const [greeting, check] = language.programs;
+      const [start = [], ...preparing] = [...language.commands].reverse();
+      for (const command of preparing) await run(command, place);
+      expect(await run([...start, greeting], place)).toContain('current value: hello');
+      const store = connect(urls);
+      await store.delete('stop');
+      const output = await run([...start, check], place, async () => {
+        await cluster.fullyReplicated();
+        const { primary } = await cluster.explain('number');
+        const before = (await store.get('number'))?.value;
+        process.kill(await cluster.pidOf(primary), 'SIGKILL');
+        await eventually(
+          'writes resume',
+          async () => (await store.get('number'))?.value !== before || undefined,
+        );
+        await store.put('stop', '');
+      });
       await cluster.fullyReplicated();
-      const { primary } = await cluster.explain('number');
-      const before = (await store.get('number'))?.value;
-      process.kill(await cluster.pidOf(primary), 'SIGKILL');
-      await eventually(
-        'writes resume',
-        async () => (await store.get('number'))?.value !== before || undefined,
-      );
-      await store.put('stop', '');
-    });
-    expect(output).toContain(`last ${(await store.get('number'))?.value ?? 'nothing'}\n`);
-  });
+      expect(output).toContain(`last ${(await store.get('number'))?.value ?? 'nothing'}\n`);
+      await store.delete('stop');
+      await withRotatingCredentials(urls[0] ?? '', async (environment, rotate) => {
+        const rotateAndStop = async () => {
+          await rotate();
+          await store.put('stop', '');
+        };
+        await run([...start, check], place, rotateAndStop, environment);
+      });
+    },
+  );
 });
 
 /**
@@ -101,8 +117,9 @@ async function run(
   [program = '', ...args]: readonly string[],
   cwd: string,
   whenReady: () => Promise<void> = () => Promise.resolve(),
+  environment: Record<string, string> = {},
 ): Promise<string> {
-  const env = { ...process.env, KVORUM_URL: urls.join(',') };
+  const env = { ...process.env, KVORUM_URL: urls.join(','), ...environment };
   const child = spawn(program, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
   let output = '';
   let ready: Promise<void> | undefined;
