@@ -34,11 +34,8 @@ export const defaultThresholds = Object.freeze({
   longPollBytes: 1024 * 1024,
   /** Approximate time budget for key listings in one event loop iteration, in microseconds. */
   listingCostPerIteration: 1_500,
-  /**
-   * Number of partitions that a key listing reads in one batch when it fetches the first keys of each
-   * partition.
-   */
-  listingPartitionsPerStep: 32,
+  /** Maximum number of partitions that a key listing reads from the table at once. */
+  listingPartitionsPerStep: 128,
   /**
    * Maximum total size of the values that a key listing fetches from another worker in one response, in
    * bytes. It is limited because replication traffic uses the same connection.

@@ -31,7 +31,11 @@ import type {
   HistoryResult,
 } from '../core/protocol/messages/history-message.js';
 import type { RangeQuery, RangeResult } from '../core/protocol/model/range-query.js';
-import type { PartitionRangeRead, TableRangeResult } from '../core/protocol/messages/range-read.js';
+import type {
+  PartitionEpoch,
+  PartitionRangeRead,
+  TableRangeResult,
+} from '../core/protocol/messages/range-read.js';
 import type { IdempotencyRecord } from '../core/replication/primary/idempotency.js';
 import type { ReadMode } from '../core/replication/primary/read-lease.js';
 import type { RingMember, RingRecord, WorkerId } from '../core/ring/ring-record.js';
@@ -96,8 +100,11 @@ export interface KeyValueTable {
   has(partition: number, key: Uint8Array): boolean | 'corrupt';
   /** Returns the size of a value without reading it, or 0 if the row is missing or unreadable. */
   valueBytes(partition: number, key: Uint8Array): number;
-  /** Reads a range in one read transaction. Returns `corrupt` if a row fails its checksum. */
-  readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt';
+  /**
+   * Reads the first rows of a range from `partitions` in one read transaction, merged in key order. Returns
+   * `corrupt` if a row fails its checksum.
+   */
+  readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt';
   /**
    * Looks up the stored result of an earlier write, so that a retry of that write is not applied twice.
    * `recordId` is derived from the write's idempotency key and the key that it wrote. Returns the latest
@@ -213,8 +220,11 @@ export interface LocalReplicas {
    * read's consistency options allow any replica to serve it.
    */
   read(partition: number, epoch: number, operation: ReadOperation, done: ReadCallback): void;
-  /** Reads part of a range from one partition, as of a single point in time. */
-  readRange(partition: number, epoch: number, read: PartitionRangeRead, done: RangeReadCallback): void;
+  /**
+   * Reads the first rows of a range from `partitions`, merged in key order. Each partition is read as of a
+   * single point in time.
+   */
+  readRange(partitions: readonly PartitionEpoch[], read: PartitionRangeRead, done: RangeReadCallback): void;
   /**
    * Reads a partition's committed log entries after a given log position. This worker must be the partition's
    * primary.

@@ -10,17 +10,15 @@ import type { SerializedPolicy } from '../protocol/messages/access-policy-messag
 import type { ControlRequest } from '../protocol/messages/control-message.js';
 import type { ChecksumFunction } from '../protocol/wire/log-entry.js';
 import type { PeerBootRecord, RecoveredLocalStore } from '../protocol/messages/log-writer-command.js';
-import type {
-  NotAppliedOutcome,
-  Operation,
-  ReadOperation,
-  Row,
-  WriteOperation,
-} from '../protocol/model/operation.js';
+import type { NotAppliedOutcome, ReadOperation, Row, WriteOperation } from '../protocol/model/operation.js';
 import type { PeerMessage } from '../protocol/messages/peer-message.js';
 import type { ChangeFeedReadRequest } from '../protocol/messages/change-feed-message.js';
 import type { LogRangeReadRequest } from '../protocol/messages/history-message.js';
-import type { PartitionRangeRead, TableRangeResult } from '../protocol/messages/range-read.js';
+import type {
+  PartitionEpoch,
+  PartitionRangeRead,
+  TableRangeResult,
+} from '../protocol/messages/range-read.js';
 import { decodeRing } from '../protocol/wire/ring-codec.js';
 import { parseDeploymentId, hasCapability } from '../protocol/model/boot-id.js';
 import type { WorkerId } from '../ring/ring-record.js';
@@ -30,6 +28,7 @@ import type { ChangeFeedReadCallback, LogRangeReadCallback } from './primary/cha
 import { QueueReader } from './primary/queue-reads.js';
 import type { RangeReadCallback } from './primary/range-reads.js';
 import type { ReadMode } from './primary/read-lease.js';
+import type { OperationKey } from './primary/reads.js';
 import type { StoredWriteState } from './primary/writes.js';
 import { ControllerCommandRouter } from './controller-command-router.js';
 import { PeerConnections } from './peer-connections.js';
@@ -207,18 +206,12 @@ export class ReplicaStateMachine {
   /** Reads a key range. `table` must have been read in the same event loop iteration. */
   readRange(
     at: ClockReading,
-    partition: number,
-    epoch: number,
+    partitions: readonly PartitionEpoch[],
     read: PartitionRangeRead,
     table: TableRangeResult,
     done: RangeReadCallback,
   ): ReplicaEffect[] {
-    if (!this.begin(at)) return [];
-    const replica = this.context.replicas.get(partition);
-    if (replica === undefined || !this.components.rangeReads.readAsReplica(replica, read, table, done)) {
-      if (this.admit(replica, epoch, done)) this.components.rangeReads.read(replica, read, table, done);
-    }
-    return this.end();
+    return this.step(at, () => this.components.rangeReads.read(partitions, read, table, done));
   }
 
   readChanges(
@@ -263,7 +256,7 @@ export class ReplicaStateMachine {
   }
 
   /** Returns the cached state of an operation's key, or undefined if the table must be read. */
-  known(partition: number, operation: Operation, isRead: boolean): CachedRow | undefined {
+  known(partition: number, operation: OperationKey, isRead: boolean): CachedRow | undefined {
     const replica = this.context.replicas.get(partition);
     return replica === undefined ? undefined : this.components.reads.known(replica, operation, isRead);
   }

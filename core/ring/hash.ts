@@ -47,7 +47,9 @@ export function hashKey(key: Uint8Array): Hash64 {
 export function hashTagOf(key: Uint8Array): string | null {
   if (!hasHashTag(key)) return null;
   const opening = indexOf(key, openingBrace, 0);
-  return String.fromCharCode(...key.subarray(opening + 1, indexOf(key, closingBrace, opening + 1)));
+  let tag = '';
+  for (let at = opening + 1; key[at] !== closingBrace; at += 1) tag += String.fromCharCode(key[at] ?? 0);
+  return tag;
 }
 
 /** Returns whether a key or prefix has a complete hash tag, which fixes the partition whatever follows it. */

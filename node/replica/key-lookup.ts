@@ -17,6 +17,7 @@ import {
   tryDecodeTransaction,
   type Transaction,
 } from '../../core/protocol/model/transaction.js';
+import type { PartitionRangeRead, TableRangeResult } from '../../core/protocol/messages/range-read.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { ReplicaStateMachine } from '../../core/replication/replica-state-machine.js';
 import type { StoredRowsByKey } from '../../core/replication/primary/transactions.js';
@@ -35,6 +36,7 @@ const noValue = new Uint8Array(0);
  * only whether the key exists.
  */
 const placeholderVersion: Version = { epoch: 0, seq: 0 };
+const placeholderRow: Row = { version: placeholderVersion, contentType: '', value: noValue };
 /** Types of transaction operations that do not need to load the current value of their key. */
 const ignoresValue: ReadonlySet<string> = new Set(['put', 'expire', 'keep', 'tie']);
 
@@ -80,6 +82,17 @@ export class KeyLookup {
     if (found !== 'corrupt') return found ? placeholderVersion : null;
     this.foundCorruption(partition);
     return found;
+  }
+
+  /** Reads a key range from the table. If that fails, reports and returns the corrupt partitions. */
+  range(partitions: number[], read: PartitionRangeRead): TableRangeResult | { corrupt: number[] } {
+    const found = this.table.readRange(partitions, read);
+    if (found !== 'corrupt') return found;
+    // Only the affected partitions should need a snapshot.
+    const affected = partitions.filter((partition) => this.table.readRange([partition], read) === 'corrupt');
+    const corrupt = affected.length > 0 ? affected : partitions;
+    for (const partition of corrupt) this.foundCorruption(partition);
+    return { corrupt };
   }
 
   /** Returns whether the values that a transaction checks, reads or increments are too large to load. */
@@ -136,18 +149,19 @@ export class KeyLookup {
     const expiring = expiringKeys(transaction);
     const [ownKey, cached] = [toKeyString(operation.key), this.cachedHead(partition, operation, transaction)];
     const rows = new Map<string, Row | null>();
-    for (const key of [...transactionKeys(transaction), ...jobs]) {
-      if (!isInternalKey(toKeyString(key)) && partitionOf(key, partitionCount) !== partition) return null;
-      const text = toKeyString(key);
+    const keys = transactionKeys(transaction);
+    for (const job of jobs) keys.set(toKeyString(job), job);
+    for (const [text, key] of keys) {
+      if (!isInternalKey(text) && partitionOf(key, partitionCount) !== partition) return null;
       let row: Row | null | 'corrupt' | undefined = text === ownKey ? cached : undefined;
       if (row === undefined)
-        row = needed.has(text) ? this.rowInTable(partition, key) : this.existence(partition, key);
+        row = needed.has(text) ? this.rowInTable(partition, key) : this.existence(partition, key, text);
       if (row === 'corrupt') return row;
       rows.set(text, row !== null && expiring.has(text) ? { ...row, value: noValue } : row);
     }
     if (operation.mayHaveDependents !== true) return rows;
-    const keys = transaction.operations.map(({ key }) => key);
-    const markers = this.dependentsMarkers(partition, keys);
+    const written = transaction.operations.map(({ key }) => key);
+    const markers = this.dependentsMarkers(partition, written);
     if (markers === 'corrupt') return markers;
     for (const [name, marker] of markers) rows.set(name, marker);
     if (!transaction.operations.some(({ type }) => type === 'delete')) return rows;
@@ -187,9 +201,10 @@ export class KeyLookup {
   dependentsMarkers(partition: number, keys: readonly Uint8Array[]): Map<string, Row | null> | 'corrupt' {
     const markers = new Map<string, Row | null>();
     for (const marker of keys.map(dependentsMarkerKey)) {
-      const row = this.existence(partition, marker);
+      const text = toKeyString(marker);
+      const row = this.existence(partition, marker, text);
       if (row === 'corrupt') return row;
-      markers.set(toKeyString(marker), row);
+      markers.set(text, row);
     }
     return markers;
   }
@@ -197,11 +212,12 @@ export class KeyLookup {
   /**
    * Checks whether a key exists without loading its value, and returns a placeholder row if so. It is used
    * for keys that a transaction only overwrites or deletes, whose values could be very large.
+   * The result is meaningless for a key with an unapplied log entry, which takes precedence over it.
    */
-  private existence(partition: number, key: Uint8Array): Row | null | 'corrupt' {
-    const found = this.table.has(partition, key);
-    if (found !== 'corrupt')
-      return found ? { version: placeholderVersion, contentType: '', value: noValue } : null;
+  private existence(partition: number, key: Uint8Array, keyText: string): Row | null | 'corrupt' {
+    const known = this.machine.known(partition, { key, keyText }, false);
+    const found = known === undefined ? this.table.has(partition, key) : known.version !== null;
+    if (found !== 'corrupt') return found ? placeholderRow : null;
     this.foundCorruption(partition);
     return found;
   }
@@ -240,7 +256,7 @@ function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly
   const expiryKeys = reading.flatMap(({ key }) => [expiryRecordKey(key), jobClaimRecordKey(key)]);
   const ties = operations.filter(({ type }) => type === 'tie');
   const owners = ties.flatMap(({ key, value }) => keysToAttachDependent(key, value));
-  const jobRecords = operations.flatMap(keysReadByJobOperation);
+  const jobRecords = reading.flatMap(keysReadByJobOperation);
   return new Set([...ownKeys, ...expiryKeys, ...owners, ...jobs, ...jobRecords, ...reads].map(toKeyString));
 }
 
@@ -296,7 +312,7 @@ class QueueLookup {
     let isIntact = true;
     this.machine.queues.loadTails(partition, queues, (range) => {
       const read = { ...readDefaults, range, wanted: 'keys', isReverse: true, limit: tailKeys } as const;
-      const found = this.table.readRange(partition, read);
+      const found = this.table.readRange([partition], read);
       if (found === 'corrupt') isIntact = false;
       return found === 'corrupt' ? [] : found.rows.map(({ key }) => toKeyString(key));
     });
@@ -313,11 +329,11 @@ class QueueLookup {
       const range = queues.unread(partition, queue);
       if (range === null) return 'found';
       const jobsRead = { ...readDefaults, range, wanted: 'keys', limit: jobsPerRead } as const;
-      const jobs = this.table.readRange(partition, jobsRead);
+      const jobs = this.table.readRange([partition], jobsRead);
       if (jobs === 'corrupt') return jobs;
       const claimRange = claimRecordRange({ start: range.start, end: jobs.next ?? range.end });
       const read = { ...readDefaults, range: claimRange, wanted: 'values', limit: claimsPerRead } as const;
-      const claims = this.table.readRange(partition, read);
+      const claims = this.table.readRange([partition], read);
       if (claims === 'corrupt') return claims;
       queues.found(partition, queue, { jobs, claims });
     }

@@ -9,7 +9,7 @@ import type { ReadOperation, WriteOperation, WriteOutcome } from '../../core/pro
 import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
 import type { ChangeFeedReadRequest } from '../../core/protocol/messages/change-feed-message.js';
 import type { LogRangeReadRequest } from '../../core/protocol/messages/history-message.js';
-import type { PartitionRangeRead } from '../../core/protocol/messages/range-read.js';
+import type { PartitionEpoch, PartitionRangeRead } from '../../core/protocol/messages/range-read.js';
 import { sumQuarantinedStores, type QuarantineTotals } from '../../core/protocol/model/quarantine.js';
 import { encodeTransactionResult } from '../../core/protocol/model/transaction.js';
 import type { RingRecord, WorkerId } from '../../core/ring/ring-record.js';
@@ -258,14 +258,12 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     this.run(this.machine.read(this.readClocks(), partition, epoch, operation, row, done));
   }
 
-  readRange(partition: number, epoch: number, read: PartitionRangeRead, done: RangeReadCallback): void {
-    if (this.effects.ended) return done(shuttingDown);
-    const table = this.options.table.readRange(partition, read);
-    if (table === 'corrupt') {
-      this.foundCorruption(partition);
-      return done(corrupt);
-    }
-    this.run(this.machine.readRange(this.readClocks(), partition, epoch, read, table, done));
+  readRange(partitions: readonly PartitionEpoch[], read: PartitionRangeRead, done: RangeReadCallback): void {
+    const numbers = partitions.map(({ partition }) => partition);
+    if (this.effects.ended) return done({ ...shuttingDown, partitions: numbers });
+    const table = this.lookup.range(numbers, read);
+    if ('corrupt' in table) return done({ ...corrupt, partitions: table.corrupt });
+    this.run(this.machine.readRange(this.readClocks(), partitions, read, table, done));
   }
 
   readChanges(

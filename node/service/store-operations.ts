@@ -115,7 +115,7 @@ export function buildSingleKeyTransaction(
  */
 export function buildPutOperations(put: Put, wallMs = 0): TransactionOperation[] {
   const { key, value, contentType, expiry, notBeforeMs } = put;
-  const write: TransactionOperation = { ...transactionOpDefaults, type: 'put', key, contentType, value };
+  const write: TransactionOperation = { type: 'put', key, contentType, value, by: 0, min: null, max: null };
   const operations = expiry === null ? [write] : [write, expiryOperation(key, expiry, wallMs)];
   if (notBeforeMs !== undefined && notBeforeMs > wallMs)
     operations.push({ ...transactionOpDefaults, type: 'defer', key, by: Math.ceil(notBeforeMs - wallMs) });

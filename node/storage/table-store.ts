@@ -60,9 +60,7 @@ export class TableStore implements KeyValueTable {
     this.connection = new Database(path, { readonly: true, fileMustExist: true });
     this.connection.pragma('cache_size = -16384');
     this.reader = new TableReader(this.connection);
-    this.transaction = new SharedReadTransaction(this.connection, options.endOfTurn, () =>
-      this.reader.clearScanCache(),
-    );
+    this.transaction = new SharedReadTransaction(this.connection, options.endOfTurn);
     const data: TableWriterData = { path, limits, scrubRowsPerSecond, vacuumDelayMs, stats: stats.memory };
     this.thread = new StorageThread(
       './table/table-writer.js',
@@ -108,9 +106,9 @@ export class TableStore implements KeyValueTable {
     return this.reader.has(partition, key);
   }
 
-  readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt' {
+  readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {
     this.transaction.begin();
-    return this.reader.readRange(partition, read);
+    return this.reader.readRange(partitions, read);
   }
 
   valueBytes(partition: number, key: Uint8Array): number {

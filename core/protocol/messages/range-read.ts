@@ -7,12 +7,11 @@ import {
   detailTextCodec,
   entryBytesCodec,
   notAppliedReasonCodec,
-  optionalVersionCodec,
   partitionListCodec,
   shortTextCodec,
 } from '../wire/message-fields.js';
-import { prefixUpperBound, rangeBoundAfterKey, type KeyRange } from '../model/key-range.js';
-import type { Consistency, NotAppliedOutcome } from '../model/operation.js';
+import { compareKeys, prefixUpperBound, rangeBoundAfterKey, type KeyRange } from '../model/key-range.js';
+import type { Consistency, NotAppliedOutcome, Version } from '../model/operation.js';
 import {
   boolean,
   bytes,
@@ -22,6 +21,7 @@ import {
   struct,
   u32,
   stringEnum,
+  type Codec,
   type CodecValue,
 } from '../wire/wire.js';
 
@@ -31,7 +31,7 @@ import {
  */
 export type RangeProjection = 'keys' | 'values' | 'count';
 
-/** A range read on one partition. */
+/** A range read on partitions of one worker. Values and counts are read from one partition at a time. */
 export interface PartitionRangeRead {
   range: KeyRange;
   wanted: RangeProjection;
@@ -44,22 +44,24 @@ export interface PartitionRangeRead {
   /** Maximum total size of the values, in bytes. At least one row is returned regardless. */
   bytesMax: number;
   consistency: Consistency;
-  /**
-   * Optimization hint: the partitions from which the caller is about to read the same key range. The storage
-   * layer can then read all of them with one query.
-   */
-  together?: readonly number[];
 }
 
 /**
  * One row of a key listing. It is either a key or, if `version` is null, a common prefix that represents a
  * group of keys, like a directory.
  */
-export type RangeRow = CodecValue<typeof rowCodec>;
+export interface RangeRow {
+  key: Uint8Array;
+  version: Version | null;
+  contentType: string;
+  /** The key's value. Empty unless values were requested. */
+  value: Uint8Array;
+}
 
 /**
  * One page of a range read, with its rows in order. `next` is the key at which the read resumes, or null if
- * nothing remains. For a reverse read, `next` is the exclusive upper bound of the remaining range.
+ * nothing remains. For a reverse read, `next` is the exclusive upper bound of the remaining range. A page can
+ * have fewer rows than requested even though `next` is not null.
  */
 export interface RangeChunk {
   rows: RangeRow[];
@@ -67,15 +69,31 @@ export interface RangeChunk {
   next: Uint8Array | null;
 }
 
-export type RangeReadOutcome = ({ type: 'found' } & RangeChunk) | NotAppliedOutcome;
+/** A partition to read, and the epoch of its primary according to the requester's ring. */
+export type PartitionEpoch = RangeRequest['partitions'][number];
+
+/** A range read that returned no rows because `partitions` could not be read. The reason is that of the first. */
+export interface RangeRejection extends NotAppliedOutcome {
+  partitions: readonly number[];
+}
+
+export type RangeReadOutcome = ({ type: 'found' } & RangeChunk) | RangeRejection;
 
 /**
  * The result of reading a key range from the on-disk table, which excludes log entries that have not been
  * applied yet.
  */
 export interface TableRangeResult extends RangeChunk {
-  /** The rows reflect exactly the log entries up to this position. */
-  appliedSeq: number;
+  /** For each requested partition, in order, the position of the last log entry that the rows reflect. */
+  appliedSeqs: readonly number[];
+}
+
+const ascending = (a: RangeRow, b: RangeRow) => compareKeys(a.key, b.key);
+const descending = (a: RangeRow, b: RangeRow) => compareKeys(b.key, a.key);
+
+/** Sorts rows by key, in place. It is fastest if `rows` consists of a few sorted runs. */
+export function sortRangeRows(rows: RangeRow[], isReverse: boolean): RangeRow[] {
+  return rows.sort(isReverse ? descending : ascending);
 }
 
 /**
@@ -113,13 +131,27 @@ export const maxRangeBoundBytes = 1_025;
 export const maxDelimiterBytes = 255;
 const boundCodec = bytes(maxRangeBoundBytes);
 const rowsMax = 65_536;
-const rowCodec = struct({
-  key: boundCodec,
-  version: optionalVersionCodec,
-  contentType: shortTextCodec,
-  /** The key's value. Empty unless values were requested. */
-  value: entryBytesCodec,
-});
+/** Codec for a row. It is written by hand, because `struct` would take a large part of a listing's time. */
+const rowCodec: Codec<RangeRow> = {
+  write(writer, { key, version, contentType, value }) {
+    boundCodec.write(writer, key);
+    boolean.write(writer, version !== null);
+    if (version !== null) {
+      safeIntegerCodec.write(writer, version.epoch);
+      safeIntegerCodec.write(writer, version.seq);
+    }
+    shortTextCodec.write(writer, contentType);
+    entryBytesCodec.write(writer, value);
+  },
+  read: (reader) => ({
+    key: boundCodec.read(reader),
+    version: boolean.read(reader)
+      ? { epoch: safeIntegerCodec.read(reader), seq: safeIntegerCodec.read(reader) }
+      : null,
+    contentType: shortTextCodec.read(reader),
+    value: entryBytesCodec.read(reader),
+  }),
+};
 
 /** Codec for a range request. Each worker is queried for the partitions that it leads. */
 export const rangeRequestCodec = struct({

@@ -42,6 +42,18 @@ export function unreadKeyRange({ start, end }: KeyRange, next: Uint8Array, isRev
   return isReverse ? { start, end: next } : { start: next, end };
 }
 
+/** Returns the part of a range that a read has covered when it stops at `next`. Null means all of it. */
+export function readKeyRange(range: KeyRange, next: Uint8Array | null, isReverse: boolean): KeyRange {
+  return next === null ? range : unreadKeyRange(range, next, !isReverse);
+}
+
+/** Compares two keys or bounds in byte order. The result is negative if `a` sorts first, and 0 if they are equal. */
+export function compareKeys(a: Uint8Array, b: Uint8Array): number {
+  const length = a.length < b.length ? a.length : b.length;
+  for (let at = 0; at < length; at += 1) if (a[at] !== b[at]) return (a[at] ?? 0) - (b[at] ?? 0);
+  return a.length - b.length;
+}
+
 /** Returns a prefix that all keys in a range share. It is not necessarily the longest one. */
 export function commonPrefix({ start, end }: KeyRange): Uint8Array {
   if (end === null) return start.subarray(0, 0);

@@ -14,7 +14,7 @@ export interface DelimiterGrouping {
 }
 
 /** A range read across all partitions. */
-export type RangeQuery = Omit<PartitionRangeRead, 'together'> & DelimiterGrouping;
+export type RangeQuery = PartitionRangeRead & DelimiterGrouping;
 
 export type RangeResult =
   /**

@@ -19,6 +19,7 @@ import {
   timeCodec,
   WireError,
   stringEnum,
+  type Codec,
   type CodecValue,
 } from '../wire/wire.js';
 
@@ -34,7 +35,8 @@ export const maxRequestOverheadBytes = 8 * 1024;
 /** Maximum total size of the values in a result, which must fit in one message. */
 export const maxResultValueBytes = 8 * 1024 * 1024;
 
-const operation = struct({
+/** One step of a transaction. */
+export interface TransactionOperation {
   /**
    * The operation to perform. TTL and dependent key operations:
    *
@@ -64,23 +66,47 @@ const operation = struct({
    *
    * `checkpointClock` ignores its key and changes no data. It adds a log entry, which records the log time.
    */
-  type: stringEnum([
-    ...(['put', 'delete', 'increment', 'expire', 'end', 'keep', 'left'] as const),
-    ...(['tie', 'endTied', 'close', 'append', 'claim', 'release', 'defer', 'limit'] as const),
-    'checkpointClock',
-    'redrive',
-  ]),
-  key: keyCodec,
-  contentType: shortTextCodec,
-  value: entryBytesCodec,
+  type: CodecValue<typeof operationTypeCodec>;
+  key: Uint8Array;
+  contentType: string;
+  value: Uint8Array;
   /**
    * The numeric argument of the operation. For an increment, it is the amount to add, and `min` and `max` are
    * inclusive bounds on the sum. For other operations, see `type`.
    */
-  by: timeCodec,
-  min: optional(timeCodec),
-  max: optional(timeCodec),
-});
+  by: number;
+  min: number | null;
+  max: number | null;
+}
+
+const operationTypeCodec = stringEnum([
+  ...(['put', 'delete', 'increment', 'expire', 'end', 'keep', 'left'] as const),
+  ...(['tie', 'endTied', 'close', 'append', 'claim', 'release', 'defer', 'limit'] as const),
+  'checkpointClock',
+  'redrive',
+]);
+const boundCodec = optional(timeCodec);
+/** Codec for an operation. It is written by hand, because `struct` is several times slower. */
+const operation: Codec<TransactionOperation> = {
+  write(writer, { type, key, contentType, value, by, min, max }) {
+    operationTypeCodec.write(writer, type);
+    keyCodec.write(writer, key);
+    shortTextCodec.write(writer, contentType);
+    entryBytesCodec.write(writer, value);
+    timeCodec.write(writer, by);
+    boundCodec.write(writer, min);
+    boundCodec.write(writer, max);
+  },
+  read: (reader) => ({
+    type: operationTypeCodec.read(reader),
+    key: keyCodec.read(reader),
+    contentType: shortTextCodec.read(reader),
+    value: entryBytesCodec.read(reader),
+    by: timeCodec.read(reader),
+    min: boundCodec.read(reader),
+    max: boundCodec.read(reader),
+  }),
+};
 
 const requestCodec = struct({
   /**
@@ -96,7 +122,6 @@ const requestCodec = struct({
   reads: list(keyCodec, transactionItemsMax),
 });
 export type Transaction = CodecValue<typeof requestCodec>;
-export type TransactionOperation = Transaction['operations'][number];
 
 const row = struct({
   key: keyCodec,
@@ -156,9 +181,9 @@ export const decodeTransactionResult = (bytes: Uint8Array): TransactionResult =>
 
 /**
  * Returns the distinct keys that a transaction reads or changes, including the internal keys of TTLs, claims
- * and dependents.
+ * and dependents, by their `toKeyString`.
  */
-export function transactionKeys({ conditions, operations, reads }: Transaction): Uint8Array[] {
+export function transactionKeys({ conditions, operations, reads }: Transaction): Map<string, Uint8Array> {
   const keys = new Map<string, Uint8Array>();
   const add = (each: Uint8Array) => keys.set(toKeyString(each), each);
   for (const item of conditions) add(item.key);
@@ -171,7 +196,7 @@ export function transactionKeys({ conditions, operations, reads }: Transaction):
     if (item.type === 'tie') keysToAttachDependent(item.key, item.value).forEach(add);
   }
   for (const each of reads) add(each);
-  return [...keys.values()];
+  return keys;
 }
 
 /** Returns the keys whose current state determines the outcome or the result of a transaction. */

@@ -7,7 +7,7 @@ import { decodeEntryContent, readEntryKey, isMultiKeyEntry, toKeyString, type En
 import { entryBytesCodec, keyCodec, shortTextCodec } from './message-fields.js';
 import type { Version } from '../model/operation.js';
 import { transactionItemsMax } from '../model/transaction.js';
-import { boolean, bytes, decode, encode, list, struct } from './wire.js';
+import { boolean, bytes, Reader, u32, Writer } from './wire.js';
 
 /** A put or delete of one key. */
 export interface LogEntryChange {
@@ -29,19 +29,16 @@ export const maxStoredResultBytes = 64 * 1024;
  */
 const changesMax = 4 * transactionItemsMax;
 
-const packed = struct({
-  changes: list(
-    struct({
-      isDelete: boolean,
-      created: boolean,
-      key: keyCodec,
-      contentType: shortTextCodec,
-      value: entryBytesCodec,
-    }),
-    changesMax,
-  ),
-  result: bytes(maxStoredResultBytes),
-});
+const resultCodec = bytes(maxStoredResultBytes);
+/** Size of an encoded change without its key, content type and value. */
+const changeOverheadBytes = 12;
+
+/*
+ * The value of a multi-key entry. It is encoded by hand, because every replica decodes every change.
+ *
+ *   value:   count u32 | change ... | result
+ *   change:  isDelete | created | key | content type | value
+ */
 
 /**
  * Encodes the key changes and the result of a transaction as the value of one log entry. Each key may occur
@@ -51,21 +48,44 @@ export function encodeLogEntryChanges(
   changes: readonly Omit<LogEntryChange, 'version'>[],
   result: Uint8Array,
 ): Uint8Array {
-  return encode(packed, {
-    changes: changes.map(({ kind, ...change }) => ({ ...change, isDelete: kind === 'delete' })),
-    result: result.length > maxStoredResultBytes ? new Uint8Array(0) : result,
-  });
+  assert(changes.length <= changesMax, 'a log entry must not exceed the maximum number of changes');
+  const stored = result.length > maxStoredResultBytes ? result.subarray(0, 0) : result;
+  let size = 8 + stored.length;
+  for (const { key, contentType, value } of changes)
+    size += changeOverheadBytes + key.length + contentType.length + value.length;
+  const writer = new Writer(size);
+  u32.write(writer, changes.length);
+  for (const change of changes) {
+    boolean.write(writer, change.kind === 'delete');
+    boolean.write(writer, change.created);
+    keyCodec.write(writer, change.key);
+    shortTextCodec.write(writer, change.contentType);
+    entryBytesCodec.write(writer, change.value);
+  }
+  resultCodec.write(writer, stored);
+  return writer.written;
+}
+
+function readChanges(reader: Reader, version: Version): LogEntryChange[] {
+  const changes: LogEntryChange[] = [];
+  for (let left = u32.read(reader); left > 0; left -= 1) {
+    changes.push({
+      kind: boolean.read(reader) ? 'delete' : 'put',
+      version,
+      created: boolean.read(reader),
+      key: keyCodec.read(reader),
+      contentType: shortTextCodec.read(reader),
+      value: entryBytesCodec.read(reader),
+    });
+  }
+  return changes;
 }
 
 /** Returns the changes of an entry in request order. All of them have the entry's version. */
 export function decodeLogEntryChanges(entry: Entry): LogEntryChange[] {
   const { kind, version, created, key, contentType, value } = decodeEntryContent(entry);
   if (kind !== 'changes') return [{ kind, version, created, key, contentType, value }];
-  return decode(packed, value).changes.map(({ isDelete, ...change }) => ({
-    ...change,
-    version,
-    kind: isDelete ? 'delete' : 'put',
-  }));
+  return readChanges(new Reader(value), version);
 }
 
 /**
@@ -73,7 +93,11 @@ export function decodeLogEntryChanges(entry: Entry): LogEntryChange[] {
  * store.
  */
 export function readEntryTransactionResult(entry: Entry): Uint8Array {
-  return isMultiKeyEntry(entry) ? decode(packed, decodeEntryContent(entry).value).result : new Uint8Array(0);
+  if (!isMultiKeyEntry(entry)) return new Uint8Array(0);
+  const { value, version } = decodeEntryContent(entry);
+  const reader = new Reader(value);
+  readChanges(reader, version);
+  return resultCodec.read(reader);
 }
 
 /** Returns the keys that an entry changes, as `toKeyString` strings. */
@@ -83,12 +107,14 @@ export function keysChangedByEntry(entry: Entry): string[] {
 }
 
 /** Cache of decoded changes by key, so that looking up many keys decodes an entry only once. */
-const changesByKey = new WeakMap<Entry, ReadonlyMap<string, LogEntryChange>>();
+const changesByKey = new WeakMap<Entry, Map<string, LogEntryChange>>();
 
-function byKey(entry: Entry): ReadonlyMap<string, LogEntryChange> {
+/** Returns the changes of a multi-key entry by `toKeyString` of their key. The result is cached. */
+export function indexEntryChanges(entry: Entry): ReadonlyMap<string, LogEntryChange> {
   let changes = changesByKey.get(entry);
   if (changes === undefined) {
-    changes = new Map(decodeLogEntryChanges(entry).map((change) => [toKeyString(change.key), change]));
+    changes = new Map();
+    for (const change of decodeLogEntryChanges(entry)) changes.set(toKeyString(change.key), change);
     changesByKey.set(entry, changes);
   }
   return changes;
@@ -99,7 +125,9 @@ function byKey(entry: Entry): ReadonlyMap<string, LogEntryChange> {
  * entry changes this key.
  */
 export function findKeyChange(entry: Entry, changedKey: string): LogEntryChange {
-  const found = isMultiKeyEntry(entry) ? byKey(entry).get(changedKey) : decodeLogEntryChanges(entry)[0];
+  const found = isMultiKeyEntry(entry)
+    ? indexEntryChanges(entry).get(changedKey)
+    : decodeLogEntryChanges(entry)[0];
   assert(found !== undefined, 'the entry must change the requested key');
   return found;
 }

@@ -1,16 +1,18 @@
 /**
- * Range reads on one partition. They follow the same rules as single-key reads: the primary serves committed
- * state under a read lease or after a quorum confirmation, and any replica can serve an eventually consistent
- * read.
+ * Range reads on several partitions of one worker. Each partition follows the same rules as a single-key read:
+ * the primary serves committed state under a read lease or after a quorum confirmation, and any replica can
+ * serve an eventually consistent read.
  */
 import { assert } from '../../assert.js';
 import { keysChangedByEntry } from '../../protocol/wire/log-entry-changes.js';
 import type {
-  RangeReadOutcome,
+  PartitionEpoch,
   PartitionRangeRead,
+  RangeReadOutcome,
   TableRangeResult,
 } from '../../protocol/messages/range-read.js';
-import type { KeyRange } from '../../protocol/model/key-range.js';
+import { readKeyRange } from '../../protocol/model/key-range.js';
+import type { NotAppliedOutcome } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { LeaderState, UnappliedEntry } from '../state/leader.js';
@@ -19,14 +21,11 @@ import {
   mergeRowsWithUnapplied,
   createKeyRangePredicate,
   type UnappliedEntriesByKey,
-  type UnappliedKeyEntries,
 } from './merge-unapplied-entries.js';
-import { isServingPrimary } from './read-lease.js';
 import { highestReadableSeq, type ReadHandler } from './reads.js';
+import { checkCanServePartition } from './request-admission.js';
 
 export type RangeReadCallback = (outcome: RangeReadOutcome) => void;
-
-const nothingRecent: UnappliedEntriesByKey = new Map();
 
 export class RangeReader {
   constructor(
@@ -34,69 +33,91 @@ export class RangeReader {
     private readonly reads: ReadHandler,
   ) {}
 
-  read(replica: Replica, read: PartitionRangeRead, table: TableRangeResult, done: RangeReadCallback): void {
-    const { leader } = replica;
-    assert(leader !== null && isServingPrimary(replica), 'a linearizable read requires a serving primary');
-    const recent = isRuleEnabled('list-includes-unapplied')
-      ? unappliedIn(replica, leader, read.range, table.appliedSeq)
-      : nothingRecent;
-    const part = mergeRowsWithUnapplied(table, recent, read);
-    this.reads.confirm<RangeReadOutcome>(replica, leader, { type: 'found', ...part }, done);
-  }
-
-  /** Serves an eventually consistent range read. Returns false if this replica cannot serve the read. */
-  readAsReplica(
-    replica: Replica,
+  /**
+   * Merges `table` with the unapplied entries of `partitions`, and passes the rows to `done` once every
+   * partition may serve them. If any partition may not, the whole read is rejected, because the table can
+   * contain its stale rows.
+   */
+  read(
+    partitions: readonly PartitionEpoch[],
     read: PartitionRangeRead,
     table: TableRangeResult,
     done: RangeReadCallback,
-  ): boolean {
-    if (read.consistency !== 'eventual' || !this.reads.answersAsReplica(replica)) return false;
-    const part = mergeRowsWithUnapplied(table, committedIn(replica, read.range, table.appliedSeq), read);
-    this.context.answer(() => done({ type: 'found', ...part }));
-    return true;
+  ): void {
+    const { context, reads } = this;
+    const recent = new UnappliedInRange(read, table);
+    const rejected: number[] = [];
+    let rejection: NotAppliedOutcome | null = null;
+    const reject = (partition: number, refusal: NotAppliedOutcome) => {
+      rejected.push(partition);
+      rejection ??= refusal;
+    };
+    // Counts the unconfirmed primaries, and this call itself.
+    let pending = 1;
+    const settle = () => {
+      pending -= 1;
+      if (pending === 0) done(rejection === null ? found : { ...rejection, partitions: rejected });
+    };
+    for (const [at, { partition, epoch }] of partitions.entries()) {
+      const replica = context.replicas.get(partition);
+      const appliedSeq = table.appliedSeqs[at] ?? 0;
+      if (replica !== undefined && read.consistency === 'eventual' && reads.answersAsReplica(replica)) {
+        recent.addFromLog(replica, appliedSeq);
+        continue;
+      }
+      const refusal = checkCanServePartition(replica, epoch);
+      if (refusal !== null) {
+        reject(partition, refusal);
+        continue;
+      }
+      assert(replica !== undefined && replica.leader !== null, 'a serving primary must have a leader');
+      if (isRuleEnabled('list-includes-unapplied'))
+        recent.addFromPrimary(replica, replica.leader, appliedSeq);
+      pending += 1;
+      reads.confirm(replica, replica.leader, null, (failure) => {
+        if (failure !== null) reject(partition, failure);
+        settle();
+      });
+    }
+    const found = { type: 'found', ...mergeRowsWithUnapplied(table, recent.entries, read) } as const;
+    context.answer(settle);
   }
 }
 
-/**
- * Returns the committed log entries for keys in `range` that have not been applied to the table yet, grouped
- * by key. Works only on the primary, which indexes such entries by key.
- */
-function unappliedIn(
-  replica: Replica,
-  leader: LeaderState,
-  range: KeyRange,
-  appliedSeq: number,
-): UnappliedEntriesByKey {
-  const recent = new Map<string, UnappliedKeyEntries>();
-  if (leader.unapplied.size === 0) return recent;
-  const isInRange = createKeyRangePredicate(range);
-  const throughSeq = highestReadableSeq(replica);
-  for (const [key, first] of leader.unapplied) {
-    if (!isInRange(key)) continue;
-    let newest: UnappliedEntry | null = first;
-    while (newest !== null && newest.seq > throughSeq) newest = newest.previous;
-    // The table may have applied entries that the index still lists.
-    if (newest === null || newest.seq <= appliedSeq) continue;
-    let oldest = newest;
-    while (oldest.previous !== null && oldest.previous.seq > appliedSeq) oldest = oldest.previous;
+/** Collects the committed but unapplied entries for the keys that a read of the table has covered. */
+class UnappliedInRange {
+  readonly entries: UnappliedEntriesByKey = new Map();
+  private readonly isInRange;
+
+  constructor({ range, isReverse }: PartitionRangeRead, { next }: TableRangeResult) {
+    this.isInRange = createKeyRangePredicate(readKeyRange(range, next, isReverse));
+  }
+
+  /** Adds the entries after `appliedSeq` from the primary's index of unapplied entries. */
+  addFromPrimary(replica: Replica, leader: LeaderState, appliedSeq: number): void {
+    if (leader.unapplied.size === 0) return;
+    const throughSeq = highestReadableSeq(replica);
     const { log } = replica;
-    recent.set(key, { newest: log.unappliedAt(newest.seq), oldest: log.unappliedAt(oldest.seq) });
+    for (const key of leader.unapplied.keys()) {
+      if (!this.isInRange(key)) continue;
+      let newest: UnappliedEntry | null = leader.unapplied.get(key) ?? null;
+      while (newest !== null && newest.seq > throughSeq) newest = newest.previous;
+      // The table may have applied entries that the index still lists.
+      if (newest === null || newest.seq <= appliedSeq) continue;
+      let oldest = newest;
+      while (oldest.previous !== null && oldest.previous.seq > appliedSeq) oldest = oldest.previous;
+      this.entries.set(key, { newest: log.unappliedAt(newest.seq), oldest: log.unappliedAt(oldest.seq) });
+    }
   }
-  return recent;
-}
 
-/**
- * Returns the committed but unapplied entries in a range by scanning the log tail, which works on any
- * replica.
- */
-function committedIn(replica: Replica, range: KeyRange, appliedSeq: number): UnappliedEntriesByKey {
-  const recent = new Map<string, UnappliedKeyEntries>();
-  const isInRange = createKeyRangePredicate(range);
-  for (let seq = appliedSeq + 1; seq <= replica.log.durableCommitSeq; seq += 1) {
-    const entry = replica.log.unappliedAt(seq);
-    for (const key of keysChangedByEntry(entry))
-      if (isInRange(key)) recent.set(key, { newest: entry, oldest: recent.get(key)?.oldest ?? entry });
+  /** Adds the entries after `appliedSeq` by scanning the log tail, which works on any replica. */
+  addFromLog({ log }: Replica, appliedSeq: number): void {
+    const { entries } = this;
+    for (let seq = appliedSeq + 1; seq <= log.durableCommitSeq; seq += 1) {
+      const entry = log.unappliedAt(seq);
+      for (const key of keysChangedByEntry(entry))
+        if (this.isInRange(key))
+          entries.set(key, { newest: entry, oldest: entries.get(key)?.oldest ?? entry });
+    }
   }
-  return recent;
 }

@@ -39,6 +39,9 @@ import {
  */
 const isUnapplied: CachedRow = { version: null, row: null };
 
+/** The key of an operation, and its cached string form. */
+export type OperationKey = Pick<Operation, 'key' | 'keyText'>;
+
 /** Serves reads and queues those that wait for a quorum or a commit. */
 export class ReadHandler {
   constructor(private readonly context: ReplicaContext) {}
@@ -49,7 +52,7 @@ export class ReadHandler {
    * @returns The cached row, or undefined if the table must be read. If the key's latest value is still in
    *   the in-memory log, returns the sentinel `isUnapplied`.
    */
-  known(replica: Replica, operation: Operation, isRead: boolean): CachedRow | undefined {
+  known(replica: Replica, operation: OperationKey, isRead: boolean): CachedRow | undefined {
     const { leader } = replica;
     if (leader === null || !isServingPrimary(replica)) return undefined;
     const text = operationKeyString(operation);
@@ -195,7 +198,7 @@ function isReady(replica: Replica, leader: LeaderState, read: PendingRead, lease
  * Returns an operation's key as a string. The string is cached on the operation, because it is needed both
  * before and after the table read.
  */
-export function operationKeyString(operation: Operation): string {
+export function operationKeyString(operation: OperationKey): string {
   operation.keyText ??= toKeyString(operation.key);
   return operation.keyText;
 }

@@ -174,10 +174,10 @@ interface Performed extends JobChanges {
 function perform(operation: TransactionOperation, state: CurrentState): Performed | Rejection {
   const { key, type, by, contentType, value } = operation;
   const current = state.of(key);
-  const put = { kind: 'put', created: current === null, key } as const;
+  const created = current === null;
   switch (type) {
     case 'put':
-      return { changes: [{ ...put, contentType, value }] };
+      return { changes: [{ kind: 'put', created, key, contentType, value }] };
     case 'delete':
       if (current === null) return { changes: [] };
       state.blockIfOwner(key, current, null);
@@ -186,7 +186,8 @@ function perform(operation: TransactionOperation, state: CurrentState): Performe
       const number = incremented(operation, current);
       if (typeof number === 'string') return number;
       const digits = keyStringToBytes(String(number));
-      const change = { ...put, contentType: current?.contentType ?? contentType, value: digits };
+      const kept = current?.contentType ?? contentType;
+      const change: Change = { kind: 'put', created, key, contentType: kept, value: digits };
       return { changes: [change, ...preserveExpiry(key, state)], number };
     }
     case 'limit':

@@ -3,7 +3,7 @@
  * serves as primary once the ring confirms it.
  */
 import { idempotencyLookupId } from '../../protocol/model/idempotency.js';
-import { keysChangedByEntry, findKeyChange } from '../../protocol/wire/log-entry-changes.js';
+import { indexEntryChanges, findKeyChange } from '../../protocol/wire/log-entry-changes.js';
 import {
   decodeEntryContent,
   readEntryKey,
@@ -352,7 +352,7 @@ export function unindexAppliedEntries(
       if (leader.idempotency.get(scope) === entry.seq) leader.idempotency.delete(scope);
     }
     if (isMultiKeyEntry(entry)) {
-      for (const key of keysChangedByEntry(entry))
+      for (const key of indexEntryChanges(entry).keys())
         releaseChange(leader, key, entry, appliedSeq, known, settled);
     } else {
       releaseChange(leader, toKeyString(readEntryKey(entry)), entry, appliedSeq, known, settled);

@@ -309,7 +309,7 @@ export function scanRangeUpToLimit(
   before: readonly RangeRow[] = [],
 ): void {
   const keysOnly = { wanted: 'keys', isReverse: false, bytesMax: 1 } as const;
-  local.readRange(partition, epoch, { ...read, ...keysOnly }, (outcome) => {
+  local.readRange([{ partition, epoch }], { ...read, ...keysOnly }, (outcome) => {
     if (outcome.type === 'notApplied') return done(outcome);
     const { next } = outcome;
     const rows = [...before, ...outcome.rows];

@@ -1,18 +1,23 @@
 /** Formats the results and errors of range reads as JSON responses. */
-import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
 import { formatVersion } from '../../service/key-versions.js';
 import { errorCodeByReason } from './kv-response.js';
 import { contentTypeToJson, decodeKey, remainingTtlSeconds } from '../../service/json-fields.js';
 import { toJsonValueFields } from '../../../platform/json-value-fields.js';
+import type { RowWithExpiry } from '../../service/list-with-expiry.js';
 import type { ListCommand, ListResult } from '../../service/operations/list.js';
 import { jsonResponse } from './transaction-response.js';
 import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
 
-export function rangeRowToJson({ key, version, contentType, value }: RangeRow, hasValue: boolean): object {
-  if (version === null) return { prefix: decodeKey(key) };
-  const content = { ...(hasValue ? toJsonValueFields(value) : {}), ...contentTypeToJson(contentType) };
-  return { key: decodeKey(key), ...content, version: formatVersion(version) };
+/** Converts a row to its JSON form. Absent fields are undefined, so that all keys have the same object shape. */
+export function rangeRowToJson(row: RowWithExpiry, hasValue: boolean): object {
+  if (row.version === null) return { prefix: decodeKey(row.key) };
+  const key = decodeKey(row.key);
+  const { contentType } = contentTypeToJson(row.contentType);
+  const version = formatVersion(row.version);
+  const { expiresIn } = remainingTtlSeconds(row.remainingMs);
+  if (hasValue) return { key, ...toJsonValueFields(row.value), contentType, version, expiresIn };
+  return { key, contentType, version, expiresIn };
 }
 
 /** Formats a page of a listing, or a count. */
@@ -20,10 +25,7 @@ export function formatListResponse({ query: { wanted } }: ListCommand, result: L
   if (result.type !== 'found') return formatRangeFailure(result);
   const { rows, count, after } = result;
   if (wanted === 'count') return rangeJsonResponse({ count });
-  const keys = rows.map((row) => ({
-    ...rangeRowToJson(row, wanted === 'values'),
-    ...remainingTtlSeconds(row.remainingMs),
-  }));
+  const keys = rows.map((row) => rangeRowToJson(row, wanted === 'values'));
   return rangeJsonResponse(after === null ? { keys } : { keys, nextAfter: decodeKey(after) });
 }
 

@@ -108,14 +108,16 @@ function operationsOf(write: TransactionWrite, wallMs: number): TransactionOpera
 }
 
 function translate({ conditions, writes, reads }: TransactionCommand, wallMs: number): Transaction {
-  const own = writes.flatMap((write) =>
-    write.type === 'enqueue' ? [] : toTransactionConditions(write.key, write.condition),
-  );
-  const all = writes.flatMap((write) => operationsOf(write, wallMs));
+  const allConditions = [...conditions];
+  const operations: TransactionOperation[] = [];
   // A `tie` links a key to its owner key. Ties come last, so that the owner can be written at any position.
-  const ties = all.filter(({ type }) => type === 'tie');
-  const operations = [...all.filter(({ type }) => type !== 'tie'), ...ties];
-  return { conditions: [...conditions, ...own], operations, reads };
+  const ties: TransactionOperation[] = [];
+  for (const write of writes) {
+    if (write.type !== 'enqueue') allConditions.push(...toTransactionConditions(write.key, write.condition));
+    for (const operation of operationsOf(write, wallMs))
+      (operation.type === 'tie' ? ties : operations).push(operation);
+  }
+  return { conditions: allConditions, operations: operations.concat(ties), reads };
 }
 
 /**

@@ -22,12 +22,10 @@ export class SharedReadTransaction {
    * Creates a read transaction that starts on the first read of each event loop iteration.
    *
    * @param endOfTurn - Schedules a function once, at the end of this event loop iteration.
-   * @param onEnd - Called when the transaction ends, so that results cached from it are discarded.
    */
   constructor(
     private readonly connection: Database.Database,
     private readonly endOfTurn: (run: () => void) => void,
-    private readonly onEnd: () => void = () => undefined,
   ) {
     this.beginStatement = connection.prepare('BEGIN');
     this.endStatement = connection.prepare('COMMIT');
@@ -45,7 +43,6 @@ export class SharedReadTransaction {
   readonly end = (): void => {
     if (!this.isOpen) return;
     this.isOpen = false;
-    this.onEnd();
     // A read error may already have ended the transaction.
     if (this.connection.open && this.connection.inTransaction) this.run(this.endStatement);
   };

@@ -133,9 +133,9 @@ export class TableFile {
     return this.reader.has(partition, key);
   }
 
-  /** Reads the rows in a key range of a partition. @throws StorageError */
-  readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt' {
-    return this.reader.readRange(partition, read);
+  /** Reads the rows in a key range of `partitions`. @throws StorageError */
+  readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {
+    return this.reader.readRange(partitions, read);
   }
 
   /** Returns the size of a key's value, or 0 if the row is missing or corrupt. @throws StorageError */

@@ -1,129 +1,193 @@
-/** Scans ranges of a partition's keys in the table file, in key order. */
-import { Buffer } from 'node:buffer';
+/**
+ * Scans key ranges in the table file.
+ *
+ * Rows are indexed by partition and key, so the first keys of a range are spread over all partitions. To find
+ * them, the scanner estimates from a sample of the partitions at which key the page ends, reads the keys before
+ * that bound from every partition in one statement, and sorts them. A poor estimate only yields a shorter page.
+ *
+ * There is deliberately no index on the key alone: a snapshot transfer would rewrite most of it for every
+ * partition. See `docs/internals/storage.md`.
+ */
 import type Database from 'better-sqlite3';
-import { rangeBoundAfterKey, keyspaceEnd } from '../../../core/protocol/model/key-range.js';
-import type {
-  PartitionRangeRead,
-  RangeRow,
-  TableRangeResult,
+import {
+  keyspaceEnd,
+  rangeBoundAfterKey,
+  readKeyRange,
+  type KeyRange,
+} from '../../../core/protocol/model/key-range.js';
+import {
+  sortRangeRows,
+  truncateRangeChunk,
+  type PartitionRangeRead,
+  type RangeChunk,
+  type RangeRow,
+  type TableRangeResult,
 } from '../../../core/protocol/messages/range-read.js';
+import { assert } from '../../../core/assert.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
 import type { TableRowColumns } from './snapshot-record.js';
 
-type MultiPartitionColumns = [partition: number, appliedSeq: number, keys: string];
-type KeyColumns = [hex: string, epoch: number, seq: number, contentType: string];
+/** `slots` is one slot number or a JSON array of them, depending on the statement. */
+type RangeValues = [slots: number | string, start: Uint8Array, end: Uint8Array, limit: number];
+/** The concatenated keys, and a JSON array for each other column. This is much faster than separate rows. */
+type KeyColumns = [keys: Uint8Array | null, lengths: string, epochs: string, seqs: string, types: string];
 
 const noValue = new Uint8Array(0);
-const inRange = 'slot = ? AND key >= ? AND key < ?';
-type RangeValues = [slot: number, start: Uint8Array, end: Uint8Array, limit: number];
-type MultiPartitionValues = [start: Uint8Array, end: Uint8Array, limit: number, partitions: string];
+/**
+ * Scales the sample from which the end of a page is estimated. A page of `n` keys samples the fraction
+ * `sqrt(sampleFactor / n)` of the partitions, which balances the cost of the sample against its error.
+ */
+const sampleFactor = 3;
 
-const slotSql = 'SELECT slot, applied_seq FROM replicas WHERE partition = ?';
-const countSql = `SELECT count(*) FROM (SELECT 1 FROM rows WHERE ${inRange} ORDER BY key LIMIT ?)`;
-const keyAtOffsetSql = `SELECT key FROM rows WHERE ${inRange} ORDER BY key LIMIT 1 OFFSET ?`;
-const rowsSql = (order: string) => `SELECT key, epoch, seq, content_type, checksum, value FROM rows
-  WHERE ${inRange} ORDER BY key ${order} LIMIT ?`;
-// Scans several partitions in one statement, because running a statement costs more than finding a few keys.
-const multiPartitionSql = (order: string) => `SELECT partition, applied_seq, (
-    SELECT json_group_array(json_array(hex(key), epoch, seq, content_type)) FROM (
-      SELECT key, epoch, seq, content_type FROM rows
-      WHERE replicas.slot > 0 AND slot = replicas.slot AND key >= ? AND key < ?
-      ORDER BY key ${order} LIMIT ?))
-  FROM replicas WHERE partition IN (SELECT value FROM json_each(?))`;
+const inRange = 'rows.key >= ? AND rows.key < ?';
+const inSlot = `rows WHERE slot = ? AND ${inRange}`;
+// With a bare parameter as its limit, SQLite would compile a statement again for every execution.
+const limitParameter = '? + 0';
+
+/** A partition that is not in the table has slot 0, which has no rows. */
+const slotsSql = `SELECT json_group_array(ifnull(slot, 0)), json_group_array(ifnull(applied_seq, 0))
+  FROM json_each(?) LEFT JOIN replicas ON partition = value`;
+const countSql = `SELECT count(*) FROM (SELECT 1 FROM ${inSlot} LIMIT ${limitParameter})`;
+const nextUncountedSql = `SELECT key FROM ${inSlot} ORDER BY key LIMIT 1 OFFSET ${limitParameter}`;
+const rowsSql = (order: string) => `SELECT key, epoch, seq, content_type, checksum, value
+  FROM ${inSlot} ORDER BY key ${order} LIMIT ${limitParameter}`;
+// SQLite leaves each slot at its first key that sorts after the result so far, so this reads few keys.
+const keyAtOffsetSql = (order: string) => `SELECT key FROM rows
+  WHERE slot IN (SELECT value FROM json_each(?)) AND ${inRange}
+  ORDER BY key ${order} LIMIT 1 OFFSET ${limitParameter}`;
+const keysSql = (source: string) => `SELECT CAST(group_concat(key, '') AS BLOB),
+    json_group_array(length(key)), json_group_array(epoch), json_group_array(seq), json_group_array(content_type)
+  FROM (SELECT rows.key AS key, epoch, seq, content_type FROM ${source} LIMIT ${limitParameter})`;
+const slotKeysSql = (order: string) => keysSql(`${inSlot} ORDER BY key ${order}`);
+const unsortedKeysSql = keysSql(`json_each(?) AS slots CROSS JOIN rows ON slot = slots.value AND ${inRange}`);
 
 export class TableRangeScanner {
-  private readonly slotStatement;
-  private readonly rowStatements;
+  private readonly slotsStatement;
   private readonly countStatement;
-  private readonly keyStatement;
-  private readonly multiPartitionStatements;
-  /**
-   * Cache for key range scans. One SQL statement scans several partitions at once, and the results wait here
-   * until the caller asks for each partition. Each result is removed once it has been returned.
-   */
-  private cachedScan: { read: PartitionRangeRead; found: Map<number, TableRangeResult> } | null = null;
+  private readonly nextUncountedStatement;
+  private readonly rowsStatement;
+  private readonly keyAtOffsetStatement;
+  private readonly slotKeysStatement;
+  private readonly unsortedKeysStatement;
 
   constructor(database: Database.Database) {
-    const inBothOrders = <Values extends unknown[], Columns>(
-      sql: (order: string) => string,
-    ): Record<'forward' | 'reverse', Database.Statement<Values, Columns>> => ({
-      forward: database.prepare<Values, Columns>(sql('ASC')).raw(),
-      reverse: database.prepare<Values, Columns>(sql('DESC')).raw(),
-    });
-    this.slotStatement = database.prepare<[number], [number, number]>(slotSql).raw();
-    this.rowStatements = inBothOrders<RangeValues, TableRowColumns>(rowsSql);
-    this.countStatement = database.prepare<RangeValues, number>(countSql).pluck();
-    this.keyStatement = database.prepare<RangeValues, Uint8Array>(keyAtOffsetSql).pluck();
-    this.multiPartitionStatements = inBothOrders<MultiPartitionValues, MultiPartitionColumns>(
-      multiPartitionSql,
-    );
+    const prepare = <Columns>(sql: string): Database.Statement<RangeValues, Columns> =>
+      database.prepare<RangeValues, Columns>(sql).raw();
+    const inBothOrders = <Columns>(sql: (order: string) => string) => {
+      const [forward, reverse] = [prepare<Columns>(sql('ASC')), prepare<Columns>(sql('DESC'))];
+      return (isReverse: boolean) => (isReverse ? reverse : forward);
+    };
+    this.slotsStatement = database.prepare<[string], [string, string]>(slotsSql).raw();
+    this.countStatement = prepare<[number]>(countSql);
+    this.nextUncountedStatement = prepare<[Uint8Array]>(nextUncountedSql);
+    this.rowsStatement = inBothOrders<TableRowColumns>(rowsSql);
+    this.keyAtOffsetStatement = inBothOrders<[Uint8Array]>(keyAtOffsetSql);
+    this.slotKeysStatement = inBothOrders<KeyColumns>(slotKeysSql);
+    this.unsortedKeysStatement = prepare<KeyColumns>(unsortedKeysSql);
   }
 
-  /**
-   * Discards the cached results of key range scans. Call it when the read transaction ends, because the table
-   * may change after that.
-   */
-  clearScanCache(): void {
-    this.cachedScan = null;
+  /** Implements `KeyValueTable.readRange`. Must be called inside a read transaction. */
+  read(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {
+    const [slots = '[]', appliedSeqs = '[]'] = this.slotsStatement.get(JSON.stringify(partitions)) ?? [];
+    const chunk = this.readSlots(partitions, JSON.parse(slots) as number[], read);
+    if (chunk === 'corrupt') return chunk;
+    const { rows, count, next } = chunk;
+    return { rows, count, next, appliedSeqs: JSON.parse(appliedSeqs) as number[] };
   }
 
-  /** Reads a key range of a partition. Must be called inside a read transaction. */
-  read(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt' {
-    return read.wanted === 'keys' ? this.readKeys(partition, read) : this.readPartition(partition, read);
+  private readSlots(partitions: readonly number[], slots: number[], read: PartitionRangeRead) {
+    const { range, wanted, limit, isReverse } = read;
+    if (slots.length > 1) {
+      assert(wanted === 'keys', 'only keys can be read from several partitions at once');
+      return this.mergeKeys(slots, read);
+    }
+    const [[partition = 0], [slot = 0]] = [partitions, slots];
+    if (wanted === 'values') return this.readRows(partition, slot, read);
+    if (wanted === 'count') return this.count(slot, read);
+    // The extra key shows whether the range continues.
+    const found = this.slotKeysStatement(isReverse).get(...rangeValues(slot, range, limit + 1));
+    return sortedPage(parseKeyColumns(found), null, read);
   }
 
-  private readKeys(partition: number, read: PartitionRangeRead): TableRangeResult {
-    const partitions = read.together ?? [partition];
-    if (this.cachedScan?.read !== read || !this.cachedScan.found.has(partition))
-      this.cachedScan = { read, found: this.readMultiPartition(read, JSON.stringify(partitions)) };
-    const { found } = this.cachedScan;
-    const table = found.get(partition) ?? { rows: [], count: 0, next: null, appliedSeq: 0 };
-    found.delete(partition);
-    return table;
-  }
-
-  private readMultiPartition(read: PartitionRangeRead, partitions: string): Map<number, TableRangeResult> {
+  private mergeKeys(slots: number[], read: PartitionRangeRead): RangeChunk {
     const { range, limit, isReverse } = read;
-    const statement = this.multiPartitionStatements[isReverse ? 'reverse' : 'forward'];
-    const found = new Map<number, TableRangeResult>();
-    const all = statement.all(range.start, range.end ?? keyspaceEnd, limit, partitions);
-    for (const [partition, appliedSeq, keys] of all) {
-      const rows = (JSON.parse(keys) as KeyColumns[]).map(([hex, epoch, seq, contentType]) => {
-        return { key: Buffer.from(hex, 'hex'), version: { epoch, seq }, contentType, value: noValue };
-      });
-      found.set(partition, { rows, count: 0, next: continuationKey(rows, limit, isReverse), appliedSeq });
-    }
-    return found;
+    const all = JSON.stringify(slots);
+    const rowsMax = 2 * limit + 64;
+    const keysBefore = (bound: Uint8Array | null) => {
+      const values = rangeValues(all, readKeyRange(range, bound, isReverse), rowsMax);
+      return parseKeyColumns(this.unsortedKeysStatement.get(...values));
+    };
+    const estimate = this.estimateBound(slots, read);
+    const rows = keysBefore(estimate);
+    if (rows.length < rowsMax) return sortedPage(rows, estimate, read);
+    // A partition outside the sample has far more keys than the others, so `rows` is incomplete.
+    const exact = this.boundAfter(limit, all, read);
+    return sortedPage(keysBefore(exact), exact, read);
   }
 
-  private readPartition(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt' {
-    const [slot, appliedSeq] = this.slotStatement.get(partition) ?? [0, 0];
-    const empty: TableRangeResult = { rows: [], count: 0, next: null, appliedSeq };
-    if (slot === 0) return empty;
-    const { start, end } = read.range;
-    const values: RangeValues = [slot, start, end ?? keyspaceEnd, read.limit];
-    if (read.wanted === 'count') {
-      const count = this.countStatement.get(...values) ?? 0;
-      const next = count < read.limit ? null : (this.keyStatement.get(...values) ?? null);
-      return { ...empty, count, next };
-    }
+  /** Returns a bound that probably follows slightly more than `read.limit` keys, or null for the whole range. */
+  private estimateBound(slots: number[], read: PartitionRangeRead): Uint8Array | null {
+    const sample = slots.slice(0, Math.ceil(slots.length * Math.sqrt(sampleFactor / read.limit)));
+    const share = sample.length / slots.length;
+    const expected = read.limit * share;
+    const deviation = Math.sqrt(expected * (1 - share));
+    return this.boundAfter(Math.ceil(expected + deviation), JSON.stringify(sample), read);
+  }
+
+  /** Returns the bound that follows the first `count` keys of `slots`, or null if they have no more keys. */
+  private boundAfter(count: number, slots: string, read: PartitionRangeRead): Uint8Array | null {
+    const [key] =
+      this.keyAtOffsetStatement(read.isReverse).get(...rangeValues(slots, read.range, count)) ?? [];
+    if (key === undefined) return null;
+    return read.isReverse ? rangeBoundAfterKey(key) : key;
+  }
+
+  private count(slot: number, { range, limit }: PartitionRangeRead): RangeChunk {
+    const values = rangeValues(slot, range, limit);
+    const [count] = this.countStatement.get(...values) ?? [0];
+    const next = count < limit ? null : (this.nextUncountedStatement.get(...values)?.[0] ?? null);
+    return { rows: [], count, next };
+  }
+
+  private readRows(partition: number, slot: number, read: PartitionRangeRead): RangeChunk | 'corrupt' {
+    const { range, limit, bytesMax, isReverse } = read;
     const rows: RangeRow[] = [];
     let bytes = 0;
-    for (const columns of this.rowStatements[read.isReverse ? 'reverse' : 'forward'].iterate(...values)) {
+    for (const columns of this.rowsStatement(isReverse).iterate(...rangeValues(slot, range, limit))) {
       const [key, epoch, seq, contentType, checksum, value] = columns;
       if (rowChecksum(partition, { key, epoch, seq, contentType, value }) !== checksum) return 'corrupt';
       rows.push({ key, version: { epoch, seq }, contentType, value });
       bytes += value.length;
-      // The size limit ends the scan early, whatever the number of rows.
-      if (bytes >= read.bytesMax) return { ...empty, rows, next: continuationKey(rows, 1, read.isReverse) };
+      if (bytes >= bytesMax || rows.length >= limit)
+        return { rows, count: 0, next: isReverse ? key : rangeBoundAfterKey(key) };
     }
-    return { ...empty, rows, next: continuationKey(rows, read.limit, read.isReverse) };
+    return { rows, count: 0, next: null };
   }
 }
 
-/** Returns the key from which to continue the scan, or null if fewer than `limit` rows were found. */
-function continuationKey(rows: readonly RangeRow[], limit: number, isReverse: boolean): Uint8Array | null {
-  const last = rows.at(-1)?.key;
-  if (last === undefined || rows.length < limit) return null;
-  return isReverse ? last : rangeBoundAfterKey(last);
+function rangeValues(slots: number | string, { start, end }: KeyRange, limit: number): RangeValues {
+  return [slots, start, end ?? keyspaceEnd, limit];
+}
+
+function parseKeyColumns(columns: KeyColumns | undefined): RangeRow[] {
+  if (columns === undefined) return [];
+  const [keys, lengthsJson, epochsJson, seqsJson, typesJson] = columns;
+  if (keys === null) return [];
+  const epochs = JSON.parse(epochsJson) as number[];
+  const seqs = JSON.parse(seqsJson) as number[];
+  const types = JSON.parse(typesJson) as string[];
+  const { buffer } = keys;
+  let offset = keys.byteOffset;
+  return (JSON.parse(lengthsJson) as number[]).map((length, at) => {
+    const key = new Uint8Array(buffer, offset, length);
+    offset += length;
+    const version = { epoch: epochs[at] ?? 0, seq: seqs[at] ?? 0 };
+    return { key, version, contentType: types[at] ?? '', value: noValue };
+  });
+}
+
+/** Returns the first `read.limit` of `rows`, which must be all rows before `next`. */
+function sortedPage(rows: RangeRow[], next: Uint8Array | null, read: PartitionRangeRead): RangeChunk {
+  const { limit, isReverse } = read;
+  return truncateRangeChunk({ rows: sortRangeRows(rows, isReverse), count: 0, next }, limit, 0, isReverse);
 }

@@ -52,17 +52,9 @@ export class TableReader {
     return found === 'corrupt' ? found : found !== undefined;
   }
 
-  /**
-   * Discards the cached results of key range scans. Call it when the read transaction ends, because the table
-   * may change after that.
-   */
-  clearScanCache(): void {
-    this.ranges.clearScanCache();
-  }
-
-  /** Reads the rows in a key range of a partition. @throws StorageError if the file cannot be read. */
-  readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt' {
-    return catchCorruption(() => this.ranges.read(partition, read));
+  /** Reads the rows in a key range of `partitions`. @throws StorageError if the file cannot be read. */
+  readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {
+    return catchCorruption(() => this.ranges.read(partitions, read));
   }
 
   /**

@@ -133,12 +133,12 @@ export class MemoryStore implements KvBackend {
     },
     awaitCommit: () => undefined,
     logTime: () => Date.now(),
-    readRange: (_partition, _epoch, read, reply) => {
+    readRange: (_partitions, read, reply) => {
       const rows = [...this.rows].map(([key, { version, contentType, value }]) => {
         const row = { key: Buffer.from(key, 'latin1'), ...version, contentType, value, corrupt: false };
         return [key, row] as const;
       });
-      const found = readModelRange(new Map(rows), this.seq, read);
+      const found = readModelRange([{ rows: new Map(rows), appliedSeq: this.seq }], read);
       if (found !== 'corrupt') reply({ type: 'found', ...found });
     },
   };

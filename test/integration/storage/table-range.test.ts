@@ -1,15 +1,20 @@
 /** Tests range reads of the table across several partitions. */
-import { expect, it } from '@jest/globals';
+import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
 import type { PartitionRangeRead } from '../../../core/protocol/messages/range-read.js';
+import { unreadKeyRange, type KeyRange } from '../../../core/protocol/model/key-range.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
+import '../../support/property-seed.js';
 import { bytesOf, entry } from './entries.js';
 
-const keys = ['a', 'a/1', 'b', 'b"', 'é', 'z', '\u0000k1', '\u{10ffff}'];
-const partitions = [1, 2, 3, 9];
+const partitions = Array.from({ length: 12 }, (_, partition) => partition);
+const everything: KeyRange = { start: bytesOf(''), end: null };
+const keysOnly = { wanted: 'keys', bytesMax: 1, consistency: 'eventual' } as const;
 
-function tableOf(writes: readonly [partition: number, key: string][]): TableFile {
+type Write = readonly [partition: number, key: string];
+
+function tableOf(writes: readonly Write[]): TableFile {
   const limits = { idempotencyTtlMs: 1_000, maxIdempotencyKeysPerPartition: 3, idempotencyMinTtlMs: 100 };
   const table = new TableFile(new Database(':memory:'), { newStoreId: 'a1', limits });
   for (const partition of partitions) {
@@ -20,26 +25,83 @@ function tableOf(writes: readonly [partition: number, key: string][]): TableFile
   return table;
 }
 
-it('reading a key range from several partitions in one query returns the same rows as reading each partition separately', () => {
-  const write = fc.tuple(fc.constantFrom(...partitions.slice(1)), fc.constantFrom(...keys));
-  const range = fc.record({
-    start: fc.constantFrom(...keys, ''),
-    end: fc.option(fc.constantFrom(...keys)),
-    isReverse: fc.boolean(),
-    limit: fc.integer({ min: 1, max: 5 }),
+function readOnce(table: TableFile, from: readonly number[], read: PartitionRangeRead) {
+  const found = table.readRange(from, read);
+  if (found === 'corrupt') throw new Error('the table is corrupt');
+  return { ...found, keys: found.rows.map(({ key }) => Buffer.from(key).toString()) };
+}
+
+/** Reads a range page by page, and checks that every page is within the limit and makes progress. */
+function readAll(table: TableFile, from: readonly number[], read: PartitionRangeRead): string[] {
+  const { keys, next } = readOnce(table, from, read);
+  expect(keys.length).toBeLessThanOrEqual(read.limit);
+  if (next === null) return keys;
+  expect(keys.length).toBeGreaterThan(0);
+  const rest = readAll(table, from, { ...read, range: unreadKeyRange(read.range, next, read.isReverse) });
+  expect(rest.length).toBeGreaterThan(0);
+  return [...keys, ...rest];
+}
+
+const compare = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
+
+describe('reading keys from several partitions', () => {
+  it('returns exactly the keys of the requested partitions, in byte order', () => {
+    const key = fc.string({
+      unit: fc.constantFrom('a', 'b', '"', 'é', '\0', '\u{10ffff}'),
+      minLength: 1,
+      maxLength: 4,
+    });
+    const writes = fc.uniqueArray(fc.tuple(fc.constantFrom(...partitions), key), {
+      selector: ([, name]) => name,
+      maxLength: 200,
+      size: 'max',
+    });
+    const query = fc.record({
+      from: fc.shuffledSubarray(partitions, { minLength: 1 }),
+      start: fc.oneof(fc.constant(''), key),
+      end: fc.option(key, { freq: 2 }),
+      isReverse: fc.boolean(),
+      limit: fc.integer({ min: 1, max: 40 }),
+    });
+    fc.assert(
+      fc.property(writes, query, (written, { from, start, end, ...order }) => {
+        const isInRange = (name: string) =>
+          compare(name, start) >= 0 && (end === null || compare(name, end) < 0);
+        const expected = written.flatMap(([partition, name]) =>
+          from.includes(partition) && isInRange(name) ? name : [],
+        );
+        expected.sort(compare);
+        if (order.isReverse) expected.reverse();
+        const range = { start: bytesOf(start), end: end === null ? null : bytesOf(end) };
+        const table = tableOf(written);
+        expect(readAll(table, from, { ...keysOnly, ...order, range })).toEqual(expected);
+        table.close();
+      }),
+    );
   });
-  fc.assert(
-    fc.property(fc.array(write, { maxLength: 20 }), range, (writes, { start, end, ...form }) => {
-      const table = tableOf(writes);
-      const read: PartitionRangeRead = {
-        range: { start: bytesOf(start), end: end === null ? null : bytesOf(end) },
-        ...{ ...form, wanted: 'keys', bytesMax: 1, consistency: 'eventual' },
-      };
-      const alone = partitions.map((partition) => table.readRange(partition, read));
-      const together = { ...read, together: partitions };
-      expect(partitions.map((partition) => table.readRange(partition, together))).toEqual(alone);
-      // A repeated request reads the partition again.
-      expect(table.readRange(2, together)).toEqual(alone[1]);
-    }),
+
+  it.each([0, 11].flatMap((crowded) => [false, true].map((isReverse) => ({ crowded, isReverse }))))(
+    'omits no key if partition $crowded holds most of them (reverse: $isReverse)',
+    ({ crowded, isReverse }) => {
+      const keys = Array.from({ length: 600 }, (_, index) => String(1_000 + index));
+      const table = tableOf(keys.map((key, index) => [index % 25 === 0 ? index % 12 : crowded, key]));
+      const found = readAll(table, partitions, { ...keysOnly, range: everything, limit: 50, isReverse });
+      expect(found).toEqual(isReverse ? keys.reverse() : keys);
+    },
   );
+
+  it('reports versions and applied positions, and omits dropped partitions whose rows still exist', () => {
+    const table = tableOf([
+      [1, 'a'],
+      [2, 'b'],
+      [3, 'c'],
+      [3, 'd'],
+    ]);
+    table.drop(2);
+    const read = { ...keysOnly, range: everything, limit: 9, isReverse: false };
+    const { keys, rows, appliedSeqs } = readOnce(table, [3, 2, 7, 1], read);
+    expect(keys).toEqual(['a', 'c', 'd']);
+    expect(rows.map(({ version }) => version)).toEqual([1, 1, 2].map((seq) => ({ epoch: 5, seq })));
+    expect(appliedSeqs).toEqual([2, 0, 0, 1]);
+  });
 });

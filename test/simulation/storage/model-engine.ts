@@ -95,9 +95,11 @@ export class ModelEngine implements StorageEngine {
     return { version: { epoch, seq }, contentType, value: value.slice() };
   }
 
-  readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt' {
-    const found = this.table.partitions.get(partition);
-    return readModelRange(found?.rows ?? new Map(), found?.appliedSeq ?? 0, read);
+  readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {
+    return readModelRange(
+      partitions.map((partition) => this.table.partitions.get(partition)),
+      read,
+    );
   }
 
   valueBytes(partition: number, key: Uint8Array): number {

@@ -4,15 +4,19 @@ import type { PartitionRangeRead, TableRangeResult } from '../../../core/protoco
 import { createKeyRangePredicate } from '../../../core/replication/primary/merge-unapplied-entries.js';
 import type { ModelRow } from './model-table.js';
 
+/** Reads a range from several partitions. An undefined partition is not in the table. */
 export function readModelRange(
-  rows: ReadonlyMap<string, ModelRow>,
-  appliedSeq: number,
+  partitions: readonly ({ rows: ReadonlyMap<string, ModelRow>; appliedSeq: number } | undefined)[],
   { range, wanted, isReverse, limit, bytesMax }: PartitionRangeRead,
 ): TableRangeResult | 'corrupt' {
   const isInRange = createKeyRangePredicate(range);
-  const keys = [...rows.keys()].filter(isInRange).sort();
+  const rows = new Map(
+    partitions.flatMap((each) => [...(each?.rows ?? [])].filter(([key]) => isInRange(key))),
+  );
+  const appliedSeqs = partitions.map((each) => each?.appliedSeq ?? 0);
+  const keys = [...rows.keys()].sort();
   if (isReverse) keys.reverse();
-  const part: TableRangeResult = { rows: [], count: 0, next: null, appliedSeq };
+  const part: TableRangeResult = { rows: [], count: 0, next: null, appliedSeqs };
   let bytes = 0;
   for (const name of keys) {
     const row = rows.get(name);

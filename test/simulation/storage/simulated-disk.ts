@@ -155,7 +155,7 @@ export class SimulatedDisk {
         return found;
       },
       valueBytes: (partition, key) => (process.alive ? engine.valueBytes(partition, key) : 0),
-      readRange: (partition, read) => engine.readRange(partition, read),
+      readRange: (partitions, read) => engine.readRange(partitions, read),
       getIdempotencyRecord: (partition, idempotencyKey) =>
         process.alive ? engine.getIdempotencyRecord(partition, idempotencyKey) : null,
       apply: (batches, dataFormat, done) =>

@@ -86,8 +86,8 @@ export class SqliteEngine implements StorageEngine {
     return this.openTable().get(partition, key);
   }
 
-  readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt' {
-    return this.openTable().readRange(partition, read);
+  readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {
+    return this.openTable().readRange(partitions, read);
   }
 
   valueBytes(partition: number, key: Uint8Array): number {

@@ -75,7 +75,7 @@ export interface StorageEngine {
   get(partition: number, key: Uint8Array): Row | null | 'corrupt';
   has(partition: number, key: Uint8Array): boolean | 'corrupt';
   valueBytes(partition: number, key: Uint8Array): number;
-  readRange(partition: number, read: PartitionRangeRead): TableRangeResult | 'corrupt';
+  readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt';
   getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null;
   apply(batches: { partition: number; entries: readonly Entry[] }[], dataFormat: number): void;
   checkpoint(): AppliedPosition[];

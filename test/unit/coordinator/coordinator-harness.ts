@@ -12,7 +12,6 @@ import type {
 } from '../../../core/protocol/model/operation.js';
 import { peerFrameCodec } from '../../../core/protocol/messages/peer-codec.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
-import type { RangeReadOutcome, PartitionRangeRead } from '../../../core/protocol/messages/range-read.js';
 import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { Coordinator } from '../../../node/cluster/coordinator/coordinator.js';
@@ -32,19 +31,11 @@ export interface PendingRead {
   done: (outcome: ReadOutcome) => void;
 }
 
-export interface PendingRangeRead {
-  partition: number;
-  epoch: number;
-  read: PartitionRangeRead;
-  done: (outcome: RangeReadOutcome) => void;
-}
-
 /** Local replicas that record each request and leave it pending until the test completes it. */
 export class ScriptedReplicas implements LocalReplicas {
   record: RingRecord | null = null;
   readonly writes: PendingWrite[] = [];
   readonly reads: PendingRead[] = [];
-  readonly rangeReads: PendingRangeRead[] = [];
 
   ring(): RingRecord | null {
     return this.record;
@@ -68,13 +59,8 @@ export class ScriptedReplicas implements LocalReplicas {
     this.reads.push({ partition, epoch, operation, done });
   }
 
-  readRange(
-    partition: number,
-    epoch: number,
-    read: PartitionRangeRead,
-    done: (outcome: RangeReadOutcome) => void,
-  ): void {
-    this.rangeReads.push({ partition, epoch, read, done });
+  readRange(): void {
+    throw new Error('range reads are not supported by this harness');
   }
 
   readChanges(): void {

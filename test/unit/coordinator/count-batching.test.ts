@@ -7,7 +7,7 @@ import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
 it('counting many keys is spread over several event loop iterations', () => {
   const turns: (() => void)[] = [];
   let reads = 0;
-  const readRange = (_partition: number, _epoch: number, _read: unknown, done: unknown) => {
+  const readRange = (_partitions: unknown, _read: unknown, done: unknown) => {
     reads += 1;
     (done as (outcome: RangeReadOutcome) => void)({ type: 'found', rows: [], count: 20_000, next: null });
   };

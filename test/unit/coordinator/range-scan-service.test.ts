@@ -2,9 +2,10 @@
  * Tests key listing across workers: regardless of where keys are stored, the concatenated pages equal the
  * sorted list of keys.
  */
-import { describe, expect, it } from '@jest/globals';
+import { afterEach, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { defaultLimits } from '../../../core/limits.js';
+import { setThresholds } from '../../../core/performance-thresholds.js';
 import { peerFrameCodec } from '../../../core/protocol/messages/peer-codec.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
@@ -28,6 +29,8 @@ class Cluster {
   now = 1_000;
   readonly gateways = new Map<WorkerId, Gateway>();
   readonly refusing = new Set<WorkerId>();
+  /** Decides whether a partition rejects one read of its primary. */
+  rejects: (partition: number) => boolean = () => false;
   readonly silent = new Set<WorkerId>();
   private readonly partitions = new Map<number, Map<string, ModelRow>>();
   private readonly work: (() => void)[] = [];
@@ -90,13 +93,20 @@ class Cluster {
         const found = { version: { epoch, seq }, contentType, value };
         done({ type: 'found', row: found, valueBytes: value.length, partition, staleMs: null });
       },
-      readRange: (partition, _epoch, read, done) => {
-        const found = readModelRange(this.partitions.get(partition) ?? new Map(), 0, read);
-        // Some partitions respond asynchronously, like a primary that must confirm the read with its
-        // followers.
-        const response = () =>
-          done(isPrimary(partition) && found !== 'corrupt' ? { type: 'found', ...found } : moved);
-        if (partition % 2 === 0) response();
+      readRange: (requested, read, done) => {
+        const numbers = requested.map(({ partition }) => partition);
+        const stored = numbers.map(
+          (partition) => this.partitions.get(partition) ?? new Map<string, ModelRow>(),
+        );
+        const found = readModelRange(
+          stored.map((rows) => ({ rows, appliedSeq: 0 })),
+          read,
+        );
+        const partitions = numbers.filter((partition) => !isPrimary(partition) || this.rejects(partition));
+        const isFound = partitions.length === 0 && found !== 'corrupt';
+        const response = () => done(isFound ? { type: 'found', ...found } : { ...moved, partitions });
+        // Some reads respond asynchronously, like a primary that must confirm the read with its followers.
+        if (numbers.every((partition) => partition % 2 === 0)) response();
         else this.work.push(response);
       },
     };
@@ -161,6 +171,8 @@ function levelOf(sorted: readonly string[], prefix: string, delimiter: string): 
 
 const name = fc.stringMatching(/^[ab/{}é]{1,7}$/);
 
+afterEach(() => setThresholds());
+
 describe('a listing across all partitions', () => {
   it('pages through the sorted keys in both directions, with delimiters and values', () => {
     const desired = fc.constantFrom('keys' as const, 'values' as const);
@@ -171,11 +183,17 @@ describe('a listing across all partitions', () => {
       bytesMax: fc.constantFrom(1, 20, 1_000_000),
       isReverse: fc.boolean(),
       wanted: desired,
+      groupSize: fc.constantFrom(1, 2, 128),
+      rejectedRead: fc.nat(30),
     });
     fc.assert(
       fc.property(fc.uniqueArray(name, { maxLength: 60 }), options, (keys, requested) => {
-        const { prefix, delimiter, isReverse, ...others } = requested;
+        const { prefix, delimiter, isReverse, groupSize, rejectedRead, ...others } = requested;
+        setThresholds({ listingPartitionsPerStep: groupSize });
         const cluster = new Cluster(keys);
+        // A partition can reject a read after it has already contributed rows to the page.
+        let reads = 0;
+        cluster.rejects = () => reads++ === rejectedRead;
         const sorted = keys
           .filter((key) => key.startsWith(prefix))
           .sort((one, other) => Buffer.compare(Buffer.from(one), Buffer.from(other)));

@@ -174,7 +174,7 @@ export class ScriptedWorker {
       get: (_partition, key) => this.lookUp(key),
       has: (_partition, key) => this.lookUp(key) !== null,
       valueBytes: (_partition, key) => this.lookUp(key)?.value.length ?? 0,
-      readRange: (_partition, read) => this.rangeOf(read),
+      readRange: (_partitions, read) => this.rangeOf(read),
       getIdempotencyRecord: (_partition, recordId) => this.replies.get(idempotencyLookupId(recordId)) ?? null,
       apply: (batches, _dataFormat, done) => {
         const entries = batches.flatMap((batch) => batch.entries);
@@ -218,7 +218,7 @@ export class ScriptedWorker {
       const row = { key: new TextEncoder().encode(key), ...version, contentType, value, corrupt: false };
       return [key, row] as const;
     });
-    return readModelRange(new Map(rows), this.tableSeq, read);
+    return readModelRange([{ rows: new Map(rows), appliedSeq: this.tableSeq }], read);
   }
 
   private show(applied: Entry): void {

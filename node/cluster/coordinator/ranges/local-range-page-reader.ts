@@ -1,23 +1,25 @@
 /**
  * Reads one page of a sorted key listing from the partitions stored on this worker.
  *
- * Keys are spread evenly over partitions, so the reader first fetches a few rows from each partition and
- * merges them. If that does not fill the page, it fetches more rows from the partition whose unread keys sort
- * first.
+ * The partitions are read in groups, so that a single table read cannot block the event loop for long. Keys are
+ * spread evenly over partitions, so the reader first fetches each group's share of the page and merges the
+ * rows. If that does not fill the page, it fetches more rows from the group whose unread keys sort first.
  */
 import { Buffer } from 'node:buffer';
 import { withRemainingTtl } from '../../../../core/protocol/model/remaining-ttl.js';
 import { toKeyString } from '../../../../core/protocol/wire/log-entry.js';
 import { internalKeyToDataKey, isInternalKey } from '../../../../core/protocol/model/expiry.js';
-import { keyspaceEnd, unreadKeyRange } from '../../../../core/protocol/model/key-range.js';
+import { compareKeys, keyspaceEnd, unreadKeyRange } from '../../../../core/protocol/model/key-range.js';
 import type { DelimiterGrouping } from '../../../../core/protocol/model/range-query.js';
-import type { NotAppliedOutcome, ReadOutcome } from '../../../../core/protocol/model/operation.js';
+import type { ReadOutcome } from '../../../../core/protocol/model/operation.js';
 import {
   resumeBoundAfterRow,
   truncateRangeChunk,
+  type PartitionEpoch,
   type PartitionRangeRead,
   type RangeProjection,
   type RangeReadOutcome,
+  type RangeRejection,
   type RangeRequest,
   type RangeResponse,
   type RangeRow,
@@ -28,19 +30,15 @@ import type { LocalReplicas } from '../../../ports.js';
 import type { EventLoopBudget } from '../../event-loop-budget.js';
 import { mergeRangeResults, type PartitionRangeResult } from './merge-results.js';
 
-/**
- * Factor by which a key listing reads more rows from each partition than it expects to need. It expects to
- * need the page size divided by the number of partitions. The extra rows usually make a second read
- * unnecessary.
- */
-const spareShare = 1.5;
+/** Number of rows that a group of partitions reads beyond its share of a page, as a factor and a constant. */
+const spareShare = 1.25;
 const spareRows = 3;
 /**
- * Estimated CPU time that a key listing spends per partition when it reads many partitions in one query, in
- * microseconds. Such estimates limit how much listing work runs in one event loop iteration.
+ * Estimated CPU time that a table read takes per partition, in microseconds. Such estimates limit how much
+ * listing work runs in one event loop iteration.
  */
-const batchedReadCost = 10;
-const stepCost = 20;
+const partitionCost = 2;
+const stepCost = 40;
 const rowCost = 1;
 const countedKeyCost = 0.2;
 const valueReadCost = 10;
@@ -51,33 +49,42 @@ type Rejections = RangeResponse['refused'];
 /** Maximum number of keys to scan per table read when counting the keys in a range. */
 const countBatchSize = 20_000;
 
-/** The scan state of a range read in one local partition. */
-class PartitionScan {
-  readonly rows: RangeRow[] = [];
+/** The scan state of a range read in a group of local partitions. */
+class GroupScan {
+  rows: RangeRow[] = [];
   count = 0;
-  rejection: NotAppliedOutcome | null = null;
+  /** The key at which the scan resumes, or null if it has reached the end of the range. */
+  next: Uint8Array | null = null;
+  readonly rejections: Rejections = [];
   private bytes = 0;
+  /** Row limit of the next read. It is lowered while a delimiter collapses most keys into common prefixes. */
+  private rowsPerRead = Infinity;
 
   constructor(
-    readonly partition: number,
-    readonly epoch: number,
+    /** The partitions of the group that have not rejected a read. */
+    public partitions: readonly PartitionEpoch[],
     private readonly request: RangeRequest,
     private readonly wanted: RangeProjection,
-    /** The key at which the scan resumes, or null if it has reached the end of the range. */
-    public next: Uint8Array | null,
-    /**
-     * Number of rows to read from this partition before pausing to merge them with the rows of the other
-     * partitions.
-     */
+    /** Number of rows to read before pausing to merge them with the rows of the other groups. */
     public rowTarget: number,
-  ) {}
-
-  get isSettled(): boolean {
-    if (this.next === null || this.rejection !== null) return true;
-    return this.rows.length >= this.rowTarget || this.isFull;
+  ) {
+    this.restart();
   }
 
-  /** True if the values read from this partition have reached the listing's limit on response bytes. */
+  private restart(): void {
+    const { start, end, isReverse } = this.request;
+    const first = isReverse ? (end ?? keyspaceEnd) : start;
+    this.next = this.partitions.length === 0 ? null : first;
+    this.rows = [];
+    this.count = 0;
+    this.bytes = 0;
+  }
+
+  get isSettled(): boolean {
+    return this.next === null || this.rows.length >= this.rowTarget || this.isFull;
+  }
+
+  /** True if the values read by this scan have reached the listing's limit on response bytes. */
   get isFull(): boolean {
     return this.bytes >= this.request.bytesMax;
   }
@@ -85,24 +92,35 @@ class PartitionScan {
   /** Returns the parameters of the range read that continues this scan at the key `next`. */
   nextRead(next: Uint8Array): PartitionRangeRead {
     const { start, end, isReverse, bytesMax, consistency } = this.request;
+    const rows = Math.min(this.rowsPerRead, this.rowTarget - this.rows.length);
     return {
       range: unreadKeyRange({ start, end }, next, isReverse),
       wanted: this.wanted,
       isReverse,
-      limit: this.wanted === 'count' ? countBatchSize : this.rowTarget - this.rows.length,
+      limit: this.wanted === 'count' ? countBatchSize : rows,
       bytesMax: bytesMax - this.bytes,
       consistency,
     };
   }
 
   addOutcome(outcome: RangeReadOutcome): void {
-    if (outcome.type === 'notApplied') {
-      this.rejection = outcome;
-      return;
-    }
+    if (outcome.type === 'notApplied') return this.reject(outcome);
+    const before = this.rows.length;
     this.next = outcome.next;
     this.count += outcome.count;
     for (const row of outcome.rows) this.add(groupByDelimiter(row, this.request));
+    const added = this.rows.length - before;
+    this.rowsPerRead = added < outcome.rows.length ? 2 * added + spareRows : 2 * this.rowsPerRead;
+  }
+
+  /**
+   * Removes rejected partitions from the group and starts over. The requester reads those partitions again
+   * from the start, so none of their earlier rows may be returned.
+   */
+  private reject({ partitions, reason, detail }: RangeRejection): void {
+    for (const partition of partitions) this.rejections.push({ partition, reason, detail });
+    this.partitions = this.partitions.filter(({ partition }) => !partitions.includes(partition));
+    this.restart();
   }
 
   private add(row: RangeRow): void {
@@ -111,7 +129,7 @@ class PartitionScan {
       // Skip the remaining keys with this common prefix.
       const resumeAt = resumeBoundAfterRow(row, this.request.isReverse);
       if (this.next !== null) this.next = this.furthest(this.next, resumeAt);
-      if (last?.version === null && toKeyString(last.key) === toKeyString(row.key)) return;
+      if (last?.version === null && compareKeys(last.key, row.key) === 0) return;
     }
     this.rows.push(row);
     this.bytes += row.value.length;
@@ -119,7 +137,7 @@ class PartitionScan {
 
   private furthest(a: Uint8Array, b: Uint8Array | null): Uint8Array | null {
     if (b === null) return null;
-    return toKeyString(a) > toKeyString(b) === this.request.isReverse ? b : a;
+    return compareKeys(a, b) > 0 === this.request.isReverse ? b : a;
   }
 }
 
@@ -138,9 +156,16 @@ function groupByDelimiter(row: RangeRow, { prefix, delimiter }: DelimiterGroupin
   return { key: row.key.subarray(0, at + delimiter.length), version: null, contentType: '', value: noValue };
 }
 
+/** Splits `items` into the fewest groups of similar size that have at most `sizeMax` items. */
+function splitIntoGroups<T>(items: readonly T[], sizeMax: number): T[][] {
+  const groups: T[][] = [];
+  const size = Math.ceil(items.length / Math.ceil(items.length / sizeMax));
+  for (let at = 0; at < items.length; at += size) groups.push(items.slice(at, at + size));
+  return groups;
+}
+
 export class LocalRangePageReader {
-  private readonly scans: PartitionScan[];
-  private firstReadsDone = 0;
+  private readonly scans: GroupScan[];
   private reading = 0;
   private batchRows: number;
 
@@ -151,65 +176,38 @@ export class LocalRangePageReader {
     /** Callback that receives the page. It is called exactly once. */
     private readonly done: (response: RangeResponse) => void,
   ) {
-    const { partitions, start, end, isReverse, wanted, limit } = request;
-    const isSinglePartition = partitions.length === 1;
-    const share = Math.ceil((limit * spareShare) / partitions.length) + spareRows;
-    this.batchRows = isSinglePartition ? limit : Math.min(limit, share);
-    const enough = wanted === 'count' ? Infinity : this.batchRows;
+    const { partitions, wanted, limit } = request;
+    const groups = splitIntoGroups(partitions, wanted === 'count' ? 1 : thresholds.listingPartitionsPerStep);
+    this.batchRows = Math.min(limit, Math.ceil((limit * spareShare) / groups.length) + spareRows);
+    const rowTarget = wanted === 'count' ? Infinity : this.batchRows;
     // With several partitions, read only keys first, and then the values that are needed.
-    const first = wanted === 'values' && !isSinglePartition ? 'keys' : wanted;
-    const next = isReverse ? (end ?? keyspaceEnd) : start;
-    this.scans = partitions.map(
-      ({ partition, epoch }) => new PartitionScan(partition, epoch, request, first, next, enough),
-    );
+    const first = wanted === 'values' && partitions.length !== 1 ? 'keys' : wanted;
+    this.scans = groups.map((group) => new GroupScan(group, request, first, rowTarget));
   }
 
   start(): void {
-    const [first] = this.scans;
-    if (this.scans.length === 1 || this.request.wanted === 'count' || !first?.next)
-      this.continueScans(this.scans);
-    else this.readFirstOfAll(first.nextRead(first.next), 0);
+    this.continueScans(this.scans);
   }
 
-  /**
-   * Reads the first rows of each partition, starting with the partition at index `from` of `scans`. All
-   * partitions use the same query, so that the table can read them with one SQL statement.
-   */
-  private readFirstOfAll(read: PartitionRangeRead, from: number): void {
-    for (let at = from; at < this.scans.length; at += thresholds.listingPartitionsPerStep) {
-      if (this.budget.isSpent) return this.budget.wait(() => this.readFirstOfAll(read, at));
-      const scans = this.scans.slice(at, at + thresholds.listingPartitionsPerStep);
-      const batchRead = { ...read, together: scans.map(({ partition }) => partition) };
-      for (const scan of scans) this.readFirst(scan, batchRead);
-      this.budget.spend(scans.length * (batchedReadCost + rowCost * read.limit));
-    }
-  }
-
-  private readFirst(scan: PartitionScan, read: PartitionRangeRead): void {
-    this.local.readRange(scan.partition, scan.epoch, read, (outcome) => {
-      scan.addOutcome(outcome);
-      this.firstReadsDone += 1;
-      if (this.firstReadsDone === this.scans.length) this.continueScans(this.scans);
-    });
-  }
-
-  private continueScans(scans: readonly PartitionScan[]): void {
+  private continueScans(scans: readonly GroupScan[]): void {
     this.reading = scans.length;
     if (scans.length === 0) return this.onScansSettled();
     for (const scan of scans) this.advance(scan);
   }
 
-  private advance(scan: PartitionScan): void {
+  private advance(scan: GroupScan): void {
     while (!scan.isSettled && scan.next !== null) {
       if (this.budget.isSpent) return this.budget.wait(() => this.advance(scan));
       const step = { hasResult: false, hasReturned: false };
-      this.local.readRange(scan.partition, scan.epoch, scan.nextRead(scan.next), (outcome) => {
+      const read = scan.nextRead(scan.next);
+      const rowsRead = read.wanted === 'count' ? 0 : read.limit;
+      this.budget.spend(stepCost + partitionCost * scan.partitions.length + rowCost * rowsRead);
+      this.local.readRange(scan.partitions, read, (outcome) => {
         scan.addOutcome(outcome);
         if (outcome.type === 'found') this.budget.spend(countedKeyCost * outcome.count);
         step.hasResult = true;
         if (step.hasReturned) this.advance(scan);
       });
-      this.budget.spend(stepCost + rowCost * scan.rows.length);
       step.hasReturned = true;
       if (!step.hasResult) return;
     }
@@ -219,9 +217,8 @@ export class LocalRangePageReader {
 
   private onScansSettled(): void {
     const { limit, isReverse, wanted, partitions } = this.request;
-    const succeeded = this.scans.filter(({ rejection }) => rejection === null);
-    const merged = mergeRangeResults(succeeded, limit, isReverse);
-    const unfinished = wanted === 'count' ? [] : this.scansToContinue(succeeded, merged);
+    const merged = mergeRangeResults(this.scans, limit, isReverse);
+    const unfinished = wanted === 'count' ? [] : this.scansToContinue(merged);
     if (unfinished.length === 0) {
       // With several partitions, only the keys have been read so far.
       const needsValues = wanted === 'values' && partitions.length !== 1;
@@ -233,22 +230,21 @@ export class LocalRangePageReader {
   }
 
   /**
-   * Returns the partitions from which a key listing must read more rows to fill its page. These are the
-   * partitions whose unread keys sort first. Returns an empty array if the page is full or no rows remain.
+   * Returns the scans that must read more rows to fill the page, which are those whose unread keys sort first.
+   * Returns an empty array if the page is full or no rows remain.
    */
-  private scansToContinue(succeeded: PartitionScan[], { rows, next }: PartitionRangeResult): PartitionScan[] {
+  private scansToContinue({ rows, next }: PartitionRangeResult): GroupScan[] {
     if (next === null || rows.length >= this.request.limit) return [];
-    const position = toKeyString(next);
-    const bounding = succeeded.filter((scan) => scan.next !== null && toKeyString(scan.next) === position);
+    const bounding = this.scans.filter((scan) => scan.next !== null && compareKeys(scan.next, next) === 0);
     return bounding.some((scan) => scan.isFull) ? [] : bounding;
   }
 
   private respond(merged: PartitionRangeResult, refused: Rejections): void {
     const { bytesMax, limit, isReverse, start, wanted } = this.request;
     let count = 0;
-    for (const { partition, rejection, count: counted } of this.scans) {
-      if (rejection === null) count += counted;
-      else refused.push({ partition, reason: rejection.reason, detail: rejection.detail });
+    for (const scan of this.scans) {
+      count += scan.count;
+      refused.push(...scan.rejections);
     }
     const part = truncateRangeChunk({ ...merged, count }, limit, bytesMax, isReverse);
     const isExpiryListing = wanted === 'values' && isInternalKey(toKeyString(start));

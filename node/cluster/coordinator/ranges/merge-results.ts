@@ -1,14 +1,11 @@
 /** Merges the range results of several partitions or workers into one ordered list. */
-import { toKeyString } from '../../../../core/protocol/wire/log-entry.js';
+import { compareKeys } from '../../../../core/protocol/model/key-range.js';
 import {
   resumeBoundAfterRow,
+  sortRangeRows,
   type RangeChunk,
   type RangeRow,
 } from '../../../../core/protocol/messages/range-read.js';
-import {
-  sortKeyedRows,
-  type RowWithSortKey,
-} from '../../../../core/replication/primary/merge-unapplied-entries.js';
 import { isRuleEnabled } from '../../../../core/safety-rules.js';
 
 export type PartitionRangeResult = Pick<RangeChunk, 'rows' | 'next'>;
@@ -28,7 +25,7 @@ export function mergeRangeResults(
   const next = boundaryOf(parts, isReverse);
   const [only] = parts;
   const isAlone = parts.length === 1 && only !== undefined;
-  const sorted = isAlone ? only.rows : sortKeyedRows(rowsUpTo(parts, next, isReverse), isReverse);
+  const sorted = isAlone ? only.rows : sortRangeRows(rowsUpTo(parts, next, isReverse), isReverse);
   const rows = sorted.filter(isFirstOccurrence);
   const last = rows[limit - 1];
   if (rows.length <= limit || last === undefined) return { rows, next };
@@ -42,14 +39,10 @@ export function mergeRangeResults(
  */
 function boundaryOf(parts: readonly PartitionRangeResult[], isReverse: boolean): Uint8Array | null {
   const takesSmallest = isReverse !== isRuleEnabled('partial-results-bound-page');
-  let found: { position: Uint8Array; text: string } | null = null;
-  for (const { next } of parts) {
-    if (next === null) continue;
-    const text = toKeyString(next);
-    if (found === null || (takesSmallest ? text < found.text : text > found.text))
-      found = { position: next, text };
-  }
-  return found?.position ?? null;
+  let found: Uint8Array | null = null;
+  for (const { next } of parts)
+    if (next !== null && (found === null || compareKeys(next, found) < 0 === takesSmallest)) found = next;
+  return found;
 }
 
 /** Collects the rows of all partial results that come before the key `next` in read order. */
@@ -57,17 +50,10 @@ function rowsUpTo(
   parts: readonly PartitionRangeResult[],
   next: Uint8Array | null,
   isReverse: boolean,
-): RowWithSortKey[] {
-  const position = next === null ? null : toKeyString(next);
-  const found: RowWithSortKey[] = [];
-  for (const { rows } of parts) {
-    for (const row of rows) {
-      const text = toKeyString(row.key);
-      if (position !== null && (isReverse ? text < position : text >= position)) break;
-      found.push({ row, text });
-    }
-  }
-  return found;
+): RangeRow[] {
+  const isBefore = ({ key }: RangeRow) => next === null || compareKeys(key, next) < 0 !== isReverse;
+  const runs = parts.map(({ rows }) => rows.slice(0, rows.findLastIndex(isBefore) + 1));
+  return ([] as RangeRow[]).concat(...runs);
 }
 
 /**
@@ -77,5 +63,5 @@ function rowsUpTo(
 function isFirstOccurrence(row: RangeRow, at: number, rows: readonly RangeRow[]): boolean {
   const before = rows[at - 1];
   if (row.version !== null || before?.version !== null) return true;
-  return toKeyString(row.key) !== toKeyString(before.key);
+  return compareKeys(row.key, before.key) !== 0;
 }
