@@ -20,7 +20,7 @@ const system = [
   'integration/peers/streams\\.test',
   'simulation/scenarios/',
   'integration/storage/(corruption|full-disk|locked-files|log-store|open-local-store|power-loss)\\.test',
-  'integration/storage/(process-crash|quarantine|real-s3|table-vacuum)\\.test',
+  'integration/storage/(log-shrinking|process-crash|quarantine|real-s3|table-vacuum)\\.test',
   'unit/(bench|repository|monitoring|simulation)/',
   'unit/backup/(metadata|retention-guarantees)\\.test',
   'unit/kubernetes/fuzz-objects\\.test',

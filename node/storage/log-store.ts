@@ -31,7 +31,9 @@ import type {
   LogWriterReply,
   LogWriterRequest,
 } from './log/log-messages.js';
-import { isEmptyLogTransaction, type LogTransactionRows } from './log/log-rows.js';
+import { isEmptyLogTransaction, type LogShrinkPlan, type LogTransactionRows } from './log/log-rows.js';
+import { enableLogShrinking, LogShrinker } from './log/log-shrinker.js';
+import { hasIncrementalVacuum } from './vacuum.js';
 import { busyTimeoutMs } from './lock-holders.js';
 import { FileLockedError, StorageError } from './storage-error.js';
 import { StorageThread, type StoreFileOptions } from './storage-thread.js';
@@ -54,6 +56,8 @@ export interface LogStoreOptions extends StoreFileOptions {
   afterTurn: (run: () => void) => void;
   /** Target size of the WAL, in bytes. */
   walBytes: number;
+  /** How long space must be unused before it is returned to the disk, in milliseconds. */
+  vacuumDelayMs: number;
   /**
    * Decides whether a batch of log writes is committed on the main thread or on the background writer thread.
    */
@@ -66,10 +70,17 @@ export interface LogStoreOptions extends StoreFileOptions {
  */
 const maxQueuedBytes = 1024 * 1024 * 1024;
 const noteDelayMs = 100;
+/** The pause after a step that shrinks the file is `factor` times its duration, and at least `minMs`. */
+const shrinkPause = { factor: 9, minMs: 20 };
 /** Maximum number of log entries that one read returns. */
 const maxReadEntries = 4_096;
 /** Measures durations on the main thread. */
 const clock = new ThreadClock();
+
+type WriterJob =
+  | { type: 'commit'; batch: LogBatch; results: LogWriterResult[] }
+  | { type: 'shrink'; plan: LogShrinkPlan; startedAt: number }
+  | { type: 'checkpoint' };
 
 export class LogStore implements ReplicationLogStore {
   private readonly writer: StorageThread<LogWriterRequest, LogWriterReply>;
@@ -80,8 +91,11 @@ export class LogStore implements ReplicationLogStore {
   private readonly commitStrategy;
   /** Number of transactions written on the main thread. */
   inlineCommits = 0;
-  /** The batch or checkpoint that the log's writer thread is working on, or null if that thread is idle. */
-  private writerJob: { batch: LogBatch; results: LogWriterResult[] } | 'checkpoint' | null = null;
+  /** The job that the log's writer thread is working on, or null if that thread is idle. */
+  private writerJob: WriterJob | null = null;
+  private readonly shrinker: LogShrinker;
+  private shrinkTimer: NodeJS.Timeout | undefined;
+  private isShrinkDue = false;
   private isFlushScheduled = false;
   private noteTimer: NodeJS.Timeout | null = null;
   private nextReadId = 1;
@@ -102,6 +116,8 @@ export class LogStore implements ReplicationLogStore {
     const fail = (error: Error) => this.fail(error);
     this.writer = new StorageThread('./log/log-writer.js', data, (reply) => this.onWriterReply(reply), fail);
     this.reader = new StorageThread('./log/log-reader.js', data, (reply) => this.onReaderReply(reply), fail);
+    this.shrinker = new LogShrinker(file.slots);
+    if (hasIncrementalVacuum(file.database)) this.scheduleShrink(options.vacuumDelayMs);
   }
 
   /**
@@ -118,6 +134,7 @@ export class LogStore implements ReplicationLogStore {
       const table = new TableFile(paths.table, { newStoreId: '', limits });
       try {
         const recovered = recoverLocalStore(file, table, boot);
+        enableLogShrinking(file, limits.diskReserveBytes);
         return { log: new LogStore(file, options), recovered };
       } finally {
         table.close();
@@ -140,7 +157,7 @@ export class LogStore implements ReplicationLogStore {
   /** Number of submitted bytes that are not durable yet. */
   get queuedBytes(): number {
     const job = this.writerJob;
-    return this.batches.bytes + (job === null || job === 'checkpoint' ? 0 : job.batch.bytes);
+    return this.batches.bytes + (job?.type === 'commit' ? job.batch.bytes : 0);
   }
 
   /**
@@ -196,10 +213,12 @@ export class LogStore implements ReplicationLogStore {
   private processQueue(): void {
     while (this.writerJob === null && !this.failed) {
       if (this.checkpoints.mustFinish) {
-        this.writerJob = 'checkpoint';
+        this.writerJob = { type: 'checkpoint' };
         this.writer.post({ type: 'finishCheckpoint' });
         return;
       }
+      // A read in progress would miss the blocks that shrinking moves.
+      if (this.isShrinkDue && this.reads.size === 0 && !this.closing && this.startShrink()) return;
       const batch = this.batches.take();
       if (batch === null) {
         this.drained?.resolve();
@@ -209,6 +228,39 @@ export class LogStore implements ReplicationLogStore {
     }
   }
 
+  private scheduleShrink(delayMs: number): void {
+    this.shrinkTimer = setTimeout(() => {
+      this.isShrinkDue = true;
+      this.processQueue();
+    }, delayMs).unref();
+  }
+
+  /** Passes the next step that shrinks the file to the writer thread. Returns false if there is none. */
+  private startShrink(): boolean {
+    this.isShrinkDue = false;
+    const startedAt = performance.now();
+    // Without further commits, a large compaction would never be completed.
+    const isReleasing = this.file.releaseCompacted();
+    const plan = isReleasing ? null : this.shrinker.nextStep();
+    if (plan === null) {
+      this.scheduleShrink(isReleasing ? shrinkPause.minMs : this.options.vacuumDelayMs);
+      return false;
+    }
+    this.writerJob = { type: 'shrink', plan, startedAt };
+    this.writer.post({ type: 'shrink', plan });
+    return true;
+  }
+
+  private settleShrink({ plan, startedAt }: WriterJob & { type: 'shrink' }, outcome: CommitOutcome): void {
+    if (outcome === 'done') this.file.slots.shrunk(plan);
+    else this.shrinker.cancel();
+    const pauseMs = Math.max(shrinkPause.minMs, shrinkPause.factor * (performance.now() - startedAt));
+    this.scheduleShrink(this.shrinker.isActive ? pauseMs : this.options.vacuumDelayMs);
+    // The file is truncated by a checkpoint.
+    this.checkpoints.onCommit(plan.moves.length);
+    if (!this.closing) this.checkpoints.start();
+  }
+
   /** Commits a batch on the main thread, or passes it to the writer thread. */
   private commit(batch: LogBatch): void {
     const committed = this.runOrFail(() => {
@@ -216,7 +268,7 @@ export class LogStore implements ReplicationLogStore {
       if (isEmptyLogTransaction(rows)) return { results, outcome: this.file.write(rows), ms: null };
       const inline = this.commitStrategy.shouldCommitInline(batch) ? this.writeInline(results, rows) : null;
       if (inline !== null) return inline;
-      this.writerJob = { batch, results };
+      this.writerJob = { type: 'commit', batch, results };
       this.writer.post({ type: 'commit', rows });
       return null;
     });
@@ -287,8 +339,10 @@ export class LogStore implements ReplicationLogStore {
     if (reply.type === 'checkpointed') {
       this.checkpoints.onFinished(reply.isComplete);
       if (this.checkpoints.isBlocked) this.options.onLocked(this.options.paths.log, 'read');
+    } else if (job?.type === 'shrink') {
+      this.settleShrink(job, reply.outcome);
     } else {
-      assert(job !== null && job !== 'checkpoint', 'the writer thread must commit only a staged batch');
+      assert(job?.type === 'commit', 'the writer thread must commit only a staged batch');
       this.settle(job.batch, job.results, reply.outcome, reply.ms);
     }
     // An inline commit must not delay the responses just produced, but a threaded one can start now.
@@ -304,6 +358,7 @@ export class LogStore implements ReplicationLogStore {
     const done = this.reads.get(reply.id);
     this.reads.delete(reply.id);
     done?.(unpackEntries(reply.packed));
+    if (this.isShrinkDue) this.processQueue();
   }
 
   private fail(error: Error): void {
@@ -330,6 +385,7 @@ export class LogStore implements ReplicationLogStore {
         this.file.makeDurable();
       }
     } finally {
+      clearTimeout(this.shrinkTimer);
       this.file.close();
     }
   }

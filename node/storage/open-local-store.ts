@@ -12,7 +12,6 @@ import { StorageStats } from './storage-stats.js';
 import { FileLockedError } from './storage-error.js';
 import { LocalStoreDirectory, type LocalStoreIdentity, type StorePaths } from './local-store-directory.js';
 import type { WorkerBootIdentity } from './crash-recovery.js';
-import { rebuildTableFile } from './table/table-vacuum.js';
 import { TableStore } from './table-store.js';
 import { walSizeLimitForDisk } from './wal.js';
 
@@ -50,7 +49,7 @@ export interface OpenLocalStoreOptions extends LocalStoreIdentity {
    * check. The default depends on the size of the table.
    */
   scrubRowsPerSecond?: number;
-  /** How long space in the table must be unused before it is returned to the disk. Defaults to one minute. */
+  /** How long space in a file must be unused before it is returned to the disk. Defaults to 15 seconds. */
   vacuumDelayMs?: number;
   /** Target size of the log's WAL. The default depends on the size of the disk. */
   walBytes?: number;
@@ -83,6 +82,8 @@ export interface LocalStore {
  * the WAL keeps growing while a checkpoint runs.
  */
 const targetWalShare = 1 / 4;
+/** Several times the interval at which entries are applied, so that steady load reuses the space first. */
+const defaultVacuumDelayMs = 15_000;
 /** Delay between attempts to open files that another process has locked. */
 const lockRetryMs = 500;
 
@@ -132,10 +133,14 @@ async function openOnce(
       if (reason === 'written') stats.set('locked', stats.get('locked') + 1);
       reportLock(file, reason);
     };
-    const shared = { stats, onFailure, onLocked };
+    const shared = {
+      stats,
+      onFailure,
+      onLocked,
+      vacuumDelayMs: options.vacuumDelayMs ?? defaultVacuumDelayMs,
+    };
     const opened = LogStore.open({ ...options, ...shared, paths, afterTurn, walBytes });
     log = opened.log;
-    rebuildTableFile(paths.table);
     const table = await TableStore.open({ ...options, ...shared, path: paths.table, endOfTurn });
     let closing: Promise<void> | null = null;
     const close = () => (closing ??= closeStore(storeDirectory, opened.log, table));

@@ -20,7 +20,7 @@ import type {
   TableWriterData,
 } from './table/table-messages.js';
 import { TableReader } from './table/table-reader.js';
-import { freePageBytes } from './table/table-vacuum.js';
+import { freePageBytes } from './vacuum.js';
 import { SharedReadTransaction } from './table/shared-read-transaction.js';
 
 export interface TableStoreOptions extends StoreFileOptions {
@@ -33,11 +33,9 @@ export interface TableStoreOptions extends StoreFileOptions {
   /** Schedules `run` once, at the end of this event loop iteration. */
   endOfTurn: (run: () => void) => void;
   scrubRowsPerSecond?: number;
-  vacuumDelayMs?: number;
+  /** How long space must be unused before it is returned to the disk, in milliseconds. */
+  vacuumDelayMs: number;
 }
-
-/** Default delay before space freed by deletions is returned to the disk. */
-const defaultVacuumDelayMs = 60_000;
 
 /**
  * The types of response from the table's writer thread that indicate a write to the table file. After such a
@@ -56,7 +54,7 @@ export class TableStore implements KeyValueTable {
   private rejectClose: ((error: Error) => void) | null = null;
 
   private constructor(options: TableStoreOptions, onOpened: () => void, onFailure: (error: Error) => void) {
-    const { path, limits, stats, scrubRowsPerSecond = null, vacuumDelayMs = defaultVacuumDelayMs } = options;
+    const { path, limits, stats, scrubRowsPerSecond = null, vacuumDelayMs } = options;
     this.connection = new Database(path, { readonly: true, fileMustExist: true });
     this.connection.pragma('cache_size = -16384');
     this.reader = new TableReader(this.connection);

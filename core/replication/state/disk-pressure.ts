@@ -51,8 +51,8 @@ const hysteresis = 1.5;
  * space that a worker tries to keep). Puts are rejected when the space falls below `reject`, and accepted
  * again when it reaches `accept`.
  *
- * Both are below 1 because the table file never shrinks. Once that file has grown to its limit, the log can
- * never have more space than the reserve.
+ * Both are below 1 because the table file may be unable to shrink on a full disk. Once that file has grown to
+ * its limit, the log then never has more space than the reserve.
  */
 const logShare = { reject: 0.75, accept: 0.85 };
 /**

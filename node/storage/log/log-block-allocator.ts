@@ -8,14 +8,17 @@
  * adds a large entry, that entry and the following ones go into a multi-block record, which ends with the
  * transaction.
  *
- * Rows are never deleted. Once no entry of a record is needed, its slots are overwritten with new blocks. The
+ * Once no entry of a record is needed, its slots are overwritten with new blocks. The
  * most recently freed slots are reused first, because SQLite still has their pages cached. The list of free
  * slots exists only in memory, and is rebuilt when the file is opened.
+ *
+ * Slots are numbered without gaps. To shrink the file, the needed blocks at its end are moved to free slots, and
+ * the last rows are deleted.
  */
 import { assert } from '../../../core/assert.js';
 import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import { BlockBuilder, markEntriesTruncated, isLargeEntry, MultiBlockRecordBuilder } from './log-block.js';
-import type { LogBlockWrite } from './log-rows.js';
+import type { LogBlockWrite, LogShrinkPlan } from './log-rows.js';
 
 /** Exclusive upper bound on the number of log entries in one record (a group of entries stored together). */
 const itemsBound = 256;
@@ -52,6 +55,8 @@ export interface LogBlockStore {
 interface LatestRecord {
   record: number;
   items: number;
+  /** The slot of the record's first block, from which the position is recovered. */
+  slot: number;
 }
 
 interface OpenBlock {
@@ -68,7 +73,8 @@ interface OpenBlock {
 
 export class LogBlockAllocator {
   private readonly records = new Map<number, LogRecord>();
-  private readonly free: number[] = [];
+  private free: number[] = [];
+  private lowestFreeCount = Infinity;
   private slotCount = 0;
   private nextRecord = 1;
   private writtenBlocks = 0;
@@ -90,7 +96,7 @@ export class LogBlockAllocator {
   private slotCountBefore = 0;
   private grownRecord: { record: LogRecord; live: number } | null = null;
   /** Number and entry count of the newest committed record (group of entries) in the log file. */
-  private latest: LatestRecord = { record: 0, items: 0 };
+  private latest: LatestRecord = { record: 0, items: 0, slot: missingBlockRowId };
   private latestWritten = this.latest;
 
   constructor(private readonly store: LogBlockStore) {}
@@ -128,9 +134,10 @@ export class LogBlockAllocator {
    * longer needed.
    * @param record - The record's number.
    * @param items - The number of entries in the record.
+   * @param slot - The row that stores the record's first block.
    */
-  registerBlock(record: number, items: number): void {
-    if (record > this.latest.record) this.latest = this.latestWritten = { record, items };
+  registerBlock(record: number, items: number, slot: number): void {
+    if (record > this.latest.record) this.latest = this.latestWritten = { record, items, slot };
   }
 
   /**
@@ -211,12 +218,13 @@ export class LogBlockAllocator {
     if (this.multiBlock === null) return;
     const { number, record } = this.multiBlock;
     this.multiBlock = null;
-    this.latestWritten = { record: number, items: this.multiBlockBuilder.count };
+    const items = this.multiBlockBuilder.count;
     for (const block of this.multiBlockBuilder.seal(number)) {
       const slot = this.allocateSlot();
       record.slots.push(slot);
       this.save(slot, block);
     }
+    this.latestWritten = { record: number, items, slot: record.slots[0] ?? missingBlockRowId };
   }
 
   /**
@@ -244,6 +252,7 @@ export class LogBlockAllocator {
 
   private allocateSlot(): number {
     const slot = this.free.pop();
+    this.lowestFreeCount = Math.min(this.lowestFreeCount, this.free.length);
     if (slot !== undefined) {
       this.takenSlots.push(slot);
       return slot;
@@ -286,13 +295,66 @@ export class LogBlockAllocator {
     }
   }
 
+  /** Returns the lowest number of free slots since the last call. */
+  takeLowestFreeCount(): number {
+    const lowest = Math.min(this.lowestFreeCount, this.free.length);
+    this.lowestFreeCount = this.free.length;
+    return lowest;
+  }
+
+  /**
+   * Plans one step toward removing `surplus` slots from the end of the file, without changing anything. Call it
+   * between transactions.
+   *
+   * @param stepSlots - Maximum number of slots that this step removes.
+   * @returns Null if no slot can be removed.
+   */
+  planShrink(surplus: number, stepSlots: number): LogShrinkPlan | null {
+    // The latest record must survive even if its slot is free, or the position would decrease on restart.
+    const latestSlot = this.latest.slot;
+    const removable = Math.min(surplus, this.free.length - 1);
+    if (removable <= 0) return null;
+    const removed = Math.min(removable, stepSlots);
+    const slotCount = this.slotCount - removed;
+    const obsolete = new Set<number>();
+    const targets: number[] = [];
+    for (const slot of this.free) {
+      if (slot === latestSlot) continue;
+      if (slot > slotCount) obsolete.add(slot);
+      // Blocks move to slots that later steps will not remove.
+      else if (slot <= this.slotCount - removable && targets.length < removed) targets.push(slot);
+    }
+    const moves: LogShrinkPlan['moves'] = [];
+    for (let slot = slotCount + 1; slot <= this.slotCount; slot += 1) {
+      if (obsolete.has(slot)) continue;
+      const target = targets[moves.length];
+      assert(target !== undefined, 'a moved block must have a free slot', { slot });
+      moves.push([slot, target]);
+    }
+    return { moves, slotCount, removed };
+  }
+
+  /** Records that a plan of {@link planShrink} was committed. No other transaction may run in between. */
+  shrunk({ moves, slotCount }: LogShrinkPlan): void {
+    const targetOf = new Map(moves);
+    const targets = new Set(targetOf.values());
+    const moved = (slot: number) => (slot > slotCount ? (targetOf.get(slot) ?? slot) : slot);
+    for (const record of this.records.values())
+      if (record.slots.some((slot) => slot > slotCount)) record.slots = record.slots.map(moved);
+    if (this.open !== null) this.open.slot = moved(this.open.slot);
+    this.latest = this.latestWritten = { ...this.latest, slot: moved(this.latest.slot) };
+    const free = this.free.filter((slot) => !targets.has(slot)).map(moved);
+    this.free = free.filter((slot) => slot <= slotCount);
+    this.slotCount = this.slotCountBefore = slotCount;
+  }
+
   /**
    * Adds the blocks that have unwritten log entries to the current transaction. Call it before committing.
    */
   write(): void {
     this.finishMultiBlock();
     if (this.open?.isChanged !== true) return;
-    this.latestWritten = { record: this.open.record, items: this.builder.count };
+    this.latestWritten = { record: this.open.record, items: this.builder.count, slot: this.open.slot };
     this.save(this.open.slot, this.builder.seal(this.open.record));
     this.open.isChanged = false;
   }

@@ -50,10 +50,14 @@ export class LogCheckpoints {
     if (this.walBytes > this.targetWalBytes * maxWalFactor) {
       // The reader thread is not keeping up. Delay a commit rather than fill the disk.
       this.mustFinish = true;
-    } else if (!this.isRunning) {
-      this.isRunning = true;
-      this.startCheckpoint();
-    }
+    } else this.start();
+  }
+
+  /** Starts a background checkpoint, unless one is running. */
+  start(): void {
+    if (this.isRunning) return;
+    this.isRunning = true;
+    this.startCheckpoint();
   }
 
   /** Handles a full disk by requesting a complete checkpoint, after which the WAL's space can be reused. */

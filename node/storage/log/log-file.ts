@@ -6,7 +6,7 @@
  * kept in memory, and is rolled back if the transaction fails. The class is synchronous and uses no threads,
  * clocks or randomness, so the test simulator can run it on an in-memory database.
  *
- * Entries are stored in fixed-size blocks, which are overwritten instead of deleted. A block can be
+ * Entries are stored in fixed-size blocks, which are overwritten for new entries. A block can be
  * overwritten when none of its entries is needed. An entry is no longer needed if it is flagged as truncated,
  * or if it precedes the start of its replica's log (columns `base_seq` and `first_record`).
  */
@@ -25,7 +25,7 @@ import { LogRecordReader } from './log-record-reader.js';
 import { executeLogCommand, type ReplicaLogState } from './log-commands.js';
 import { logEntriesSqlView, logMigrations } from './log-schema.js';
 import { LogState } from './log-state.js';
-import type { RecordLocation } from './log-block-allocator.js';
+import type { LogBlockAllocator, RecordLocation } from './log-block-allocator.js';
 import {
   encodeStoreMetadataRow,
   type LocalStoreMetadataRow,
@@ -50,6 +50,7 @@ import {
   toStorageError,
   withStorageError,
 } from '../storage-error.js';
+import { enableIncrementalVacuum } from '../vacuum.js';
 import { setWalSizeLimit, makeCommitsDurable } from '../wal.js';
 
 export interface LogFileOptions {
@@ -180,6 +181,25 @@ export class LogFile {
   /** Number of fixed-size blocks in the log file that hold entries which are still needed. */
   get usedSlots(): number {
     return this.state.slots.usedCount;
+  }
+
+  /** The allocator of the file's blocks. Callers may use it only to shrink the file. */
+  get slots(): LogBlockAllocator {
+    return this.state.slots;
+  }
+
+  /** Frees the blocks of some compacted entries, as each commit does. Returns whether more remain. */
+  releaseCompacted(): boolean {
+    return this.state.releaseSome();
+  }
+
+  /** Removes all free blocks from the file in one transaction. Returns false if the disk is full. */
+  shrink(): boolean {
+    const plan = this.slots.planShrink(Infinity, Infinity);
+    if (plan === null) return true;
+    if (this.tables.shrink(plan) === 'full') return false;
+    this.slots.shrunk(plan);
+    return true;
   }
 
   /** Returns the number of blocks written since the last call, including those of failed transactions. */
@@ -367,6 +387,7 @@ export class LogFile {
  * instead.
  */
 export function configureLogDatabase(database: Database.Database, maxPages?: number): void {
+  enableIncrementalVacuum(database);
   database.pragma('journal_mode = WAL');
   database.pragma('synchronous = FULL');
   database.pragma('wal_autocheckpoint = 0');

@@ -1,5 +1,5 @@
 /** Messages between `LogStore` and the log's writer and reader threads. */
-import type { LogTransactionRows } from './log-rows.js';
+import type { LogShrinkPlan, LogTransactionRows } from './log-rows.js';
 import type { RecordLocation } from './log-block-allocator.js';
 
 export interface LogThreadData {
@@ -9,6 +9,7 @@ export interface LogThreadData {
 /** A request to the writer thread. Only one may be outstanding at a time. */
 export type LogWriterRequest =
   | { type: 'commit'; rows: LogTransactionRows }
+  | { type: 'shrink'; plan: LogShrinkPlan }
   /**
    * Asks the writer thread to complete a SQLite WAL checkpoint between two commits. It handles the part of
    * the WAL that the background checkpoint did not reach.

@@ -22,6 +22,15 @@ export interface LogBlockWrite {
   block: Uint8Array;
 }
 
+/** One step that shortens the `log` table: the needed blocks at its end are moved, and its last rows deleted. */
+export interface LogShrinkPlan {
+  moves: [fromSlot: number, toSlot: number][];
+  /** Number of rows that remain. */
+  slotCount: number;
+  /** Number of rows that are deleted. */
+  removed: number;
+}
+
 export interface LogTransactionRows {
   /**
    * The data format version that is needed to read this transaction's log entries and ring configuration. If

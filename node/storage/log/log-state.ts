@@ -51,7 +51,7 @@ export class LogState implements LogTransaction {
    */
   readonly loadedBytes = new Map<number, number>();
   private readonly replicas = new Map<number, ReplicaLogState>();
-  /** Allocates the rows of the `log` table. Other classes may only read its statistics. */
+  /** Allocates the rows of the `log` table. Other classes may only read its statistics and shrink it. */
   readonly slots: LogBlockAllocator;
   /** Rows to be written by the current transaction. */
   private rows: LogTransactionRows = emptyLogTransactionRows();
@@ -139,7 +139,7 @@ export class LogState implements LogTransaction {
       previousSlot = slot;
       const header = readBlockHeader(block);
       const { record, piece, pieces } = header;
-      if (piece === 0) this.slots.registerBlock(record, header.items);
+      if (piece === 0) this.slots.registerBlock(record, header.items, slot);
       if (records.get(record)?.[piece] !== undefined)
         throw new DataLossError(`the log file contains block ${piece} of record ${record} twice`);
       const isNeeded =
@@ -361,15 +361,17 @@ export class LogState implements LogTransaction {
     this.releaseSome();
   }
 
-  private releaseSome(): void {
+  /** Frees the space of a limited number of removed entries. Returns whether more remain. */
+  releaseSome(): boolean {
     let remaining = maxReleasedEntries;
     while (remaining > 0) {
       const records = this.toRelease.shift();
-      if (records === undefined) return;
+      if (records === undefined) break;
       this.slots.release(records.length > remaining ? records.slice(0, remaining) : records);
       if (records.length > remaining) this.toRelease.unshift(records.slice(remaining));
       remaining -= records.length;
     }
+    return this.toRelease.length > 0;
   }
 
   rollBack(): void {

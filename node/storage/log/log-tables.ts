@@ -19,7 +19,7 @@ import {
   type ReplicaRow,
   type StoreMetadataColumns,
 } from './metadata-row-codecs.js';
-import { isEmptyLogTransaction, type LogTransactionRows } from './log-rows.js';
+import { isEmptyLogTransaction, type LogShrinkPlan, type LogTransactionRows } from './log-rows.js';
 import { logMigrations } from './log-schema.js';
 import { LogSync } from './log-sync.js';
 import { migrateForDataFormat } from '../schema-migration.js';
@@ -35,6 +35,10 @@ function prepareStatements(database: Database.Database) {
     rollback: database.prepare('ROLLBACK'),
     insertBlock: database.prepare<[number, Uint8Array]>('INSERT INTO log VALUES (?, ?)'),
     overwriteBlock: database.prepare<[Uint8Array, number]>('UPDATE log SET block = ? WHERE slot = ?'),
+    moveBlock: database.prepare<[number, number]>(
+      'UPDATE log SET block = (SELECT block FROM log WHERE slot = ?) WHERE slot = ?',
+    ),
+    deleteBlocksAfter: database.prepare<[number]>('DELETE FROM log WHERE slot > ?'),
     selectBlock: database.prepare<[number], Uint8Array>('SELECT block FROM log WHERE slot = ?').pluck(),
     putReplica: database.prepare<ReplicaColumns>(
       'INSERT OR REPLACE INTO replicas VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)',
@@ -74,10 +78,25 @@ export class LogTables {
    * @throws StorageError on any other error. The process must then exit.
    */
   commit(rows: LogTransactionRows): 'done' | 'full' {
-    if (isEmptyLogTransaction(rows)) return 'done';
+    return isEmptyLogTransaction(rows) ? 'done' : this.transact(() => this.write(rows));
+  }
+
+  /** Executes one step of shrinking the file in a durable transaction. Fails like {@link commit}. */
+  shrink({ moves, slotCount }: LogShrinkPlan): 'done' | 'full' {
+    return this.transact(() => {
+      for (const [from, to] of moves) {
+        const { changes } = this.statements.moveBlock.run(from, to);
+        assert(changes === 1, 'a block must move to an existing slot', { from, to });
+      }
+      this.statements.deleteBlocksAfter.run(slotCount);
+      this.database.exec('PRAGMA incremental_vacuum');
+    });
+  }
+
+  private transact(write: () => void): 'done' | 'full' {
     try {
       this.statements.begin.run();
-      this.write(rows);
+      write();
       this.statements.commit.run();
       this.sync.sync();
       return 'done';

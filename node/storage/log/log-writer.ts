@@ -1,6 +1,6 @@
 /**
  * The log's writer thread. It commits the rows that `LogStore` has staged when an inline commit would be too
- * slow, and finishes checkpoints. It does not interpret the rows.
+ * slow, shrinks the file and finishes checkpoints. It does not interpret the rows.
  *
  * The reader thread checkpoints most of the WAL while commits continue. This thread checkpoints the few
  * remaining frames between two commits, which lets SQLite reset the WAL. Without that step, the WAL of a busy
@@ -12,7 +12,6 @@ import { ThreadClock } from '../../../platform/time/thread-clock.js';
 import { configureLogDatabase } from './log-file.js';
 import type { CommitOutcome, LogThreadData, LogWriterReply, LogWriterRequest } from './log-messages.js';
 import { LogTables } from './log-tables.js';
-import type { LogTransactionRows } from './log-rows.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import { FileLockedError, withStorageError } from '../storage-error.js';
 import { serveThreadRequests } from '../storage-thread.js';
@@ -30,13 +29,15 @@ function handle(request: LogWriterRequest): LogWriterReply {
     return { type: 'checkpointed', isComplete: withStorageError('cannot checkpoint the log file', finish) };
   }
   const startedAt = clock.now();
-  const outcome = commit(request.rows);
+  const outcome = unlessLocked(() =>
+    request.type === 'commit' ? tables.commit(request.rows) : tables.shrink(request.plan),
+  );
   return { type: 'committed', outcome, ms: clock.since(startedAt) };
 }
 
-function commit(rows: LogTransactionRows): CommitOutcome {
+function unlessLocked(write: () => CommitOutcome): CommitOutcome {
   try {
-    return tables.commit(rows);
+    return write();
   } catch (error) {
     if (error instanceof FileLockedError) return 'locked';
     throw error;

@@ -49,7 +49,7 @@ import { migrateIdempotencyRows } from './idempotency-migration.js';
 import { PartitionSnapshotReader } from './partition-snapshot.js';
 import { TableReader } from './table-reader.js';
 import { parseSnapshotChunk, toIdempotencyRecord, type SnapshotRecord } from './snapshot-record.js';
-import { freePageBytes, enableIncrementalVacuum } from './table-vacuum.js';
+import { freePageBytes, enableIncrementalVacuum } from '../vacuum.js';
 import { TableRows } from './table-rows.js';
 import { tableMigrations } from './table-schema.js';
 import { TableSlots, type TableReplica, type StagedSnapshot } from './table-slots.js';

@@ -46,6 +46,7 @@ class TableWriter {
    */
   private waiting: TableRequest[] = [];
   private scrubTimer: NodeJS.Timeout;
+  private vacuumTimer: NodeJS.Timeout | undefined;
   private reclaimTimer: NodeJS.Timeout | null = null;
   private ended = false;
   /**
@@ -72,6 +73,7 @@ class TableWriter {
     });
     this.reply({ type: 'opened' });
     this.scheduleReclaim();
+    this.scheduleVacuum(retryMs);
   }
 
   private reply(message: TableReply, transferList: ArrayBuffer[] = []): void {
@@ -91,6 +93,7 @@ class TableWriter {
   private end(): void {
     this.ended = true;
     clearInterval(this.scrubTimer);
+    clearTimeout(this.vacuumTimer);
     if (this.reclaimTimer !== null) clearTimeout(this.reclaimTimer);
   }
 
@@ -190,7 +193,6 @@ class TableWriter {
 
   private runHousekeeping(): void {
     this.runScrub();
-    if (this.waiting.length === 0) this.vacuum.step(performance.now(), () => this.diskCapacity());
     const { sinceTruncation, sinceHousekeeping } = this.written;
     this.written.sinceHousekeeping = false;
     if (!sinceTruncation || sinceHousekeeping) return;
@@ -221,10 +223,19 @@ class TableWriter {
     return true;
   }
 
+  private scheduleVacuum(delayMs: number): void {
+    const step = () => {
+      if (this.waiting.length > 0) return this.scheduleVacuum(retryMs);
+      this.scheduleVacuum(this.vacuum.step(performance.now(), () => this.diskCapacity()));
+    };
+    this.vacuumTimer = setTimeout(() => this.guard(step), delayMs);
+  }
+
   private scheduleReclaim(): void {
     this.reclaimTimer ??= setTimeout(() => {
       this.reclaimTimer = null;
       this.guard(() => {
+        if (this.vacuum.isBehind && this.waiting.length === 0) return this.scheduleReclaim();
         const isDone = this.unlessLocked(() => !this.table.reclaim(reclaimRows));
         if (!isDone) this.scheduleReclaim();
         this.keepWalSmall();

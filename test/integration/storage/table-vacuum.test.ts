@@ -1,12 +1,19 @@
-import { existsSync, statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { defaultLimits } from '../../../core/limits.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
-import { shouldVacuum, rebuildTableFile, TableVacuum } from '../../../node/storage/table/table-vacuum.js';
+import { TableVacuum, vacuumDelay } from '../../../node/storage/table/table-vacuum.js';
 import { bytesOf, entry, promise, sync, append } from './entries.js';
-import { apply, createTempDirectory, open, removeTempDirectory, submitDone } from './temp-directory.js';
+import {
+  apply,
+  checkpoint,
+  createTempDirectory,
+  open,
+  removeTempDirectory,
+  submitDone,
+} from './temp-directory.js';
 
 const mebibyte = 1024 * 1024;
 const value = 'v'.repeat(mebibyte);
@@ -58,22 +65,53 @@ describe('reclaiming free space in the table file', () => {
     runVacuum(vacuum, 0, restMs - 1_000);
     expect(fileMebibytes()).toBeGreaterThan(100);
     runVacuum(vacuum, restMs, 2 * restMs);
-    expect(fileMebibytes()).toBeLessThan(13);
+    expect(fileMebibytes()).toBeLessThan(11);
     expect(keysOf(table, 100)).toEqual(Array.from({ length: 10 }, (_, index) => `key-${index + 91}`));
     expect(table.database.pragma('integrity_check', { simple: true })).toBe('ok');
     table.close();
   });
 
-  it('is skipped if the free space is small in absolute terms or as a fraction of the file', () => {
-    const isMuch = (empty: number, whole: number, isReclaiming = false) =>
-      shouldVacuum(empty * mebibyte, whole * mebibyte, isReclaiming);
-    expect([isMuch(60, 61), isMuch(70, 71), isMuch(70, 300), isMuch(80, 300)]).toEqual([
-      false,
-      true,
-      false,
-      true,
+  it('leaves a little free space for reuse, and returns a large amount without delay at any file size', () => {
+    const delay = (free: number, used: number) => vacuumDelay(free * mebibyte, used * mebibyte, restMs);
+    expect([delay(7, 1), delay(9, 1), delay(60, 1_000), delay(70, 1_000)]).toEqual([
+      Infinity,
+      restMs,
+      Infinity,
+      restMs,
     ]);
-    expect([isMuch(38, 300, true), isMuch(37, 300, true)]).toEqual([true, false]);
+    expect([delay(256, 1_000_000), delay(100_000, 1_000_000)]).toEqual([0, 0]);
+  });
+
+  it('rewrites a file that has little data left, without disturbing a reader', () => {
+    const table = openTable();
+    fill(table, 270, 265);
+    const reader = new Database(file, { readonly: true });
+    const count = reader.prepare('SELECT count(*) FROM rows WHERE length(value) > 0').pluck();
+    expect(count.get()).toBe(5);
+    new TableVacuum(table.database, restMs).step(0, plenty);
+    expect(fileMebibytes()).toBeLessThan(6);
+    expect(statSync(`${file}-wal`).size).toBe(0);
+    expect(count.get()).toBe(5);
+    reader.close();
+    expect(table.apply([{ partition: 2, entries: [entry(1, 1)] }])).toBe('applied');
+    expect(keysOf(table, 270)).toHaveLength(5);
+    table.close();
+  });
+
+  it('shrinks in steps if the disk has no space for a rewrite, and reports its backlog', () => {
+    const table = openTable();
+    fill(table, 270, 260);
+    const vacuum = new TableVacuum(table.database, restMs);
+    const disk = () => ({ freeBytes: 16 * mebibyte, reserveBytes: 4 * mebibyte });
+    vacuum.step(0, disk);
+    expect([vacuum.isBehind, Math.round(fileMebibytes() / 10)]).toEqual([true, 27]);
+    // Deleting dropped partitions must resume when the vacuum cannot run, because that frees space.
+    vacuum.step(1, () => ({ ...disk(), freeBytes: 0 }));
+    expect(vacuum.isBehind).toBe(false);
+    runVacuum(vacuum, 1_000, 1_000_000, disk);
+    expect(fileMebibytes()).toBeLessThan(11);
+    expect(keysOf(table, 270)).toHaveLength(10);
+    table.close();
   });
 
   it('does not temporarily consume extra disk space while it shrinks the file', () => {
@@ -87,7 +125,7 @@ describe('reclaiming free space in the table file', () => {
     for (let now = restMs; now < 2 * restMs; now += 1_000) {
       vacuum.step(now, plenty);
       // Allows for the WAL of one step.
-      expect(all()).toBeGreaterThan(before - 5);
+      expect(all()).toBeGreaterThan(before - 9);
     }
     expect(fileMebibytes()).toBeLessThan(30);
     table.close();
@@ -137,8 +175,10 @@ describe('reclaiming free space in the table file', () => {
       await submitDone(store, [append(1, 1, [one])]);
       await apply(store, 1, [one]);
     }
-    while (fileMebibytes() > 76) await new Promise((resolve) => setTimeout(resolve, 100));
-    expect(store.space().emptyInTableBytes).toBeLessThan(76 * mebibyte);
+    await checkpoint(store);
+    while (store.space().emptyInTableBytes > 8 * mebibyte || fileMebibytes() > 9)
+      await new Promise((resolve) => setTimeout(resolve, 100));
+    expect(store.table.get(1, bytesOf('key-79'))).toBeNull();
     await store.close();
   });
 });
@@ -168,41 +208,24 @@ describe('a SQLite table file created without incremental vacuum', () => {
     table.close();
   });
 
-  it('keeps its contents when it is rebuilt to enable incremental vacuum', () => {
+  const step = (disk: typeof plenty) => {
+    const table = openTable();
+    new TableVacuum(table.database, restMs).step(0, disk);
+    table.close();
+  };
+
+  it('keeps its contents when it is rewritten to enable incremental vacuum', () => {
     const before = contentsOf();
     expect(canShrink()).toBe(false);
-    rebuildTableFile(file);
-    expect(existsSync(`${file}-wal`)).toBe(false);
+    step(plenty);
     expect(canShrink()).toBe(true);
     expect(before.rows).toHaveLength(3);
     expect(contentsOf()).toEqual(before);
-    expect(existsSync(`${file}.new`)).toBe(false);
+    expect(readdirSync(directory)).toEqual(['table.db']);
   });
 
-  it('is rebuilt when it consists mostly of free space', () => {
-    const table = openTable();
-    table.drop(1);
-    while (table.reclaim(1_000));
-    const few = Array.from({ length: 80 }, (_, index) => entry(2, index + 1, { value }));
-    for (const one of few) table.apply([{ partition: 2, entries: [one] }]);
-    table.drop(2);
-    while (table.reclaim(1_000));
-    table.apply([{ partition: 3, entries: [entry(3, 1)] }]);
-    table.close();
-    expect(fileMebibytes()).toBeGreaterThan(80);
-    const before = contentsOf();
-    rebuildTableFile(file);
-    expect(fileMebibytes()).toBeLessThan(1);
-    rebuildTableFile(file);
-    expect(contentsOf()).toEqual(before);
-  });
-
-  it('is not rebuilt while another connection has it open', () => {
-    const other = new Database(file, { readonly: true });
-    other.prepare('SELECT count(*) FROM rows').get();
-    rebuildTableFile(file);
-    other.close();
+  it('is not rewritten if that would use the disk reserve', () => {
+    step(() => ({ freeBytes: 20 * mebibyte, reserveBytes: 8 * mebibyte }));
     expect(canShrink()).toBe(false);
-    expect(contentsOf().sound).toBe('ok');
   });
 });

@@ -18,7 +18,7 @@ import { DataLossError, StoreIdentityMismatchError } from '../../../node/storage
 import { recoverLocalStore, type WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import type { PartitionSnapshotReader } from '../../../node/storage/table/partition-snapshot.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
-import { freePageBytes } from '../../../node/storage/table/table-vacuum.js';
+import { freePageBytes } from '../../../node/storage/vacuum.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
 import { corruptEntry } from '../../integration/storage/entries.js';
 import type { Random } from '../random.js';
@@ -109,6 +109,8 @@ export class SqliteEngine implements StorageEngine {
 
   checkpoint(): AppliedPosition[] {
     const positions = this.openTable().checkpoint();
+    // A worker shrinks its log far less often. Doing it here exposes moved blocks to every fault.
+    this.openLog().shrink();
     this.markSynced();
     return positions;
   }

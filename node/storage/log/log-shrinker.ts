@@ -1,0 +1,66 @@
+/**
+ * Decides when and by how much the log file shrinks.
+ *
+ * The number of free blocks rises and falls with every compaction, so only blocks that stayed free for a whole
+ * period count as surplus. They are removed in small transactions between the commits of log entries.
+ */
+import { statfsSync } from 'node:fs';
+import path from 'node:path';
+import { withStorageError } from '../storage-error.js';
+import { canRewrite, hasIncrementalVacuum, rewriteFile } from '../vacuum.js';
+import { truncateWal } from '../wal.js';
+import { blockBytes } from './log-block.js';
+import type { LogBlockAllocator } from './log-block-allocator.js';
+import type { LogFile } from './log-file.js';
+import type { LogShrinkPlan } from './log-rows.js';
+
+/** Smallest surplus that is returned to the disk, in blocks (16 MiB). */
+const minSurplusBlocks = 4_096;
+/** Number of blocks that one transaction removes (2 MiB). Commits of log entries wait for it. */
+const blocksPerStep = 512;
+
+export class LogShrinker {
+  /** Number of blocks that remain to be removed. */
+  private surplus = 0;
+
+  constructor(private readonly slots: LogBlockAllocator) {}
+
+  get isActive(): boolean {
+    return this.surplus > 0;
+  }
+
+  /**
+   * Returns the next step, or null if there is nothing to remove. While the shrinker is not active, each call
+   * ends a period of observation.
+   */
+  nextStep(): LogShrinkPlan | null {
+    const unused = this.slots.takeLowestFreeCount();
+    if (!this.isActive && unused >= minSurplusBlocks) this.surplus = unused;
+    const plan = this.slots.planShrink(this.surplus, blocksPerStep);
+    this.surplus = plan === null ? 0 : this.surplus - plan.removed;
+    return plan;
+  }
+
+  /** Stops shrinking until the end of the next period. Call it if a step fails. */
+  cancel(): void {
+    this.surplus = 0;
+  }
+}
+
+/**
+ * Rewrites a log file from release 0.2.0 so that it can shrink, if it has few enough entries and the disk has
+ * enough space. Otherwise the next start tries again. Call it before the log is in use, because it blocks commits.
+ *
+ * @param reserveBytes - Disk space that must remain free.
+ * @throws StorageError if the disk fails.
+ */
+export function enableLogShrinking(log: LogFile, reserveBytes: number): void {
+  const { database } = log;
+  if (hasIncrementalVacuum(database)) return;
+  withStorageError('cannot rewrite the log file', () => {
+    const { bavail, bsize } = statfsSync(path.dirname(database.name));
+    if (!canRewrite(log.usedSlots * blockBytes, bavail * bsize - reserveBytes)) return;
+    if (log.shrink()) rewriteFile(database);
+    else truncateWal(database);
+  });
+}
