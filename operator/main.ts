@@ -308,7 +308,7 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
     timers,
   }).startPolling();
 
-  const routes = { source: operatorStatusSource(operator), viewers: page.viewers };
+  const routes = { source: operatorStatusSource(operator), viewers: page.viewers, isLoopbackOnly: true };
   const server = createStatusServer({ id: identity, metrics, logger, allowedOrigins: values, ...routes });
   const port = await listenOnAddress(server, values.host, values.port);
   operator.start();

@@ -3,7 +3,7 @@
  * modifies the cluster's data. In local mode, it also accepts requests to start a backup.
  */
 import { createServer, type Server } from 'node:http';
-import express, { type Express, type Response } from 'express';
+import express, { type Express, type RequestHandler, type Response } from 'express';
 import { KvorumError } from '../core/errors.js';
 import type { ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { RestartSafety } from '../core/control/status/restart-safety.js';
@@ -23,7 +23,7 @@ import {
 } from '../platform/http/probe-routes.js';
 import { problemResponse } from '../platform/http/response.js';
 import { RequestErrorBoundary } from '../platform/http/request-error-boundary.js';
-import { OriginGuard, type AllowedOrigins } from '../platform/http/origin-guard.js';
+import { isLoopback, OriginGuard, type AllowedOrigins } from '../platform/http/origin-guard.js';
 import { createStatusPageRouter } from './status-page/page-routes.js';
 import { addBackupRoutes, type BackupRoutesOptions } from './backup/backup-routes.js';
 import type { SseClients } from './status-page/sse-clients.js';
@@ -55,6 +55,11 @@ export interface StatusServerOptions {
   viewers: SseClients;
   allowedOrigins?: AllowedOrigins;
   /**
+   * If true, only the probes and metrics are served to other hosts. The remaining endpoints have no
+   * authentication, so on Kubernetes they require a port forward, which the API server authorizes.
+   */
+  isLoopbackOnly?: boolean;
+  /**
    * Dependencies of the HTTP backup endpoints. If omitted, as on Kubernetes, those endpoints are not served.
    */
   backups?: BackupRoutesOptions;
@@ -67,6 +72,8 @@ export interface StatusServerOptions {
 const noDataBrowser =
   'The data browser is served by the workers, and none is reachable from this host. ' +
   'On Kubernetes, run `kubectl kvorum ui` to open it.';
+const loopbackOnly =
+  'The operator serves only probes and metrics on the network. Use `kubectl kvorum status` or a port forward.';
 const noRing = 'The ring does not exist yet: it is created once the workers are up.';
 const tooManyViewers = 'The status page has too many viewers. Close another tab and retry.';
 const apiPaths = ['/v1/status', '/v1/restart-safety', '/v1/ring'];
@@ -83,12 +90,20 @@ export function createStatusServer(options: StatusServerOptions): Server {
   return server;
 }
 
+const requireLoopback: RequestHandler = ({ socket }, _response, next) => {
+  if (!isLoopback(socket)) throw new KvorumError('forbidden', loopbackOnly);
+  next();
+};
+
 function createApp(options: StatusServerOptions): Express {
   const { id, source, metrics, logger, viewers, allowedOrigins = {}, backups } = options;
   const app = express();
   app.disable('x-powered-by');
   app.disable('etag');
   installOriginGuard(app, new OriginGuard(allowedOrigins));
+  const probes = { live: () => null, started: () => null, ready: () => source.notReady() };
+  addProbeRoutes(app, { probes, metrics });
+  if (options.isLoopbackOnly === true) app.use(requireLoopback);
   addGetRoute(app, '/v1/status', (_request, response) => {
     const { workers, ...status } = source.status();
     sendJson(response, {
@@ -119,8 +134,6 @@ function createApp(options: StatusServerOptions): Express {
     else throw new KvorumError('unavailable', noDataBrowser);
   });
   if (backups !== undefined) addBackupRoutes(app, backups, logger);
-  const probes = { live: () => null, started: () => null, ready: () => source.notReady() };
-  addProbeRoutes(app, { probes, metrics });
   const reject = (response: Response) =>
     sendResponse(response, problemResponse('unavailable', tooManyViewers));
   app.use(createStatusPageRouter(viewers, reject));

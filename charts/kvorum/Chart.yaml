@@ -6,6 +6,6 @@ type: application
 version: 0.2.0
 # The Kvorum version, which is also the default image tag.
 appVersion: 0.2.0
-# Worker volumes use ReadWriteOncePod, and the CRDs use CEL validation rules.
+# The CRDs use CEL validation rules, including the quantity library.
 kubeVersion: '>=1.29.0-0'
 keywords: [database, key-value, store, operator, replication]

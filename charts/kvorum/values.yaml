@@ -1,18 +1,28 @@
 # Default values of the Kvorum chart. `helm install kv charts/kvorum` works without overriding any of them.
 # A value of null selects the default that its comment states.
 
+# Name of the cluster, its Service and the prefix of all other objects. Defaults to the release name or, in a subchart, to
+# <release>-kvorum or <release>-ALIAS. It cannot be changed later.
+fullnameOverride: ''
+# If set, the name of the cluster is the release name followed by this suffix. It cannot be changed later.
+nameOverride: ''
+# For use in the condition of a parent chart's dependency.
+enabled: true
+
 # The container image of the operator and the workers.
 image:
   # Image repository, without a tag.
   repository: kvorum
   # Image tag. Defaults to the chart's appVersion. Changing it starts a rolling upgrade.
   tag: ''
+  # Image digest, such as sha256:0123…. If set, it determines the image regardless of the tag.
+  digest: ''
   # Image pull policy. IfNotPresent also works for images that were loaded directly onto the nodes.
   pullPolicy: IfNotPresent
   # Secrets with registry credentials, such as [{name: registry-key}].
   pullSecrets: []
 
-# The KvorumCluster, which has the name of the release.
+# The KvorumCluster. See docs/how-to/customize-pods.md for the pod and Service settings.
 cluster:
   # Number of workers; at least the replication factor. Spare workers allow rebuilding replicas while a worker is down.
   workers: 4
@@ -28,6 +38,8 @@ cluster:
     className: ''
     # Whether to Retain or Delete the PVCs of workers that a scale-down has drained and removed.
     whenScaled: Retain
+    # Annotations of the workers' PVCs. Changes also apply to existing PVCs.
+    annotations: {}
   # Resource requests and limits of each worker. Keep a memory limit to protect other pods on the node.
   resources:
     requests:
@@ -62,6 +74,9 @@ cluster:
   # Backup settings. Backups require a target. See docs/how-to/backup.md. Example:
   # {target: {s3: {bucket: acme, prefix: kvorum, region: eu-central-1}}, credentials: {secretName: kv-backup},
   #  logArchive: {interval: 60s, retention: 7d}, encryption: {recipients: [age1…]}}
+  # With schedule, the chart also creates a KvorumBackupSchedule, and accepts its fields timeZone, timeout, suspend, retention and
+  # testRestore here. With volume, it creates the target: a PVC named <release>-backups that is kept on uninstall. Example:
+  # {schedule: '17 3 * * *', retention: {daily: 7}, volume: {create: true, size: 20Gi, className: standard, annotations: {}}}
   backup: {}
   # Client authentication and TLS. By default clients need a token and TLS; kubectl port-forward needs neither.
   # See docs/how-to/authentication.md and docs/how-to/tls.md.
@@ -85,6 +100,8 @@ cluster:
     caNamespaces: null
     # Time between the steps of a CA rotation, in which clients must load the new CA certificate. Defaults to 300.
     caOverlapSeconds: null
+    # An existing Secret with the serving certificate (tls.crt, tls.key and optionally ca.crt), instead of an issuer.
+    tlsSecretName: ''
     # DNS names and IP addresses to add to the serving certificate, such as [kv.example].
     extraSANs: null
     # If true (default), requests to a pod's loopback address need neither a token nor TLS. Set it to false if a service mesh
@@ -98,15 +115,50 @@ cluster:
   # Access policies by name. Each becomes a KvorumAccess. See docs/how-to/authentication.md. Example:
   # {carts: {subjects: [{serviceAccount: {namespace: shop, name: cart}}], rules: [{keys: ['carts/*'], verbs: [read, write]}]}}
   access: {}
+  # Log level of the workers and backup pods: debug, info (default), warn, error or silent.
+  logLevel: null
+  # Additional environment variables of the workers, such as [{name: KVORUM_MAX_VALUE_BYTES, value: 4MiB}].
+  # See docs/reference/configuration.md. Variables that the operator sets are rejected.
+  extraEnv: []
+  # Additional sources of environment variables, such as [{secretRef: {name: proxy}}].
+  extraEnvFrom: []
+  # Additional volumes of the workers and backup pods, such as [{name: ca, configMap: {name: company-ca}}].
+  extraVolumes: []
+  # Mounts of the additional volumes, such as [{name: ca, mountPath: /mnt/ca}].
+  extraVolumeMounts: []
+  # DNS domain of the Kubernetes cluster, for the serving certificate. Defaults to cluster.local.
+  clusterDomain: null
+  # The Service for clients. It also accepts the other fields of spec.service. See docs/reference/custom-resources.md.
+  service:
+    # ClusterIP (default), NodePort or LoadBalancer.
+    type: null
+    # Additional annotations and labels of the Service.
+    annotations: {}
+    labels: {}
+  serviceAccount:
+    # If true, the chart creates a ServiceAccount for the workers and backup pods. Defaults to true if annotations are set.
+    create: null
+    # Annotations of that ServiceAccount, for example for a cloud identity that can write backups.
+    annotations: {}
   pod:
-    # Additional labels and annotations of the worker pods.
+    # ServiceAccount of the workers and backup pods. Defaults to <release>-worker if the chart creates it, and otherwise to default.
+    serviceAccountName: ''
+    # Security context of all pods, including the operator. runAsGroup and fsGroup default to runAsUser.
+    securityContext:
+      # User ID of all pods. With null, the platform assigns the user and group IDs, as OpenShift requires.
+      runAsUser: 1000
+    # Overrides for the security context of all containers.
+    containerSecurityContext: {}
+    # Spread constraints that replace the default preference for different nodes, such as [{topologyKey: topology.kubernetes.io/zone}].
+    topologySpreadConstraints: []
+    # Additional labels and annotations of the workers and backup pods.
     labels: {}
     annotations: {}
-    # Scheduling constraints. Workers are always spread across nodes, and across zones unless affinity has a podAntiAffinity.
+    # Scheduling constraints. Workers are spread across zones unless affinity has a podAntiAffinity.
     nodeSelector: {}
     tolerations: []
     affinity: {}
-    # PriorityClass of the worker pods.
+    # PriorityClass of the workers and backup pods.
     priorityClassName: ''
 
 operator:
@@ -121,7 +173,7 @@ operator:
       memory: 128Mi
     limits:
       memory: 512Mi
-  # Log level of the operator: trace, debug, info, warn or error.
+  # Log level of the operator: debug, info, warn, error or silent.
   logLevel: info
   # Additional labels and annotations of the operator pods.
   podLabels: {}
@@ -135,16 +187,35 @@ operator:
   priorityClassName: ''
   # Additional environment variables, such as [{name: KVORUM_LEADER_ELECT_LEASE_DURATION, value: 10s}].
   extraEnv: []
+  # Additional sources of environment variables, such as [{secretRef: {name: proxy}}].
+  extraEnvFrom: []
+  # Additional volumes of the operator pods.
+  extraVolumes: []
+  # Mounts of the additional volumes.
+  extraVolumeMounts: []
+  # Spread constraints of the operator pods, with the same defaults as those of the workers.
+  topologySpreadConstraints: []
+  # Fields that replace those of cluster.pod.securityContext.
+  podSecurityContext: {}
+  # Fields that replace those of cluster.pod.containerSecurityContext.
+  containerSecurityContext: {}
   podDisruptionBudget:
     # Prevents node drains from evicting all operators at the same time. It has no effect with one replica.
     enabled: true
+
+# The pod of `helm test`. It has the labels, annotations, node constraints and security contexts of the operator pods.
+tests:
+  # Resource requests and limits. Defaults to those of the operator.
+  resources: {}
+  # Additional annotations, such as {sidecar.istio.io/inject: 'false'}.
+  podAnnotations: {}
 
 serviceAccount:
   # If false, the operator uses the existing ServiceAccount that name specifies.
   create: true
   # Name of the ServiceAccount. Defaults to <release>-operator.
   name: ''
-  # Annotations of the ServiceAccount, for example for a cloud identity.
+  # Annotations of the operator's ServiceAccount. For a cloud identity that writes backups, use cluster.serviceAccount.
   annotations: {}
 
 crds:
@@ -159,13 +230,20 @@ rbac:
   # zones, and you must replace the volumes of deleted nodes and upgrade the CRDs manually.
   # See docs/how-to/upgrade-and-rollback.md.
   clusterWide: true
+  # Adds the Kvorum resources to the built-in ClusterRoles view and admin. Requires clusterWide.
+  aggregate: true
+  # Lets the operator patch the status of pods, so that the Service drops a worker within seconds after its node fails.
+  # Defaults to the value of clusterWide, because namespace administrators cannot grant this permission.
+  podStatus: null
 
 networkPolicy:
-  # If true, only the workers and operators of this release can connect to the peer port. Requires a network plugin that enforces
-  # NetworkPolicies.
+  # If true, only the pods of this release can connect to the peer port and the backup pods. Requires a network plugin that
+  # enforces NetworkPolicies.
   enabled: false
   # NetworkPolicy peers that may use the client port, such as [{podSelector: {matchLabels: {app: shop}}}]. If empty, all may.
   clients: []
+  # NetworkPolicy peers that may read the metrics of the operators and of the workers' ops port. If empty, all may.
+  monitoring: []
 
 # See docs/how-to/monitoring.md. The ServiceMonitor and the PrometheusRule are created only if their CRDs are installed.
 metrics:

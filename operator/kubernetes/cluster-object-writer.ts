@@ -18,7 +18,6 @@ import {
 } from './api/api-transport.js';
 import { parseKvorumCluster } from './objects/cluster-spec.js';
 import type { DesiredObject } from './objects/desired-objects.js';
-import { veleroExcludeLabels } from './objects/velero.js';
 import { clusterObjectNames } from './objects/object-names.js';
 import {
   replicaHostOrdinals,
@@ -26,6 +25,7 @@ import {
   type ObservedState,
   type PodRestartTarget,
 } from './objects/observed-state.js';
+import type { PvcMetadataPatch } from './plans/plan-pvc-metadata.js';
 import type { RolloutStep } from './plans/plan-rollout.js';
 import type { UnusedPvc } from './plans/plan-unused-pvcs.js';
 import type { ScalePlan } from './plans/plan-scale.js';
@@ -143,9 +143,9 @@ export class ClusterObjectWriter {
     return this.write(mergePatchRequest(path, body));
   }
 
-  async excludeFromVelero(claim: string): Promise<ApiWriteOutcome> {
+  async patchPvcMetadata({ claim, metadata }: PvcMetadataPatch): Promise<ApiWriteOutcome> {
     const path = this.path('persistentvolumeclaims', claim);
-    return this.write(mergePatchRequest(path, { metadata: { labels: veleroExcludeLabels } }));
+    return this.write(mergePatchRequest(path, { metadata }));
   }
 
   /**
@@ -186,7 +186,10 @@ export class ClusterObjectWriter {
    */
   async markNotReady({ pod, resourceVersion, conditions }: PodNotReadyUpdate): Promise<ApiWriteOutcome> {
     const path = `${this.path('pods', pod)}/status`;
-    return this.write(mergePatchRequest(path, { metadata: { resourceVersion }, status: { conditions } }));
+    const body = { metadata: { resourceVersion }, status: { conditions } };
+    const response = await this.send(mergePatchRequest(path, body));
+    // The permission is optional. Without it, Kubernetes marks the pod when it detects the node failure.
+    return hasErrorStatus(response, 403) ? { type: 'unneeded', reason: '' } : toApiWriteOutcome(response);
   }
 
   private deleteIf(

@@ -147,9 +147,9 @@ export class PlanExecutor {
     return true;
   }
 
-  private async updateVolumes({ claimsToLabel, expansions }: ClusterPlan): Promise<boolean> {
+  private async updateVolumes({ pvcMetadata, expansions }: ClusterPlan): Promise<boolean> {
     const { events, timers } = this.options;
-    await this.pvcLabeler.add(claimsToLabel);
+    await this.pvcLabeler.apply(pvcMetadata);
     for (const claim of this.rejectedExpansions.keys())
       if (!expansions.some((expansion) => expansion.claim === claim)) this.rejectedExpansions.delete(claim);
     let succeeded = true;

@@ -1,33 +1,37 @@
 /**
- * Adds the label that excludes a PVC from Velero backups to PVCs that lack it. A StatefulSet created by
- * release 0.2.0 keeps producing such PVCs, because its volume claim template is immutable. A failure is
- * logged once and does not block reconciliation.
+ * Updates the labels and annotations of the workers' PVCs. A rejection is reported once and does not block
+ * reconciliation.
  */
 import type { ClusterObjectWriter } from './cluster-object-writer.js';
 import type { ClusterContext } from './api/api-transport.js';
+import type { EventRecorder } from './event-recorder.js';
+import type { PvcMetadataPatch } from './plans/plan-pvc-metadata.js';
 
 const retryMs = 60_000;
 
 export class PvcLabeler {
-  private notBefore = -Infinity;
-  private hasWarned = false;
+  private isRejected = false;
+  private failed = { text: '', at: -Infinity };
 
   constructor(
-    private readonly options: ClusterContext,
+    private readonly options: ClusterContext & { events: EventRecorder },
     private readonly actions: ClusterObjectWriter,
   ) {}
 
-  async add(claims: readonly string[]): Promise<void> {
-    const { timers, warn } = this.options;
-    if (timers.now() < this.notBefore) return;
-    for (const claim of claims) {
-      const { type, reason } = await this.actions.excludeFromVelero(claim);
+  async apply(patches: readonly PvcMetadataPatch[]): Promise<void> {
+    const { timers, warn, events } = this.options;
+    const text = JSON.stringify(patches);
+    if (text === this.failed.text && timers.now() - this.failed.at < retryMs) return;
+    for (const patch of patches) {
+      const { type, reason } = await this.actions.patchPvcMetadata(patch);
       if (type === 'done') continue;
-      this.notBefore = timers.now() + retryMs;
-      if (type === 'refused' && !this.hasWarned)
-        warn('cannot exclude the PVC from Velero backups', { claim, reason });
-      this.hasWarned ||= type === 'refused';
+      this.failed = { text, at: timers.now() };
+      if (type !== 'refused' || this.isRejected) return;
+      this.isRejected = true;
+      warn('cannot update the metadata of a PVC', { claim: patch.claim, reason });
+      events.emit('Warning', 'APIRequestRejected', `metadata of PVC ${patch.claim}: ${reason}`);
       return;
     }
+    this.isRejected = false;
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Manages the TLS certificate that the workers present to clients on Kubernetes.
  *
- * If a cert-manager issuer is configured, cert-manager issues the certificate. Otherwise, the operator signs
+ * The administrator can provide the certificate, or have cert-manager issue it. Otherwise, the operator signs
  * it with the cluster's own CA, whose private key the workers never receive. The workers mount the
  * certificate from a Secret. Clients get the CA certificates from a ConfigMap.
  *
@@ -32,8 +32,15 @@ import { CaCopies, requestedCaCopies } from './ca-copies.js';
 import { certificateHosts, certificateRequest } from './objects/certificate-request.js';
 import { clusterIdOf, metadataOwnedByCluster, type KvorumCluster } from './objects/cluster-spec.js';
 import { clusterObjectNames, commonLabels } from './objects/object-names.js';
+import { chainRoot, keyPairProblem } from './objects/provided-certificate.js';
 import { getObject, saveObject } from './object-requests.js';
-import { isRotating, planCaRotation, type ServingState } from './plans/plan-ca-rotation.js';
+import {
+  isRotating,
+  planCaRotation,
+  planProvidedCertificate,
+  type CaRotationStep,
+  type ServingState,
+} from './plans/plan-ca-rotation.js';
 
 export interface ServingCertificateOptions extends ClusterContext {
   /** Returns the KvorumAccess objects in the namespace, which can request copies of the CA certificates. */
@@ -94,15 +101,14 @@ export class ServingCertificate {
       spec.issuer,
       certificateHosts(cluster),
       spec.caSecretName,
+      spec.tlsSecretName,
       copies,
     ]);
     if (inputs === this.checkedInputs && timers.now() - this.checkedAt < recheckMs) return true;
     try {
       // Issue a certificate even while clients use plaintext, so that enabling TLS later need not wait for
       // one.
-      const issued =
-        spec.issuer === null ? this.issueWithBuiltInCa(cluster) : this.issueWithCertManager(cluster);
-      this.logCertificate(await issued);
+      this.logCertificate(await this.issue(cluster));
       this.problem = '';
     } catch (error) {
       if (error instanceof TransientError) {
@@ -129,23 +135,60 @@ export class ServingCertificate {
     this.options.info('serving certificate ready', { serialNumber, validTo });
   }
 
-  /** Performs the next step of a renewal or CA rotation, if one is due. Returns the certificate as PEM. */
+  /** Returns the serving certificate as PEM, after updating it from the configured source. */
+  private issue(cluster: KvorumCluster): Promise<string> {
+    const { tlsSecretName, issuer } = cluster.spec;
+    if (tlsSecretName !== '') return this.copyProvidedCertificate(cluster);
+    return issuer === null ? this.issueWithBuiltInCa(cluster) : this.issueWithCertManager(cluster);
+  }
+
+  /**
+   * Copies the Secret that `spec.clients.tlsSecretName` specifies to the one that the workers mount. A change
+   * of the name therefore needs no restart, and an invalid certificate never reaches the workers.
+   */
+  private async copyProvidedCertificate(cluster: KvorumCluster): Promise<string> {
+    const { tlsSecretName: name, caOverlapMs: overlapMs } = cluster.spec;
+    const now = this.options.timers.wall();
+    const stored = await this.read('secrets', name);
+    const { cert, key, bundle } = parseServingState(stored);
+    const problem = stored === null ? 'does not exist' : keyPairProblem({ cert, key }, now);
+    if (problem !== '') throw new PermanentError(`Secret ${name} (spec.clients.tlsSecretName) ${problem}`);
+    const provided = { cert, key, bundle: bundle === '' ? chainRoot(cert) : bundle };
+    if (name !== clusterObjectNames(cluster.name).tls) {
+      const plan = (serving: ServingState) => planProvidedCertificate(provided, { serving, overlapMs, now });
+      return this.advance(cluster, plan, () => provided);
+    }
+    // The workers mount this Secret directly, and the operator must not become its owner.
+    if (provided.bundle !== '') await this.publish(cluster, provided.bundle);
+    return cert;
+  }
+
   private async issueWithBuiltInCa(cluster: KvorumCluster): Promise<string> {
     const { caSecretName, caOverlapMs: overlapMs } = cluster.spec;
     const now = this.options.timers.wall();
     const hosts = certificateHosts(cluster);
     const authority = await (caSecretName === '' ? this.ensureOwnCa(cluster) : this.readCa(caSecretName));
+    const plan = (serving: ServingState) => planCaRotation({ authority, serving, hosts, overlapMs, now });
+    return this.advance(cluster, plan, () => issueCertificate(authority, hosts, now));
+  }
+
+  /** Performs the next step of a renewal or CA rotation, if one is due. Returns the certificate as PEM. */
+  private async advance(
+    cluster: KvorumCluster,
+    plan: (serving: ServingState) => CaRotationStep | null,
+    nextCertificate: () => CertificateWithKey,
+  ): Promise<string> {
     let stored = await this.read('secrets', clusterObjectNames(cluster.name).tls);
     let serving = parseServingState(stored);
-    const step = planCaRotation({ authority, serving, hosts, overlapMs, now });
+    const step = plan(serving);
     if (step !== null) {
       const { type, bundle } = step;
-      const pair = type === 'renew' || type === 'switch' ? issueCertificate(authority, hosts, now) : serving;
+      const pair = type === 'renew' || type === 'switch' ? nextCertificate() : serving;
       serving = { ...pair, bundle, publishedAt: null };
       stored = await this.saveServingState(cluster, stored, serving);
       if (type !== 'renew') this.options.emit('Normal', rotationEvents[type][0], rotationEvents[type][1]);
     }
-    const isPublished = await this.publish(cluster, serving.bundle);
+    const isPublished = serving.bundle !== '' && (await this.publish(cluster, serving.bundle));
     if (isPublished && serving.publishedAt === null && isRotating(serving))
       await this.saveServingState(cluster, stored, { ...serving, publishedAt: this.options.timers.wall() });
     return serving.cert;

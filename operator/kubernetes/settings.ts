@@ -4,12 +4,12 @@
  * Operator container:
  *   command                node dist/operator/main.js, in the directory that contains dist/
  *   KVORUM_MODE            kubernetes
- *   KVORUM_CLUSTER         name of the KvorumCluster to manage; the Helm release name
+ *   KVORUM_CLUSTER         name of the KvorumCluster to manage
  *   KVORUM_NAMESPACE       fieldRef metadata.namespace
  *   KVORUM_POD_NAME        fieldRef metadata.name: the holder identity in the Lease
  *   KVORUM_WORKER_IMAGE    default for spec.image; the operator's own image
  *   KVORUM_HOST            :: (all addresses, including IPv4)
- *   KVORUM_PORT            8080: probes, /metrics, /v1/status, /v1/ring; on active and standby replicas
+ *   KVORUM_PORT            8080: probes and /metrics; on loopback also the status page and API
  *   KVORUM_LOG_FORMAT      json
  * The root file system may be read-only; the operator writes no files.
  *
@@ -20,7 +20,7 @@
  *   kvorum.dev                kvorumaccesses/status               patch
  *   apps                      statefulsets                        get list watch create patch
  *   ''                        pods                                get list watch delete
- *   ''                        pods/status                         patch
+ *   ''                        pods/status                         patch (optional)
  *   ''                        services                            get create patch
  *   ''                        configmaps                          get create update
  *   ''                        persistentvolumeclaims              get list watch patch delete

@@ -56,7 +56,7 @@ export function helmValuesErrors(values: Fields): string[] {
 /** Converts the text of a `--set` value as Helm does. */
 function optionValue(text: string): unknown {
   if (text.startsWith('{')) return text.slice(1, -1).split(',');
-  return /^(?:\d+|true|false)$/.test(text) ? JSON.parse(text) : text;
+  return /^(?:\d+|true|false|null)$/.test(text) ? JSON.parse(text) : text;
 }
 
 /** Returns the values that the `--set` options of a Helm command specify. */

@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '7'
-    kvorum.dev/schema-digest: 3d21f720de1438fa
+    kvorum.dev/schema-revision: '8'
+    kvorum.dev/schema-digest: a768f6b9df4020d6
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -61,7 +61,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 7
+          title: KvorumCluster, schema revision 8
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -156,6 +156,12 @@ spec:
                       type: string
                       description: StorageClass of new volumes. Defaults to the default class. Existing volumes keep their class.
                       maxLength: 253
+                    annotations:
+                      type: object
+                      description: Annotations to add to new and existing PVCs.
+                      additionalProperties:
+                        type: string
+                      maxProperties: 64
                     whenScaled:
                       type: string
                       description: 'What happens to the PVCs of workers that a scale-down removes. Retain (default): they are kept. Delete:
@@ -165,11 +171,11 @@ spec:
                         - Delete
                 resources:
                   type: object
-                  description: Resource requests and limits of the worker containers.
+                  description: Resource requests and limits of each worker.
                   properties:
                     requests:
                       type: object
-                      description: Resources reserved for each worker, such as cpu and memory.
+                      description: Resources reserved for the container, such as cpu and memory.
                       additionalProperties:
                         x-kubernetes-int-or-string: true
                         anyOf:
@@ -179,7 +185,7 @@ spec:
                       maxProperties: 16
                     limits:
                       type: object
-                      description: Maximum resources that each worker may use.
+                      description: Maximum resources that the container may use.
                       additionalProperties:
                         x-kubernetes-int-or-string: true
                         anyOf:
@@ -339,6 +345,12 @@ spec:
                       format: int32
                       minimum: 10
                       maximum: 2592000
+                    tlsSecretName:
+                      type: string
+                      description: 'Name of an existing Secret with the serving certificate: tls.crt, tls.key and, for a private CA, ca.crt.
+                        Updates take effect without a restart.'
+                      minLength: 1
+                      maxLength: 253
                     extraSANs:
                       type: array
                       description: DNS names and IP addresses to add to the serving certificate, in addition to those of the Service.
@@ -363,6 +375,8 @@ spec:
                       type: boolean
                       description: 'Deprecated: use allowUnauthenticatedLoopback.'
                   x-kubernetes-validations:
+                    - rule: "!has(self.tlsSecretName) || !(has(self.issuerRef) || has(self.caSecretName) && self.caSecretName != '')"
+                      message: tlsSecretName cannot be combined with issuerRef or caSecretName
                     - rule: '!(has(self.extraSANs) && has(self.names))'
                       message: names is the deprecated name of extraSANs; set only one of them
                     - rule: '!(has(self.allowUnauthenticatedLoopback) && has(self.localDoor))'
@@ -477,6 +491,93 @@ spec:
                           description: How far back point-in-time recovery is possible. Defaults to 7d. With 0s, only backups can be restored.
                           maxLength: 16
                           pattern: ^[0-9]+(s|m|h|d)$
+                    resources:
+                      type: object
+                      description: Resources of the pods that serve backup PVCs. Defaults to requests of 10m and 64Mi, a memory limit of
+                        256Mi, and otherwise the resources of a worker.
+                      properties:
+                        requests:
+                          type: object
+                          description: Resources reserved for the container, such as cpu and memory.
+                          additionalProperties:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                              - type: integer
+                              - type: string
+                            pattern: ^[0-9]+(\.[0-9]+)?([eE][0-9]+|[numkMGTPE]|[KMGTPE]i)?$
+                          maxProperties: 16
+                        limits:
+                          type: object
+                          description: Maximum resources that the container may use.
+                          additionalProperties:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                              - type: integer
+                              - type: string
+                            pattern: ^[0-9]+(\.[0-9]+)?([eE][0-9]+|[numkMGTPE]|[KMGTPE]i)?$
+                          maxProperties: 16
+                    testRestoreResources:
+                      type: object
+                      description: Resources of the test restore Job. Defaults to those of a worker, with a memory limit of at least 1Gi.
+                      properties:
+                        requests:
+                          type: object
+                          description: Resources reserved for the container, such as cpu and memory.
+                          additionalProperties:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                              - type: integer
+                              - type: string
+                            pattern: ^[0-9]+(\.[0-9]+)?([eE][0-9]+|[numkMGTPE]|[KMGTPE]i)?$
+                          maxProperties: 16
+                        limits:
+                          type: object
+                          description: Maximum resources that the container may use.
+                          additionalProperties:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                              - type: integer
+                              - type: string
+                            pattern: ^[0-9]+(\.[0-9]+)?([eE][0-9]+|[numkMGTPE]|[KMGTPE]i)?$
+                          maxProperties: 16
+                    pod:
+                      type: object
+                      description: Metadata and scheduling of the backup pods, which serve backup PVCs and run test restores. Each field
+                        replaces the same field of spec.pod.
+                      properties:
+                        annotations:
+                          type: object
+                          description: Annotations to add to the pods.
+                          additionalProperties:
+                            type: string
+                          maxProperties: 64
+                        labels:
+                          type: object
+                          description: Labels to add to the pods.
+                          additionalProperties:
+                            type: string
+                          maxProperties: 64
+                        nodeSelector:
+                          type: object
+                          description: Labels that a node must have to run the pods.
+                          additionalProperties:
+                            type: string
+                          maxProperties: 64
+                        priorityClassName:
+                          type: string
+                          description: PriorityClass of the pods.
+                          maxLength: 253
+                        tolerations:
+                          type: array
+                          description: Tolerations to add to the pods.
+                          maxItems: 64
+                          items:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        affinity:
+                          type: object
+                          description: Affinity rules.
+                          x-kubernetes-preserve-unknown-fields: true
                     log:
                       type: object
                       description: 'Deprecated: use logArchive.'
@@ -655,43 +756,461 @@ spec:
                       message: backup is the deprecated name of backupID; set only one of them
                     - rule: '!(has(self.targetTime) && has(self.at))'
                       message: at is the deprecated name of targetTime; set only one of them
+                logLevel:
+                  type: string
+                  description: Log level of the workers and backup pods. Defaults to info.
+                  enum:
+                    - debug
+                    - info
+                    - warn
+                    - error
+                    - silent
+                extraEnv:
+                  type: array
+                  description: Additional environment variables. Backup pods receive those whose names do not start with KVORUM_.
+                  maxItems: 64
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        type: string
+                        description: Name of the variable. Variables that the operator sets are rejected.
+                        minLength: 1
+                        maxLength: 128
+                        x-kubernetes-validations:
+                          - rule: "!self.matches('^(KVORUM_ID|KVORUM_CLUSTER_ID|KVORUM_DEPLOYMENT_ID|KVORUM_HOME|KVORUM_DATA_DIR|KVORUM_CONFIG|KVOR\
+                              UM_HOST|KVORUM_PORT|KVORUM_PEER_PORT|KVORUM_OPS_PORT|KVORUM_CLUSTER_KEY_FILE|KVORUM_ACCES\
+                              S_POLICY_FILE|KVORUM_ACCESS|KVORUM_WAIT_FOR_ACCESS_POLICY|KVORUM_WAIT_FOR_ACCESS|KVORUM_A\
+                              LLOW_UNAUTHENTICATED_LOOPBACK|KVORUM_LOCAL_DOOR|KVORUM_AUDIT_LEVEL|KVORUM_AUDIT|KVORUM_AL\
+                              LOWED_HOSTS|KVORUM_ALLOWED_ORIGINS|KVORUM_TLS|KVORUM_TLS_CERT|KVORUM_TLS_KEY|KVORUM_BACKU\
+                              P_CREDENTIALS|KVORUM_BACKUP_IDENTITY|KVORUM_READ_MODE|KVORUM_READS|KVORUM_SHUTDOWN_DELAY|\
+                              KVORUM_SHUTDOWN_DELAY_MS|KVORUM_LINGER|KVORUM_LINGER_MS|KVORUM_LOG_LEVEL|KVORUM_LOG_FORMA\
+                              T|KVORUM_HEARTBEAT_INTERVAL|KVORUM_HEARTBEAT_INTERVAL_MS|KVORUM_HEARTBEAT|KVORUM_HEARTBEA\
+                              T_MS|KVORUM_HEARTBEAT_TIMEOUT|KVORUM_HEARTBEAT_TIMEOUT_MS|KVORUM_SUSPICION|KVORUM_SUSPICI\
+                              ON_MS|KVORUM_MAX_CONCURRENT_TRANSFERS|KVORUM_COPIES_MAX|KVORUM_MAX_TRANSFER_RATE|KVORUM_C\
+                              OPY_BYTES_PER_SECOND_MAX|KVORUM_PLAIN_STREAMS)$')"
+                            message: the operator sets this variable; use the corresponding field of the spec, if there is one
+                      value:
+                        type: string
+                        description: Value of the variable.
+                      valueFrom:
+                        type: object
+                        description: Source of the value, such as secretKeyRef.
+                        x-kubernetes-preserve-unknown-fields: true
+                    required:
+                      - name
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
+                extraEnvFrom:
+                  type: array
+                  description: Additional sources of variables. They do not override those that the operator sets.
+                  maxItems: 16
+                  items:
+                    type: object
+                    properties:
+                      prefix:
+                        type: string
+                        description: Prefix to add to each name.
+                        maxLength: 253
+                      configMapRef:
+                        type: object
+                        description: 'The ConfigMap to read, such as {name: kv-settings}.'
+                        x-kubernetes-preserve-unknown-fields: true
+                      secretRef:
+                        type: object
+                        description: 'The Secret to read, such as {name: kv-settings}.'
+                        x-kubernetes-preserve-unknown-fields: true
+                extraVolumes:
+                  type: array
+                  description: Additional volumes of the workers and backup pods.
+                  maxItems: 64
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        type: string
+                        description: Name of the volume.
+                        maxLength: 63
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                        x-kubernetes-validations:
+                          - rule: "!self.matches('^(data|tmp|cluster-key|tls|backup-credentials|backup-identity|backups|scratch)$')"
+                            message: the operator uses the volume names data, tmp, cluster-key, tls, backup-credentials, backup-identity, backups,
+                              scratch; choose another name
+                      configMap:
+                        type: object
+                        description: A ConfigMap volume.
+                        x-kubernetes-preserve-unknown-fields: true
+                      secret:
+                        type: object
+                        description: A Secret volume.
+                        x-kubernetes-preserve-unknown-fields: true
+                      projected:
+                        type: object
+                        description: A projected volume.
+                        x-kubernetes-preserve-unknown-fields: true
+                      downwardAPI:
+                        type: object
+                        description: A downward API volume.
+                        x-kubernetes-preserve-unknown-fields: true
+                      emptyDir:
+                        type: object
+                        description: An empty directory.
+                        x-kubernetes-preserve-unknown-fields: true
+                      csi:
+                        type: object
+                        description: An inline CSI volume.
+                        x-kubernetes-preserve-unknown-fields: true
+                      ephemeral:
+                        type: object
+                        description: A generic ephemeral volume.
+                        x-kubernetes-preserve-unknown-fields: true
+                      persistentVolumeClaim:
+                        type: object
+                        description: A PVC, which several pods must be able to mount.
+                        x-kubernetes-preserve-unknown-fields: true
+                    required:
+                      - name
+                    x-kubernetes-validations:
+                      - rule: '[has(self.configMap), has(self.secret), has(self.projected), has(self.downwardAPI), has(self.emptyDir),
+                          has(self.csi), has(self.ephemeral), has(self.persistentVolumeClaim)].exists_one(isSet, isSet)'
+                        message: a volume must have exactly one of configMap, secret, projected, downwardAPI, emptyDir, csi, ephemeral and
+                          persistentVolumeClaim; hostPath is not allowed
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
+                extraVolumeMounts:
+                  type: array
+                  description: Mounts of the volumes in extraVolumes.
+                  maxItems: 64
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        type: string
+                        description: Name of the volume.
+                        maxLength: 63
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                        x-kubernetes-validations:
+                          - rule: "!self.matches('^(data|tmp|cluster-key|tls|backup-credentials|backup-identity|backups|scratch)$')"
+                            message: the operator uses the volume names data, tmp, cluster-key, tls, backup-credentials, backup-identity, backups,
+                              scratch; choose another name
+                      mountPath:
+                        type: string
+                        description: Absolute path in the container, outside the directories that Kvorum uses.
+                        maxLength: 256
+                        pattern: ^(/\.?[^/.:][^/:]*)+/?$
+                        x-kubernetes-validations:
+                          - rule: "!self.matches('^/(etc/?|(app|data|tmp|backups|scratch|etc/kvorum)(/.*)?)$')"
+                            message: the mount would hide files of Kvorum; choose another path, such as /mnt/NAME
+                      subPath:
+                        type: string
+                        description: Path within the volume. Defaults to its root.
+                        maxLength: 256
+                      readOnly:
+                        type: boolean
+                        description: If true, the volume is mounted read-only.
+                    required:
+                      - name
+                      - mountPath
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - mountPath
                 pod:
                   type: object
-                  description: Additional metadata and scheduling constraints for the worker pods.
+                  description: Metadata, scheduling and security settings of the workers and backup pods.
                   properties:
                     annotations:
                       type: object
-                      description: Annotations to add to the worker pods.
+                      description: Annotations to add to the pods.
                       additionalProperties:
                         type: string
                       maxProperties: 64
                     labels:
                       type: object
-                      description: Labels to add to the worker pods.
+                      description: Labels to add to the pods.
                       additionalProperties:
                         type: string
                       maxProperties: 64
                     nodeSelector:
                       type: object
-                      description: Labels that a node must have to run a worker pod.
+                      description: Labels that a node must have to run the pods.
                       additionalProperties:
                         type: string
                       maxProperties: 64
                     priorityClassName:
                       type: string
-                      description: PriorityClass of the worker pods.
+                      description: PriorityClass of the pods.
                       maxLength: 253
                     tolerations:
                       type: array
-                      description: Tolerations to add to the worker pods.
+                      description: Tolerations to add to the pods.
                       maxItems: 64
                       items:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     affinity:
                       type: object
-                      description: Affinity rules. podAntiAffinity replaces the default zone spread.
+                      description: Affinity rules. podAntiAffinity replaces the default zone spread. Backup pods use only nodeAffinity.
                       x-kubernetes-preserve-unknown-fields: true
+                    topologySpreadConstraints:
+                      type: array
+                      description: Spread constraints of the workers. They replace the default preference for different nodes.
+                      maxItems: 16
+                      items:
+                        type: object
+                        properties:
+                          maxSkew:
+                            type: integer
+                            description: Maximum difference in the number of workers. Defaults to 1.
+                            format: int32
+                            minimum: 1
+                          topologyKey:
+                            type: string
+                            description: Node label of the domains. Defaults to kubernetes.io/hostname.
+                            maxLength: 253
+                          whenUnsatisfiable:
+                            type: string
+                            description: Whether the constraint is a requirement (default) or a preference.
+                            enum:
+                              - DoNotSchedule
+                              - ScheduleAnyway
+                          labelSelector:
+                            type: object
+                            description: The pods to count. Defaults to the workers of this cluster.
+                            x-kubernetes-preserve-unknown-fields: true
+                          minDomains:
+                            type: integer
+                            description: Minimum number of domains.
+                            format: int32
+                            minimum: 1
+                          matchLabelKeys:
+                            type: array
+                            description: Pod labels whose values are added to the selector.
+                            maxItems: 16
+                            items:
+                              type: string
+                          nodeAffinityPolicy:
+                            type: string
+                            description: Whether node affinity limits the domains.
+                            enum:
+                              - Honor
+                              - Ignore
+                          nodeTaintsPolicy:
+                            type: string
+                            description: Whether taints limit the domains.
+                            enum:
+                              - Honor
+                              - Ignore
+                    serviceAccountName:
+                      type: string
+                      description: ServiceAccount of the pods, for example for a cloud identity. Defaults to the namespace's default.
+                      maxLength: 253
+                    securityContext:
+                      type: object
+                      description: 'Security context of the pods. Defaults to {runAsUser: 1000}. If it is set without runAsUser, the platform
+                        assigns the IDs.'
+                      properties:
+                        runAsUser:
+                          type: integer
+                          description: User ID. If unset, the platform or the image determines it.
+                          format: int32
+                          minimum: 0
+                        runAsGroup:
+                          type: integer
+                          description: Group ID. Defaults to runAsUser.
+                          format: int32
+                          minimum: 0
+                        fsGroup:
+                          type: integer
+                          description: Group that owns the volumes. Defaults to runAsUser.
+                          format: int32
+                          minimum: 0
+                        fsGroupChangePolicy:
+                          type: string
+                          description: When Kubernetes changes the ownership of a volume. Defaults to OnRootMismatch.
+                          enum:
+                            - OnRootMismatch
+                            - Always
+                        runAsNonRoot:
+                          type: boolean
+                          description: Whether the root user is rejected. Defaults to true.
+                        supplementalGroups:
+                          type: array
+                          description: Additional group IDs.
+                          maxItems: 64
+                          items:
+                            type: integer
+                            format: int32
+                            minimum: 0
+                        supplementalGroupsPolicy:
+                          type: string
+                          description: Whether the image's groups are added.
+                          enum:
+                            - Merge
+                            - Strict
+                        seLinuxChangePolicy:
+                          type: string
+                          description: How volumes are labeled.
+                          enum:
+                            - MountOption
+                            - Recursive
+                        sysctls:
+                          type: array
+                          description: Kernel parameters.
+                          maxItems: 64
+                          items:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                        seccompProfile:
+                          type: object
+                          description: The seccomp profile. Pods default to RuntimeDefault.
+                          x-kubernetes-preserve-unknown-fields: true
+                        seLinuxOptions:
+                          type: object
+                          description: The SELinux context.
+                          x-kubernetes-preserve-unknown-fields: true
+                        appArmorProfile:
+                          type: object
+                          description: The AppArmor profile.
+                          x-kubernetes-preserve-unknown-fields: true
+                    containerSecurityContext:
+                      type: object
+                      description: Security context of the containers.
+                      properties:
+                        runAsUser:
+                          type: integer
+                          description: User ID. Defaults to that of the pod.
+                          format: int32
+                          minimum: 0
+                        runAsGroup:
+                          type: integer
+                          description: Group ID. Defaults to that of the pod.
+                          format: int32
+                          minimum: 0
+                        runAsNonRoot:
+                          type: boolean
+                          description: Whether the root user is rejected. Defaults to the pod setting.
+                        readOnlyRootFilesystem:
+                          type: boolean
+                          description: Whether the image is read-only. Defaults to true.
+                        allowPrivilegeEscalation:
+                          type: boolean
+                          description: Must be false.
+                          x-kubernetes-validations:
+                            - rule: '!self'
+                              message: allowPrivilegeEscalation must be false
+                        privileged:
+                          type: boolean
+                          description: Must be false.
+                          x-kubernetes-validations:
+                            - rule: '!self'
+                              message: privileged must be false
+                        capabilities:
+                          type: object
+                          description: Linux capabilities. None can be added.
+                          properties:
+                            drop:
+                              type: array
+                              description: Capabilities to drop. Defaults to ALL.
+                              maxItems: 64
+                              items:
+                                type: string
+                          required:
+                            - drop
+                        seccompProfile:
+                          type: object
+                          description: The seccomp profile. Pods default to RuntimeDefault.
+                          x-kubernetes-preserve-unknown-fields: true
+                        seLinuxOptions:
+                          type: object
+                          description: The SELinux context.
+                          x-kubernetes-preserve-unknown-fields: true
+                        appArmorProfile:
+                          type: object
+                          description: The AppArmor profile.
+                          x-kubernetes-preserve-unknown-fields: true
+                service:
+                  type: object
+                  description: The Service for clients.
+                  properties:
+                    type:
+                      type: string
+                      description: Service type. Defaults to ClusterIP. Fields that do not apply to the type are ignored.
+                      enum:
+                        - ClusterIP
+                        - NodePort
+                        - LoadBalancer
+                    annotations:
+                      type: object
+                      description: Annotations to add to the Service.
+                      additionalProperties:
+                        type: string
+                      maxProperties: 64
+                    labels:
+                      type: object
+                      description: Labels to add to the Service.
+                      additionalProperties:
+                        type: string
+                      maxProperties: 64
+                    nodePorts:
+                      type: object
+                      description: Node ports. By default they are allocated.
+                      properties:
+                        http:
+                          type: integer
+                          description: For port 80.
+                          format: int32
+                          minimum: 1
+                          maximum: 65535
+                        https:
+                          type: integer
+                          description: For port 443.
+                          format: int32
+                          minimum: 1
+                          maximum: 65535
+                    appProtocols:
+                      type: object
+                      description: The appProtocol of the ports. Defaults to tcp and https, or to http if TLS is disabled.
+                      properties:
+                        http:
+                          type: string
+                          description: For port 80.
+                          minLength: 1
+                          maxLength: 253
+                        https:
+                          type: string
+                          description: For port 443.
+                          minLength: 1
+                          maxLength: 253
+                    externalTrafficPolicy:
+                      type: string
+                      description: Local preserves the client address.
+                      enum:
+                        - Cluster
+                        - Local
+                    loadBalancerClass:
+                      type: string
+                      description: The load balancer implementation.
+                      minLength: 1
+                      maxLength: 253
+                    loadBalancerSourceRanges:
+                      type: array
+                      description: CIDR ranges that may connect to the load balancer.
+                      maxItems: 64
+                      items:
+                        type: string
+                        maxLength: 64
+                  x-kubernetes-validations:
+                    - rule: "!(has(self.type) && self.type == 'LoadBalancer' && has(oldSelf.type) && oldSelf.type == 'LoadBalancer') ||
+                        (has(self.loadBalancerClass) ? self.loadBalancerClass : '') == (has(oldSelf.loadBalancerClass) ?
+                        oldSelf.loadBalancerClass : '')"
+                      message: loadBalancerClass of an existing load balancer cannot be changed; change the type to ClusterIP first
+                clusterDomain:
+                  type: string
+                  description: DNS domain of the Kubernetes cluster, for the certificate. Defaults to cluster.local.
+                  maxLength: 253
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                 acceptLoss:
                   type: string
                   description: 'Deprecated: use acceptDataLoss.'
@@ -706,6 +1225,9 @@ spec:
               x-kubernetes-validations:
                 - rule: '!has(self.replicationFactor) || self.workers >= self.replicationFactor'
                   message: workers must be at least replicationFactor, because each replica of a partition needs its own worker
+                - rule: '!has(self.extraVolumeMounts) || self.extraVolumeMounts.all(mount, has(self.extraVolumes) &&
+                    self.extraVolumes.exists(volume, volume.name == mount.name))'
+                  message: each name in extraVolumeMounts must be the name of a volume in extraVolumes
                 - rule: self.partitions == oldSelf.partitions
                   message: partitions cannot be changed, because it determines which partition stores each key
                 - rule: '(has(self.replicationFactor) ? self.replicationFactor : self.workers) >= 3 || (has(self.replicationFactor) ?
@@ -745,6 +1267,8 @@ spec:
                     revision6:
                       type: boolean
                     revision7:
+                      type: boolean
+                    revision8:
                       type: boolean
                 observedGeneration:
                   type: integer

@@ -1,3 +1,8 @@
+{{- if eq (toString .Values.enabled) "false" -}}
+{{- fail (printf "enabled=false has no effect unless the parent chart's dependency has `condition: %s.enabled`" .Chart.Name) -}}
+{{- end -}}
+{{- include "kvorum.rejectRename" . -}}
+{{- /* Unset fields are omitted: during an upgrade, the installed CRD may be too old to define them. */ -}}
 {{- $cluster := include "kvorum.clusterValues" . | fromJson -}}
 # The operator creates the workers, their volumes and their Services from this object.
 apiVersion: kvorum.dev/v1alpha1
@@ -15,9 +20,9 @@ spec:
   partitions: {{ .Values.cluster.partitions }}
   image: {{ include "kvorum.image" . | quote }}
   imagePullPolicy: {{ .Values.image.pullPolicy }}
-  {{- with .Values.image.pullSecrets }}
+  {{- with include "kvorum.pullSecrets" . }}
   imagePullSecrets:
-    {{- toYaml . | nindent 4 }}
+    {{- . | nindent 4 }}
   {{- end }}
   storage:
     size: {{ .Values.cluster.storage.size }}
@@ -26,6 +31,10 @@ spec:
     {{- end }}
     {{- if eq (.Values.cluster.storage.whenScaled | default "Retain") "Delete" }}
     whenScaled: Delete
+    {{- end }}
+    {{- with .Values.cluster.storage.annotations }}
+    annotations:
+      {{- toYaml . | nindent 6 }}
     {{- end }}
   {{- with .Values.cluster.resources }}
   resources:
@@ -54,7 +63,14 @@ spec:
   {{- if eq ($cluster.reads | default "lease") "confirmed" }}
   reads: confirmed
   {{- end }}
-  {{- with $cluster.backup }}
+  {{- $backup := omit ($cluster.backup | default dict) "volume" "schedule" "timeZone" "timeout" "suspend" "retention" "testRestore" }}
+  {{- if dig "volume" "create" false ($cluster.backup | default dict) }}
+  {{- if $backup.target }}
+  {{- fail "cluster.backup.volume.create and cluster.backup.target are both set: a cluster has only one backup target" }}
+  {{- end }}
+  {{- $_ := set $backup "target" (dict "claim" (dict "name" (printf "%s-backups" (include "kvorum.cluster" .)))) }}
+  {{- end }}
+  {{- with $backup }}
   backup:
     {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -68,7 +84,7 @@ spec:
   {{- end }}
   {{- $given := $cluster.clients | default dict }}
   {{- $clients := dict }}
-  {{- range $field := list "auth" "audit" "tls" "issuerRef" "names" "caSecretName" "caNamespaces" "caOverlapSeconds" }}
+  {{- range $field := list "auth" "audit" "tls" "issuerRef" "names" "tlsSecretName" "caSecretName" "caNamespaces" "caOverlapSeconds" }}
   {{- with get $given $field }}{{ $_ := set $clients $field . }}{{ end }}
   {{- end }}
   {{- if eq (get $given "localDoor" | toString) "false" }}{{ $_ := set $clients "localDoor" false }}{{ end }}
@@ -77,10 +93,28 @@ spec:
     {{- toYaml . | nindent 4 }}
   {{- end }}
   {{- $pod := dict }}
-  {{- range $field, $value := .Values.cluster.pod }}
+  {{- range $field, $value := omit ($cluster.pod | default dict) "securityContext" }}
   {{- if $value }}{{ $_ := set $pod $field $value }}{{ end }}
+  {{- end }}
+  {{- with include "kvorum.workerServiceAccount" . }}{{ $_ := set $pod "serviceAccountName" . }}{{ end }}
+  {{- $security := include "kvorum.workerSecurityContext" . }}
+  {{- if ne $security (toJson (dict "runAsUser" 1000)) }}
+  {{- $_ := set $pod "securityContext" (fromJson $security | default (dict "runAsNonRoot" true)) }}
   {{- end }}
   {{- with $pod }}
   pod:
     {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- $service := dict }}
+  {{- range $field, $value := $cluster.service }}
+  {{- if $value }}{{ $_ := set $service $field $value }}{{ end }}
+  {{- end }}
+  {{- with $service }}
+  service:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+  {{- range $field := list "logLevel" "extraEnv" "extraEnvFrom" "extraVolumes" "extraVolumeMounts" "clusterDomain" }}
+  {{- with get $cluster $field }}
+  {{- toYaml (dict $field .) | nindent 2 }}
+  {{- end }}
   {{- end }}

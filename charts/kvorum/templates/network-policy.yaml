@@ -14,9 +14,13 @@ spec:
       app.kubernetes.io/component: worker
   policyTypes: [Ingress]
   ingress:
-    # Probes and Prometheus.
+    # Prometheus. Probes come from the node, which NetworkPolicies do not restrict.
     - ports:
         - port: ops
+      {{- with .Values.networkPolicy.monitoring }}
+      from:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
     # Clients.
     - ports:
         - port: http
@@ -36,4 +40,36 @@ spec:
               - key: app.kubernetes.io/component
                 operator: In
                 values: [worker, operator, test]
+{{- range $component := list "operator" "backups" }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "kvorum.cluster" $ }}-{{ $component }}
+  namespace: {{ $.Release.Namespace }}
+  labels:
+    {{- include "kvorum.labels" $ | nindent 4 }}
+    app.kubernetes.io/component: {{ $component }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "kvorum.selector" $ | nindent 6 }}
+      app.kubernetes.io/component: {{ $component }}
+  policyTypes: [Ingress]
+  ingress:
+    # The pods of this cluster. A standby operator connects to the active one to detect its exit.
+    - from:
+        - podSelector:
+            matchLabels:
+              {{- include "kvorum.selector" $ | nindent 14 }}
+    {{- if eq $component "operator" }}
+    # Prometheus.
+    - ports:
+        - port: http
+      {{- with $.Values.networkPolicy.monitoring }}
+      from:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- end }}
+{{- end }}
 {{- end }}

@@ -21,31 +21,22 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "kvorum.labels" . | nindent 8 }}
-        app.kubernetes.io/component: operator
-        {{- with .Values.operator.podLabels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- include "kvorum.podLabels" (list . "operator") | nindent 8 }}
       annotations:
         {{- $scrape := dict "prometheus.io/scrape" "true" "prometheus.io/port" "8080" "prometheus.io/path" "/metrics" }}
         {{- toYaml (merge (dict) .Values.operator.podAnnotations $scrape) | nindent 8 }}
     spec:
       serviceAccountName: {{ include "kvorum.serviceAccount" . }}
       automountServiceAccountToken: true
-      enableServiceLinks: false
-      {{- with .Values.operator.priorityClassName }}
-      priorityClassName: {{ . }}
+      {{- include "kvorum.podSpec" . | nindent 6 }}
+      {{- with .Values.operator.topologySpreadConstraints }}
+      {{- $own := merge (dict "app.kubernetes.io/component" "operator") (include "kvorum.selector" $ | fromYaml) }}
+      {{- $defaults := dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "DoNotSchedule" }}
+      topologySpreadConstraints:
+        {{- range . }}
+        - {{ toJson (set (merge (dict) . $defaults) "labelSelector" (.labelSelector | default (dict "matchLabels" $own))) }}
+        {{- end }}
       {{- end }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        seccompProfile:
-          type: RuntimeDefault
       # Spread the operators so that one node failure does not stop all of them. This is only a preference, so that they
       # also run on a single node.
       affinity:
@@ -81,15 +72,10 @@ spec:
         {{- with .Values.operator.tolerations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- with .Values.operator.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
       terminationGracePeriodSeconds: 15
       containers:
         - name: operator
-          image: {{ include "kvorum.image" . | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "kvorum.container" . | nindent 10 }}
           command: [node, dist/operator/main.js]
           env:
             - name: KVORUM_MODE
@@ -118,9 +104,16 @@ spec:
             - name: KVORUM_CRD_FILE
               value: none
             {{- end }}
-            {{- with .Values.operator.extraEnv }}
-            {{- toYaml . | nindent 12 }}
+            {{- range .Values.operator.extraEnv }}
+            {{- if regexMatch "^KVORUM_(MODE|CLUSTER|NAMESPACE|POD_NAME|PORT)$" .name }}
+            {{- fail (printf "operator.extraEnv cannot set %s, because the chart depends on its value" .name) }}
             {{- end }}
+            {{- toYaml (list .) | nindent 12 }}
+            {{- end }}
+          {{- with .Values.operator.extraEnvFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - name: http
               containerPort: 8080
@@ -141,8 +134,11 @@ spec:
             failureThreshold: 3
           resources:
             {{- toYaml .Values.operator.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+          {{- with .Values.operator.extraVolumeMounts }}
+          volumeMounts:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
+      {{- with .Values.operator.extraVolumes }}
+      volumes:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}

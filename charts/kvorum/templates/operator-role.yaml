@@ -49,10 +49,12 @@ rules:
     resources: [namespaces]
     resourceNames: [{{ .Release.Namespace }}]
     verbs: [get]
+  {{- if ternary .Values.rbac.clusterWide .Values.rbac.podStatus (kindIs "invalid" .Values.rbac.podStatus) }}
   # To mark dead workers as not ready before Kubernetes detects the node failure.
   - apiGroups: ['']
     resources: [pods/status]
     verbs: [patch]
+  {{- end }}
   - apiGroups: ['']
     resources: [services]
     verbs: [get, list, watch, create, patch]
@@ -73,11 +75,11 @@ rules:
     resources: [secrets]
     resourceNames: [{{ include "kvorum.cluster" . }}-tls, {{ include "kvorum.cluster" . }}-tls-authority]
     verbs: [get, update]
-  {{- with get (.Values.cluster.clients | default dict) "caSecretName" }}
-  # The CA that the administrator provides.
+  {{- with pick (.Values.cluster.clients | default dict) "caSecretName" "tlsSecretName" | values | compact | sortAlpha }}
+  # The CA or the serving certificate that the administrator provides.
   - apiGroups: ['']
     resources: [secrets]
-    resourceNames: [{{ . | quote }}]
+    resourceNames: {{ toJson . }}
     verbs: [get]
   {{- end }}
   {{- if get (.Values.cluster.clients | default dict) "issuerRef" }}
@@ -123,7 +125,7 @@ subjects:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: {{ include "kvorum.clusterRole" . }}
+  name: {{ include "kvorum.clusterRole" . | quote }}
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
     app.kubernetes.io/component: operator
@@ -153,14 +155,14 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
-  name: {{ include "kvorum.clusterRole" . }}
+  name: {{ include "kvorum.clusterRole" . | quote }}
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
     app.kubernetes.io/component: operator
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
-  name: {{ include "kvorum.clusterRole" . }}
+  name: {{ include "kvorum.clusterRole" . | quote }}
 subjects:
   - kind: ServiceAccount
     name: {{ include "kvorum.serviceAccount" . }}

@@ -1,3 +1,4 @@
+# For metrics discovery only. It includes the standby operators, which have their own metrics.
 apiVersion: v1
 kind: Service
 metadata:
@@ -11,10 +12,8 @@ spec:
     {{- include "kvorum.selector" . | nindent 4 }}
     app.kubernetes.io/component: operator
   ports:
-    - name: http
-      port: 80
-      targetPort: http
-    # The same port, named like the workers' probe and metrics port.
+    # Named like the workers' probe and metrics port.
     - name: ops
       port: 8082
       targetPort: http
+      appProtocol: http

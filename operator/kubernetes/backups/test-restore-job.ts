@@ -4,16 +4,10 @@
 import type { V1Job } from '@kubernetes/client-node';
 import { z } from 'zod';
 import { formatTarget, type TargetSpec } from '../../../core/backup/target-spec.js';
-import { addDeprecatedEnvAliases } from '../../../platform/configuration/deprecated-settings.js';
 import type { Json, Pod } from '../api/api-objects.js';
-import {
-  backupCredentialMounts,
-  decryptionKeyMounts,
-  emptyPodMounts,
-  toEnvVars,
-} from '../objects/backup-volume.js';
+import { backupCredentialMounts, decryptionKeyMounts, emptyPodMounts } from '../objects/backup-volume.js';
 import { clusterIdOf, parseQuantity, type KvorumCluster } from '../objects/cluster-spec.js';
-import { containerSecurityContext, podSecurityContext } from '../objects/desired-pod.js';
+import { amountOf, backupPodResources, buildPod, temporaryDirectory } from '../objects/pod-builder.js';
 import { volumeClaimSpec } from '../objects/desired-objects.js';
 import { commonLabels } from '../objects/object-names.js';
 import { veleroExcludeLabels } from '../objects/velero.js';
@@ -45,6 +39,8 @@ const ttlSeconds = 86_400;
 /** Number of times that Kubernetes retries the Job if the test restore could not be run. */
 const backoffLimit = 2;
 const defaultReplicas = 3;
+/** The lowest default memory limit. The Job runs a worker, a controller and the comparison. */
+const minMemoryLimit = '1Gi';
 
 export interface TestedBackup {
   /** Name of the Job. */
@@ -63,18 +59,17 @@ export function testRestoreJob(cluster: KvorumCluster, tested: TestedBackup): Jo
   const { name, backup, target, decryptionSecret } = tested;
   const { spec } = cluster;
   const parts = [
+    { volumes: [scratchVolume(cluster)], mounts: [{ name: 'scratch', mountPath: scratch }] },
+    temporaryDirectory,
+    // The source cluster is passed as a variable, because the 0.2.0 image rejects flags that it does not know.
+    { variables: { KVORUM_SOURCE_CLUSTER: clusterIdOf(cluster) } },
     backupCredentialMounts(spec.backup.secret),
     decryptionKeyMounts(decryptionSecret),
     // The server that exposes a backup PVC requires the cluster key.
     'claim' in target ? clusterKeyMounts(cluster.name) : emptyPodMounts,
   ];
-  const [volumes, mounts] = [parts.flatMap((part) => part.volumes), parts.flatMap((part) => part.mounts)];
-  // The source cluster is passed as a variable, because the 0.2.0 image rejects flags that it does not know.
-  const variables = addDeprecatedEnvAliases({ KVORUM_SOURCE_CLUSTER: clusterIdOf(cluster) });
-  for (const part of parts) Object.assign(variables, part.variables);
   // Without --backup, the Job selects the point that a real restore would, including the log archive.
   const sourceArgs = ['--from', formatTarget(target)];
-  const { requests } = spec.resources;
   const labels = { ...commonLabels(cluster.name, 'test-restore'), ...veleroExcludeLabels };
   return {
     apiVersion: 'batch/v1',
@@ -84,37 +79,29 @@ export function testRestoreJob(cluster: KvorumCluster, tested: TestedBackup): Jo
       backoffLimit,
       activeDeadlineSeconds: deadlineSeconds,
       ttlSecondsAfterFinished: ttlSeconds,
-      template: {
-        metadata: { labels },
-        spec: {
-          restartPolicy: 'Never',
-          automountServiceAccountToken: false,
-          enableServiceLinks: false,
-          securityContext: podSecurityContext,
-          ...(spec.imagePullSecrets.length === 0 ? {} : { imagePullSecrets: spec.imagePullSecrets }),
-          containers: [
-            {
-              name: 'test',
-              image: spec.image,
-              imagePullPolicy: spec.imagePullPolicy,
-              // The image may be that of release 0.2.0. Later images provide this path as a symbolic link.
-              command: ['node', 'dist/launcher/test-restore.js'],
-              args: [...sourceArgs, '--scratch', scratch, '--report', '/dev/termination-log'],
-              env: toEnvVars(variables),
-              resources: requests === undefined ? {} : { requests },
-              securityContext: containerSecurityContext,
-              volumeMounts: [
-                { name: 'scratch', mountPath: scratch },
-                { name: 'tmp', mountPath: '/tmp' },
-                ...mounts,
-              ],
-            },
-          ],
-          volumes: [scratchVolume(cluster), { name: 'tmp', emptyDir: {} }, ...volumes],
+      template: buildPod(cluster, {
+        component: 'test-restore',
+        labels,
+        spec: { restartPolicy: 'Never' },
+        container: {
+          name: 'test',
+          // The image may be that of release 0.2.0. Later images provide this path as a symbolic link.
+          command: ['node', 'dist/launcher/test-restore.js'],
+          args: [...sourceArgs, '--scratch', scratch, '--report', '/dev/termination-log'],
+          resources: jobResources(cluster),
         },
-      },
+        parts,
+      }),
     },
   };
+}
+
+function jobResources(cluster: KvorumCluster) {
+  const { resources, pod } = cluster.spec;
+  const workerLimit = resources.limits?.memory;
+  const isTooLow = workerLimit !== undefined && amountOf(workerLimit) < amountOf(minMemoryLimit);
+  const defaults = isTooLow ? { limits: { memory: minMemoryLimit } } : {};
+  return backupPodResources(cluster, defaults, pod.testRestoreResources);
 }
 
 /** Returns the temporary volume of the test restore Job, sized for one copy of all data in the cluster. */

@@ -2,14 +2,13 @@
  * Builds the StatefulSet and Service that serve a backup PVC to the workers. Only the server pod mounts the
  * volume, so any access mode works, and configuring a PVC does not restart the workers.
  */
-import type { V1PodSpec } from '@kubernetes/client-node';
+import type { V1PodTemplateSpec } from '@kubernetes/client-node';
 import { nameOf, type Json, type StatefulSet } from '../api/api-objects.js';
 import { metadataOwnedByCluster, type KvorumCluster } from './cluster-spec.js';
 import { buildDesiredObject, type DesiredObject } from './desired-objects.js';
 import { commonLabels, backupPvcServerPort as port } from './object-names.js';
 import { clusterKeyMounts } from './cluster-key-volume.js';
-import { containerSecurityContext, podSecurityContext } from './desired-pod.js';
-import { toEnvVars } from './backup-volume.js';
+import { backupPodResources, buildPod } from './pod-builder.js';
 
 export interface BackupPvcServer {
   /** Name of the StatefulSet and of the Service. */
@@ -21,6 +20,7 @@ export interface BackupPvcServer {
 
 const directory = '/backups';
 const volume = 'backups';
+const defaultResources = { requests: { cpu: '10m', memory: '64Mi' }, limits: { memory: '256Mi' } };
 
 /** Returns the name of the backup PVC that a StatefulSet mounts, or null if it mounts none. */
 export function mountedBackupPvc(set: StatefulSet): string | null {
@@ -49,8 +49,8 @@ export function desiredPvcServerObjects(cluster: KvorumCluster, served: BackupPv
   const { name, replicas } = served;
   const labels = { ...commonLabels(cluster.name, 'backups'), 'kvorum.dev/volume': name };
   const metadata = metadataOwnedByCluster(cluster, name, labels);
-  const ports = [{ name: 'volume', port, targetPort: 'volume', protocol: 'TCP' }];
-  const template = { metadata: { labels }, spec: serverPod(cluster, served) };
+  const ports = [{ name: 'volume', port, targetPort: 'volume', protocol: 'TCP', appProtocol: 'tcp' }];
+  const template = serverPod(cluster, served, labels);
   const spec = { replicas, serviceName: name, selector: { matchLabels: labels }, template };
   return [
     buildDesiredObject('services', metadata, { selector: labels, ports }),
@@ -58,29 +58,26 @@ export function desiredPvcServerObjects(cluster: KvorumCluster, served: BackupPv
   ];
 }
 
-function serverPod({ name, spec }: KvorumCluster, { claimName }: BackupPvcServer): Json<V1PodSpec> {
-  const { pod, image, imagePullPolicy, imagePullSecrets } = spec;
-  const key = clusterKeyMounts(name);
-  const variables = { ...key.variables, KVORUM_FOLDER: directory, KVORUM_LOG_FORMAT: 'json' };
-  return {
-    automountServiceAccountToken: false,
-    enableServiceLinks: false,
-    securityContext: podSecurityContext,
-    tolerations: pod.tolerations,
-    ...(Object.keys(pod.nodeSelector).length === 0 ? {} : { nodeSelector: pod.nodeSelector }),
-    ...(imagePullSecrets.length === 0 ? {} : { imagePullSecrets }),
-    containers: [
-      {
-        ...{ name: 'volume', image, imagePullPolicy },
-        command: ['node', 'dist/node/backup/claim-program.js'],
-        env: toEnvVars(variables),
-        ports: [{ name: 'volume', containerPort: port, protocol: 'TCP' }],
-        readinessProbe: { tcpSocket: { port: 'volume' }, periodSeconds: 5 },
-        resources: { requests: { cpu: '10m', memory: '64Mi' } },
-        securityContext: containerSecurityContext,
-        volumeMounts: [{ name: volume, mountPath: directory }, ...key.mounts],
-      },
-    ],
-    volumes: [{ name: volume, persistentVolumeClaim: { claimName } }, ...key.volumes],
+function serverPod(
+  cluster: KvorumCluster,
+  { claimName }: BackupPvcServer,
+  labels: Record<string, string>,
+): Json<V1PodTemplateSpec> {
+  const backups = {
+    volumes: [{ name: volume, persistentVolumeClaim: { claimName } }],
+    mounts: [{ name: volume, mountPath: directory }],
+    variables: { KVORUM_FOLDER: directory, KVORUM_PORT: String(port), KVORUM_LOG_FORMAT: 'json' },
   };
+  return buildPod(cluster, {
+    component: 'backups',
+    labels,
+    container: {
+      name: 'volume',
+      command: ['node', 'dist/node/backup/claim-program.js'],
+      ports: [{ name: 'volume', containerPort: port, protocol: 'TCP' }],
+      readinessProbe: { tcpSocket: { port: 'volume' }, periodSeconds: 5 },
+      resources: backupPodResources(cluster, defaultResources, cluster.spec.pod.pvcServerResources),
+    },
+    parts: [backups, clusterKeyMounts(cluster.name)],
+  });
 }

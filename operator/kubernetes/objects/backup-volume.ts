@@ -2,7 +2,7 @@
  * Converts the backup location in a KvorumCluster spec to a `TargetSpec`, and mounts the backup credentials
  * and decryption key into pods.
  */
-import type { V1EnvVar, V1SecretVolumeSource, V1Volume, V1VolumeMount } from '@kubernetes/client-node';
+import type { V1SecretVolumeSource, V1Volume, V1VolumeMount } from '@kubernetes/client-node';
 import { withEncryptionRecipients, type TargetSpec } from '../../../core/backup/target-spec.js';
 import { decryptionKeyVariable } from '../../../platform/configuration/backup-decryption-key-setting.js';
 import type { Json } from '../api/api-objects.js';
@@ -21,11 +21,6 @@ export const emptyPodMounts: PodMounts = { volumes: [], mounts: [], variables: {
 /** Returns a volume named `name` for a Secret, and its read-only mount at `mountPath`. */
 export function secretMounts(name: string, mountPath: string, secret: Json<V1SecretVolumeSource>) {
   return { volumes: [{ name, secret }], mounts: [{ name, mountPath, readOnly: true }] };
-}
-
-/** Converts environment variables to the list form that a container spec uses. */
-export function toEnvVars(variables: Record<string, string>): Json<V1EnvVar>[] {
-  return Object.entries(variables).map(([name, value]) => ({ name, value }));
 }
 
 /**

@@ -8,7 +8,7 @@ import { clusterObjectNames } from './object-names.js';
  */
 export function certificateHosts({ name, namespace, spec }: KvorumCluster): string[] {
   const { workers } = clusterObjectNames(name);
-  const endings = [namespace, `${namespace}.svc`, `${namespace}.svc.cluster.local`];
+  const endings = [namespace, `${namespace}.svc`, `${namespace}.svc.${spec.clusterDomain}`];
   return [
     ...endings.map((ending) => `${name}.${ending}`),
     name,

@@ -2,7 +2,6 @@
  * Parses a KvorumCluster and applies the defaults that its CRD does not. Invalid fields, which the installed
  * CRD may have allowed, are reported in `problems`, and such a spec is not applied.
  */
-import type { V1Affinity, V1ResourceRequirements, V1Toleration } from '@kubernetes/client-node';
 import { defaultLimits, validateLimits, type Limits } from '../../../core/limits.js';
 import { desiredReplicationFactor } from '../../../core/ring/replication-factor.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
@@ -13,7 +12,6 @@ import {
   uidOf,
   isTerminating,
   type ApiObject,
-  type Json,
   type OwnerReference,
   type Metadata,
 } from '../api/api-objects.js';
@@ -28,6 +26,7 @@ import { parseValidFields, type ParsedFields } from '../schemas/parse-fields.js'
 import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
 import { toBackupTargetSpec } from './backup-volume.js';
 import { clusterObjectNames, commonLabels } from './object-names.js';
+import { resolvePodSettings, validatePodSettings, type Resources } from './pod-settings.js';
 import { toRestoreSource } from './restore-source.js';
 import { kvorumApiVersion } from '../api/resource-paths.js';
 
@@ -85,7 +84,7 @@ export function parseKvorumCluster(
 
 function resolveSpec(parsed: ParsedFields<ClusterSpecFields>, defaultImage: string | null, name: string) {
   const { fields } = parsed;
-  const { storage, heartbeat, rebalance, pod = {} } = fields;
+  const { storage, heartbeat, rebalance } = fields;
   return {
     workers: fields.workers,
     /** Number of replicas per partition. Null selects the default: the number of workers, up to three. */
@@ -99,7 +98,8 @@ function resolveSpec(parsed: ParsedFields<ClusterSpecFields>, defaultImage: stri
       className: storage.className ?? '',
       whenScaled: storage.whenScaled ?? 'Retain',
     },
-    resources: (fields.resources ?? {}) as Json<V1ResourceRequirements>,
+    pvcAnnotations: storage.annotations ?? {},
+    resources: (fields.resources ?? {}) as Resources,
     heartbeatIntervalMs: heartbeat.intervalMs,
     heartbeatTimeoutMs: heartbeat.timeoutMs,
     replacementDelayMs: fields.replacementDelaySeconds * 1_000,
@@ -114,14 +114,9 @@ function resolveSpec(parsed: ParsedFields<ClusterSpecFields>, defaultImage: stri
     readMode: fields.readMode ?? 'lease',
     /** The backup from which a new cluster is restored; null to start empty. */
     restore: toRestoreSource(fields, name),
-    pod: {
-      annotations: pod.annotations ?? {},
-      labels: pod.labels ?? {},
-      nodeSelector: pod.nodeSelector ?? {},
-      priorityClassName: pod.priorityClassName ?? '',
-      tolerations: (pod.tolerations ?? []) as Json<V1Toleration>[],
-      affinity: (pod.affinity ?? null) as Json<V1Affinity> | null,
-    },
+    pod: resolvePodSettings(fields),
+    service: fields.service ?? {},
+    clusterDomain: fields.clusterDomain ?? 'cluster.local',
   };
 }
 
@@ -147,6 +142,8 @@ function resolveClients({ fields: { clients = {} }, isInvalid }: ParsedFields<Cl
     issuer: issuer === undefined ? null : resolveIssuer(issuer),
     /** The Secret with a CA that the administrator manages; '' to use the cluster's own CA. */
     caSecretName: clients.caSecretName ?? '',
+    /** The Secret with a serving certificate that the administrator manages; '' to have one issued. */
+    tlsSecretName: clients.tlsSecretName ?? '',
     caNamespaces: clients.caNamespaces ?? [],
     caOverlapMs: (clients.caOverlapSeconds ?? defaultCaOverlapSeconds) * 1_000,
     certificateNames: clients.extraSANs ?? [],
@@ -184,7 +181,10 @@ export function limitsOfCluster(spec: ClusterSpec, base: Limits): Limits {
 
 /** Returns the problems that involve several fields, or that the schema cannot express. */
 function validateSpec(spec: ClusterSpec): string[] {
-  const problems = validateLimits(limitsOfCluster(spec, defaultLimits));
+  const problems = [
+    ...validateLimits(limitsOfCluster(spec, defaultLimits)),
+    ...validatePodSettings(spec.pod),
+  ];
   const { workers, replicationFactor, image, storage } = spec;
   if (replicationFactor !== null && workers < replicationFactor)
     problems.push(`workers (${workers}) must be at least replicationFactor (${replicationFactor})`);

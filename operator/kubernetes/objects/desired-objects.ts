@@ -3,6 +3,8 @@ import type { V1PodDisruptionBudget, V1Service, V1StatefulSet } from '@kubernete
 import type { ApiObject, Json, Metadata } from '../api/api-objects.js';
 import { metadataOwnedByCluster, type KvorumCluster } from './cluster-spec.js';
 import { desiredPod } from './desired-pod.js';
+import { omitEmpty } from './pod-builder.js';
+import { desiredPvcAnnotations } from './pvc-annotations.js';
 import type { RestoreSource } from './restore-source.js';
 import { dataVolumeName, commonLabels, clusterObjectNames, opsPort, workerSelector } from './object-names.js';
 import type { Resource } from '../api/resource-paths.js';
@@ -33,31 +35,54 @@ function workerMetadata(cluster: KvorumCluster, name: string, labels: Record<str
   return metadataOwnedByCluster(cluster, name, { ...commonLabels(cluster.name, 'worker'), ...labels });
 }
 
-const httpPort = { name: 'http', port: 80, targetPort: 'http', protocol: 'TCP' };
-/**
- * The Service's HTTPS port. It targets the same container port as HTTP, because workers distinguish TLS from
- * plaintext by the first bytes of a connection.
- */
-const httpsPort = { name: 'https', port: 443, targetPort: 'http', protocol: 'TCP' };
-
 /** Returns the workers' headless Service and the Service for clients. */
 export function desiredServices(cluster: KvorumCluster): DesiredObject[] {
   const names = clusterObjectNames(cluster.name);
   const selector = workerSelector(cluster.name);
+  const appProtocol = clientAppProtocol(cluster);
   const headless = buildDesiredObject('services', workerMetadata(cluster, names.workers), {
     clusterIP: 'None',
     // Workers must resolve each other before any of them is ready.
     publishNotReadyAddresses: true,
     selector,
     ports: [
-      { name: 'http', port: 8_080, targetPort: 'http', protocol: 'TCP' },
-      { name: 'peer', port: 7_400, targetPort: 'peer', protocol: 'TCP' },
-      { name: 'ops', port: opsPort, targetPort: 'ops', protocol: 'TCP' },
+      { name: 'http', port: 8_080, targetPort: 'http', protocol: 'TCP', appProtocol },
+      { name: 'peer', port: 7_400, targetPort: 'peer', protocol: 'TCP', appProtocol: 'tcp' },
+      { name: 'ops', port: opsPort, targetPort: 'ops', protocol: 'TCP', appProtocol: 'http' },
     ],
   });
-  const ports = cluster.spec.tls === 'none' ? [httpPort] : [httpPort, httpsPort];
-  const spec = { type: 'ClusterIP', selector, ports };
-  return [headless, buildDesiredObject('services', workerMetadata(cluster, names.service), spec)];
+  return [headless, clientService(cluster)];
+}
+
+/**
+ * Returns the `appProtocol` of the Service ports named `http`. Workers accept TLS on the same container port,
+ * so a service mesh must not parse its traffic as HTTP unless TLS is disabled.
+ */
+function clientAppProtocol({ spec }: KvorumCluster): string {
+  return spec.tls === 'none' ? 'http' : 'tcp';
+}
+
+function clientService(cluster: KvorumCluster): DesiredObject {
+  const { service, tls } = cluster.spec;
+  const { type = 'ClusterIP', annotations = {}, labels = {}, appProtocols = {} } = service;
+  // Kubernetes rejects the fields that do not apply to the type.
+  const { nodePorts = {}, externalTrafficPolicy = '' } = type === 'ClusterIP' ? {} : service;
+  const { loadBalancerClass = '', loadBalancerSourceRanges = [] } = type === 'LoadBalancer' ? service : {};
+  // Both ports have the same target, because workers detect TLS from the first bytes of a connection.
+  const port = (name: 'http' | 'https', number: number, appProtocol: string) => ({
+    ...{ name, port: number, targetPort: 'http', protocol: 'TCP' },
+    appProtocol: appProtocols[name] ?? appProtocol,
+    ...(nodePorts[name] === undefined ? {} : { nodePort: nodePorts[name] }),
+  });
+  const http = port('http', 80, clientAppProtocol(cluster));
+  const own = workerMetadata(cluster, clusterObjectNames(cluster.name).service);
+  const metadata = { ...own, labels: { ...labels, ...own.labels }, ...omitEmpty({ annotations }) };
+  return buildDesiredObject('services', metadata, {
+    type,
+    selector: workerSelector(cluster.name),
+    ports: tls === 'none' ? [http] : [http, port('https', 443, 'https')],
+    ...omitEmpty({ externalTrafficPolicy, loadBalancerClass, loadBalancerSourceRanges }),
+  });
 }
 
 /**
@@ -91,10 +116,10 @@ export interface StatefulSetInput {
   volumeSize: string;
   volumeClass: string;
   /**
-   * The labels in the volume claim template of the existing StatefulSet, which cannot be changed. Omit them
-   * for a new StatefulSet.
+   * The metadata in the volume claim template of the existing StatefulSet, which cannot be changed. Omit it for
+   * a new StatefulSet.
    */
-  claimLabels?: Record<string, string | undefined> | undefined;
+  claimMetadata?: Metadata | undefined;
   /**
    * The backup from which a new cluster gets its initial data. Null if the cluster starts empty or has
    * already been created.
@@ -104,8 +129,11 @@ export interface StatefulSetInput {
 
 export function desiredStatefulSet(cluster: KvorumCluster, input: StatefulSetInput): DesiredObject {
   const names = clusterObjectNames(cluster.name);
-  const claimLabels = input.claimLabels ?? { ...workerSelector(cluster.name), ...veleroExcludeLabels };
-  const claimMetadata = { name: dataVolumeName, labels: claimLabels };
+  const { labels, annotations = {} } = input.claimMetadata ?? {
+    labels: { ...workerSelector(cluster.name), ...veleroExcludeLabels },
+    annotations: desiredPvcAnnotations(cluster),
+  };
+  const claimMetadata = { name: dataVolumeName, labels, ...omitEmpty({ annotations }) };
   const claimSpec = volumeClaimSpec(input.volumeSize, input.volumeClass);
   return buildDesiredObject('statefulsets', workerMetadata(cluster, names.workers, veleroExcludeLabels), {
     replicas: input.replicas,

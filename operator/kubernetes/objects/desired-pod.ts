@@ -2,34 +2,31 @@
  * Builds the pod template of the workers. Any change to the template triggers a rolling restart of all
  * workers.
  */
-import type { V1Container, V1EnvVar, V1PodSpec, V1PodTemplateSpec } from '@kubernetes/client-node';
-import { addDeprecatedEnvAliases } from '../../../platform/configuration/deprecated-settings.js';
+import type { V1Container, V1PodSpec, V1PodTemplateSpec } from '@kubernetes/client-node';
 import { workerNodeOptions } from '../../../platform/node-options.js';
 import type { Json } from '../api/api-objects.js';
 import {
   backupCredentialMounts,
   decryptionKeyMounts,
   secretMounts,
-  toEnvVars,
   type PodMounts,
 } from './backup-volume.js';
 import { clusterIdOf, type ClusterSpec, type KvorumCluster } from './cluster-spec.js';
 import {
   clientPort,
   dataVolumeName,
-  commonLabels,
   clusterObjectNames,
   opsPort,
   peerPort,
   secureDefaultsAnnotations,
   workerSelector,
 } from './object-names.js';
+import { buildPod, temporaryDirectory } from './pod-builder.js';
 import type { RestoreSource } from './restore-source.js';
 import { clusterKeyMounts } from './cluster-key-volume.js';
 import { veleroExcludeLabels } from './velero.js';
 
 const dataDir = '/data';
-const userId = 1000;
 /**
  * The termination grace period of a worker pod. It lets the worker hand over the partitions that it leads,
  * drain client requests and close its files.
@@ -41,20 +38,6 @@ const shutdownDelaySeconds = 5;
  * (`tolerationSeconds`). The Kubernetes default is 300.
  */
 const nodeLossSeconds = 30;
-/** Security context of the pods that the operator creates. It meets the restricted Pod Security Standard. */
-export const podSecurityContext = {
-  runAsNonRoot: true,
-  runAsUser: userId,
-  runAsGroup: userId,
-  fsGroup: userId,
-  fsGroupChangePolicy: 'OnRootMismatch',
-  seccompProfile: { type: 'RuntimeDefault' },
-};
-export const containerSecurityContext = {
-  allowPrivilegeEscalation: false,
-  readOnlyRootFilesystem: true,
-  capabilities: { drop: ['ALL'] },
-};
 /** Annotations for pod discovery by a Prometheus that runs without the Prometheus Operator. */
 const scrapeAnnotations = {
   'prometheus.io/scrape': 'true',
@@ -70,31 +53,23 @@ const scrapeAnnotations = {
  */
 export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null): Json<V1PodTemplateSpec> {
   const { spec, name } = cluster;
-  const { pod } = spec;
-  const key = clusterKeyMounts(name);
   const secret = (restore?.secretName ?? '') === '' ? spec.backup.secret : (restore?.secretName ?? '');
-  const backup = backupCredentialMounts(secret);
-  const identity = workerDecryptionMounts(cluster, restore);
-  const parts = [key, clientPortMounts(cluster), backup, identity];
-  const variables = { ...backup.variables, ...identity.variables };
-  const mounts = parts.flatMap((part) => part.mounts);
-  return {
-    metadata: {
-      // Without this label, Velero may back up the files in the pod's volumes regardless of the PVCs' labels.
-      labels: { ...veleroExcludeLabels, ...pod.labels, ...commonLabels(name, 'worker') },
-      annotations: { ...scrapeAnnotations, ...pod.annotations, ...secureDefaultsAnnotations },
-    },
-    spec: {
-      automountServiceAccountToken: false,
-      enableServiceLinks: false,
-      terminationGracePeriodSeconds: gracePeriodSeconds,
-      securityContext: podSecurityContext,
-      ...placement(name, spec),
-      ...(spec.imagePullSecrets.length === 0 ? {} : { imagePullSecrets: spec.imagePullSecrets }),
-      containers: [container(cluster, { mounts, variables })],
-      volumes: [{ name: 'tmp', emptyDir: {} }, ...parts.flatMap(({ volumes }) => volumes)],
-    },
-  };
+  return buildPod(cluster, {
+    component: 'worker',
+    // Without this label, Velero may back up the files in the pod's volumes regardless of the PVCs' labels.
+    defaults: { labels: veleroExcludeLabels, annotations: scrapeAnnotations },
+    annotations: secureDefaultsAnnotations,
+    spec: { terminationGracePeriodSeconds: gracePeriodSeconds, ...placement(name, spec) },
+    container: container(spec),
+    parts: [
+      { mounts: [{ name: dataVolumeName, mountPath: dataDir }], variables: workerVariables(cluster) },
+      temporaryDirectory,
+      clusterKeyMounts(name),
+      clientPortMounts(cluster),
+      backupCredentialMounts(secret),
+      workerDecryptionMounts(cluster, restore),
+    ],
+  });
 }
 
 /**
@@ -126,6 +101,8 @@ function placement(name: string, { pod }: ClusterSpec): Json<V1PodSpec> {
     whenUnsatisfiable: 'ScheduleAnyway',
     labelSelector,
   };
+  const given = pod.topologySpreadConstraints;
+  const required = { ...overNodes, whenUnsatisfiable: 'DoNotSchedule' };
   const notWithinZone = { topologyKey: 'topology.kubernetes.io/zone', labelSelector };
   const overZones = {
     podAntiAffinity: {
@@ -135,16 +112,14 @@ function placement(name: string, { pod }: ClusterSpec): Json<V1PodSpec> {
   const toleration = { operator: 'Exists', effect: 'NoExecute', tolerationSeconds: nodeLossSeconds };
   const nodeLossTaints = ['node.kubernetes.io/unreachable', 'node.kubernetes.io/not-ready'];
   return {
-    topologySpreadConstraints: [overNodes],
-    tolerations: [...nodeLossTaints.map((key) => ({ key, ...toleration })), ...pod.tolerations],
-    ...(Object.keys(pod.nodeSelector).length === 0 ? {} : { nodeSelector: pod.nodeSelector }),
-    ...(pod.priorityClassName === '' ? {} : { priorityClassName: pod.priorityClassName }),
-    affinity: { ...overZones, ...pod.affinity },
+    topologySpreadConstraints:
+      given.length === 0 ? [overNodes] : given.map((one) => ({ ...required, ...one })),
+    tolerations: nodeLossTaints.map((key) => ({ key, ...toleration })),
+    affinity: overZones,
   };
 }
 
-function container(cluster: KvorumCluster, extra: Omit<PodMounts, 'volumes'>): Json<V1Container> {
-  const { spec } = cluster;
+function container(spec: ClusterSpec): Json<V1Container> {
   const probe = (path: string, periodSeconds: number, timeoutSeconds: number, failureThreshold: number) => ({
     httpGet: { path, port: 'ops' },
     periodSeconds,
@@ -153,10 +128,8 @@ function container(cluster: KvorumCluster, extra: Omit<PodMounts, 'volumes'>): J
   });
   return {
     name: 'worker',
-    image: spec.image,
-    imagePullPolicy: spec.imagePullPolicy,
     command: ['node', ...workerNodeOptions, 'dist/node/main.js'],
-    env: environment(cluster, extra.variables),
+    env: [{ name: 'KVORUM_ID', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } }],
     ports: [
       { name: 'http', containerPort: clientPort, protocol: 'TCP' },
       { name: 'peer', containerPort: peerPort, protocol: 'TCP' },
@@ -167,20 +140,17 @@ function container(cluster: KvorumCluster, extra: Omit<PodMounts, 'volumes'>): J
     livenessProbe: probe('/livez', 5, 3, 6),
     readinessProbe: probe('/readyz', 1, 2, 2),
     resources: spec.resources,
-    securityContext: containerSecurityContext,
-    volumeMounts: [
-      { name: dataVolumeName, mountPath: dataDir },
-      { name: 'tmp', mountPath: '/tmp' },
-      ...extra.mounts,
-    ],
   };
 }
 
-/** Returns the worker's environment. `variables` are the additional ones for writing and reading backups. */
-function environment(cluster: KvorumCluster, variables: Record<string, string>): Json<V1EnvVar>[] {
+/**
+ * Returns the worker's settings. Settings that affect security or consistency are set even if they have their
+ * default value, so that `spec.extraEnvFrom` cannot change them.
+ */
+function workerVariables(cluster: KvorumCluster): Record<string, string> {
   const { heartbeatIntervalMs, heartbeatTimeoutMs, maxConcurrentTransfers, maxTransferRate } = cluster.spec;
   const { readMode, allowedHosts, allowedOrigins } = cluster.spec;
-  const values: Record<string, string> = {
+  return {
     ...(cluster.deploymentId === '' ? {} : { KVORUM_DEPLOYMENT_ID: cluster.deploymentId }),
     KVORUM_CLUSTER_ID: clusterIdOf(cluster),
     KVORUM_DATA_DIR: dataDir,
@@ -188,7 +158,6 @@ function environment(cluster: KvorumCluster, variables: Record<string, string>):
     KVORUM_PORT: String(clientPort),
     KVORUM_PEER_PORT: String(peerPort),
     KVORUM_OPS_PORT: String(opsPort),
-    ...clusterKeyMounts(cluster.name).variables,
     // The access policy, including the authentication mode, is delivered at runtime and needs no restart.
     KVORUM_WAIT_FOR_ACCESS_POLICY: 'true',
     KVORUM_SHUTDOWN_DELAY: `${shutdownDelaySeconds}s`,
@@ -197,16 +166,10 @@ function environment(cluster: KvorumCluster, variables: Record<string, string>):
     KVORUM_HEARTBEAT_TIMEOUT: `${heartbeatTimeoutMs}ms`,
     KVORUM_MAX_CONCURRENT_TRANSFERS: String(maxConcurrentTransfers),
     KVORUM_MAX_TRANSFER_RATE: String(maxTransferRate),
-    ...(readMode === 'lease' ? {} : { KVORUM_READ_MODE: readMode }),
+    KVORUM_READ_MODE: readMode,
     ...(allowedHosts.length === 0 ? {} : { KVORUM_ALLOWED_HOSTS: allowedHosts.join() }),
     ...(allowedOrigins.length === 0 ? {} : { KVORUM_ALLOWED_ORIGINS: allowedOrigins.join() }),
-    ...variables,
-    ...clientPortMounts(cluster).variables,
   };
-  return [
-    { name: 'KVORUM_ID', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
-    ...toEnvVars(addDeprecatedEnvAliases(values)),
-  ];
 }
 
 /** Returns the serving certificate's mount, and the variables that configure the client port. */
@@ -221,7 +184,7 @@ function clientPortMounts(cluster: KvorumCluster): PodMounts {
       KVORUM_TLS: 'none',
       KVORUM_TLS_CERT: `${directory}/tls.crt`,
       KVORUM_TLS_KEY: `${directory}/tls.key`,
-      ...(cluster.spec.allowUnauthenticatedLoopback ? { KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK: 'true' } : {}),
+      KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK: String(cluster.spec.allowUnauthenticatedLoopback),
     },
   };
 }

@@ -17,6 +17,7 @@ import {
   splitCertificates,
   type CertificateWithKey,
 } from '../../../platform/tls/built-in-ca.js';
+import { keyPairProblem, type ProvidedCertificate } from '../objects/provided-certificate.js';
 
 /** The contents of the Secret with the serving certificate. Missing fields are ''. */
 export interface ServingState extends CertificateWithKey {
@@ -61,6 +62,28 @@ export function planCaRotation(input: CaRotationInput): CaRotationStep | null {
   if (!hasOverlapped) return null;
   if (!isCurrent) return { type: 'switch', bundle };
   return previous.length === 0 ? null : { type: 'remove', bundle: current };
+}
+
+/**
+ * Returns the next change towards a certificate that the administrator provides, or null if none is due. If its
+ * CA is new, the steps are those of a rotation.
+ */
+export function planProvidedCertificate(
+  provided: ProvidedCertificate,
+  { serving, overlapMs, now }: Pick<CaRotationInput, 'serving' | 'overlapMs' | 'now'>,
+): CaRotationStep | null {
+  const [wanted, trusted] = [splitCertificates(provided.bundle), splitCertificates(serving.bundle)];
+  const previous = trusted.filter((certificate) => !wanted.includes(certificate));
+  const bundle = [...wanted, ...previous].join('');
+  const isCurrent = serving.cert === provided.cert && serving.key === provided.key;
+  const hasNewCa = wanted.some((certificate) => !trusted.includes(certificate));
+  const isSameCa = !hasNewCa && previous.length === 0;
+  const cannotOverlap = wanted.length === 0 || trusted.length === 0 || keyPairProblem(serving, now) !== '';
+  if (!isCurrent && (isSameCa || cannotOverlap)) return { type: 'renew', bundle };
+  if (hasNewCa) return { type: 'add', bundle };
+  if (serving.publishedAt === null || now - serving.publishedAt < overlapMs) return null;
+  if (!isCurrent) return { type: 'switch', bundle };
+  return previous.length === 0 || wanted.length === 0 ? null : { type: 'remove', bundle: wanted.join('') };
 }
 
 /** Whether the bundle contains a previous CA, so that further steps will follow. */

@@ -24,11 +24,12 @@ import { planBackupPvcServers, planStuckServerPods } from './plan-backup-pvcs.js
 import { planInspections, type Inspection } from './plan-inspections.js';
 import { isClaimTemplateOutdated, planUnusedPvcs, type UnusedPvc } from './plan-unused-pvcs.js';
 import { unappliedObjects } from './status-causes.js';
+import { planPvcMetadata, type PvcMetadataPatch } from './plan-pvc-metadata.js';
 import { planRollout, type RolloutPlan } from './plan-rollout.js';
 import { planScale, type ScalePlan } from './plan-scale.js';
 import { planLostVolumes, type LostVolume } from './plan-lost-volumes.js';
 import { planNotReadyPods, type PodNotReadyUpdate } from './plan-pod-readiness.js';
-import { planVolumeExpansion, unlabeledPvcs, type VolumeExpansion } from './plan-volume-expansion.js';
+import { planVolumeExpansion, type VolumeExpansion } from './plan-volume-expansion.js';
 import { listExpectedWorkers, type DesiredWorkerState } from '../objects/worker-discovery.js';
 import { mountsRestoreSecrets, type RestoreSource } from '../objects/restore-source.js';
 
@@ -37,8 +38,7 @@ export interface ClusterPlan {
   scale: ScalePlan;
   rollout: RolloutPlan;
   expansions: VolumeExpansion[];
-  /** Names of the PVCs that lack the Velero exclusion label. */
-  claimsToLabel: string[];
+  pvcMetadata: PvcMetadataPatch[];
   lostVolumes: LostVolume[];
   unusedPvcs: UnusedPvc[];
   stuckServerPods: { name: string; uid: string }[];
@@ -87,7 +87,7 @@ export function planCluster(observation: ObservedState): ClusterPlan {
     scale,
     rollout,
     expansions: frozen ? [] : planVolumeExpansion(observation),
-    claimsToLabel: frozen ? [] : unlabeledPvcs(observation),
+    pvcMetadata: frozen ? [] : planPvcMetadata(observation),
     lostVolumes: frozen || isSetReplaced ? [] : planLostVolumes(observation, view),
     unusedPvcs: frozen || isSetReplaced ? [] : planUnusedPvcs(observation, view),
     stuckServerPods: frozen ? [] : planStuckServerPods(observation),
@@ -145,7 +145,7 @@ function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredO
     replicas: scale.replicas,
     volumeSize: template?.spec?.resources?.requests?.storage ?? size,
     volumeClass: statefulSet === null ? className : (template?.spec?.storageClassName ?? ''),
-    claimLabels: template?.metadata?.labels,
+    claimMetadata: template?.metadata,
     restore: planRestoreSourceAccess(observation),
   });
 }

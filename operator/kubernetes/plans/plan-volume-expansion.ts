@@ -3,7 +3,6 @@ import { isTerminating, nameOf, type VolumeClaim } from '../api/api-objects.js';
 import { parseQuantity } from '../objects/cluster-spec.js';
 import { clusterObjectNames, parsePvcOrdinal } from '../objects/object-names.js';
 import type { ObservedState } from '../objects/observed-state.js';
-import { hasVeleroExcludeLabel } from '../objects/velero.js';
 
 /** The expansion of one PVC. The sizes are Kubernetes quantities. */
 export interface VolumeExpansion {
@@ -23,11 +22,6 @@ export function planVolumeExpansion(observation: ObservedState): VolumeExpansion
     const isCorrection = now > wanted && capacityOf(claim) < wanted;
     return now < wanted || isCorrection ? [{ claim: nameOf(claim), from, to }] : [];
   });
-}
-
-/** Returns the names of the PVCs that lack the Velero exclusion label. */
-export function unlabeledPvcs({ claims }: ObservedState): string[] {
-  return claims.filter((claim) => !hasVeleroExcludeLabel(claim)).map(nameOf);
 }
 
 /** Returns a message for each volume that is still smaller than the spec requests. */

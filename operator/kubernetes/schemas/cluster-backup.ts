@@ -1,5 +1,6 @@
 /** Schemas of `spec.backup` and `spec.restore` of a KvorumCluster. */
 import { z } from 'zod';
+import { podPlacementSchema, resourcesSchema } from './cluster-pod.js';
 import { celRules, decryptionKeySchema, objectNameSchema, timestampFieldSchema } from './fields.js';
 
 const persistentVolumeClaim = z.object({
@@ -91,6 +92,17 @@ export const clusterBackupSchema = z
       })
       .describe('Backup encryption. Without it, read access to the target reveals all keys and values.'),
     logArchive,
+    resources: resourcesSchema.describe(
+      'Resources of the pods that serve backup PVCs. Defaults to requests of 10m and 64Mi, a memory limit of ' +
+        '256Mi, and otherwise the resources of a worker.',
+    ),
+    testRestoreResources: resourcesSchema.describe(
+      'Resources of the test restore Job. Defaults to those of a worker, with a memory limit of at least 1Gi.',
+    ),
+    pod: podPlacementSchema.describe(
+      'Metadata and scheduling of the backup pods, which serve backup PVCs and run test restores. Each ' +
+        'field replaces the same field of spec.pod.',
+    ),
   })
   .partial()
   .describe('Backup settings. A KvorumBackup fails unless a target is set.');

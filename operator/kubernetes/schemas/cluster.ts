@@ -6,6 +6,7 @@ import { auditLevels, authModes } from '../../../platform/access/auth-mode.js';
 import { tlsModes } from '../../../platform/configuration/tls-settings.js';
 import { maxWorkerCount } from '../objects/object-names.js';
 import { clusterBackupSchema, clusterRestoreSchema } from './cluster-backup.js';
+import { customizationFields, intOrString, resourcesSchema, stringMap } from './cluster-pod.js';
 import {
   celRules,
   conditions,
@@ -20,12 +21,7 @@ export const partitionCounts = Array.from({ length: 13 }, (_, exponent) => 2 ** 
 /** Kubernetes takes up to about 90 seconds to update a mounted ConfigMap or Secret. */
 export const defaultCaOverlapSeconds = 300;
 
-const intOrString = (pattern: RegExp) => z.union([z.int(), z.string().regex(pattern)]);
-const stringMap = z.record(z.string(), z.string()).meta({ maxProperties: 64 });
 const stringList = (pattern: RegExp) => z.array(z.string().max(253).regex(pattern)).max(32);
-const quantities = z
-  .record(z.string(), intOrString(/^[0-9]+(\.[0-9]+)?([eE][0-9]+|[numkMGTPE]|[KMGTPE]i)?$/))
-  .meta({ maxProperties: 16 });
 
 const storage = z.object({
   size: intOrString(/^[0-9]+(\.[0-9]+)?([kMGTPE]|[KMGTPE]i)?$/)
@@ -43,6 +39,7 @@ const storage = z.object({
     .describe(
       'StorageClass of new volumes. Defaults to the default class. Existing volumes keep their class.',
     ),
+  annotations: stringMap.optional().describe('Annotations to add to new and existing PVCs.'),
   whenScaled: z
     .enum(['Retain', 'Delete'])
     .optional()
@@ -139,6 +136,12 @@ const clients = z
         'Time between the steps of a CA rotation, in which clients must load the new CA certificate. ' +
           `Defaults to ${defaultCaOverlapSeconds}.`,
       ),
+    tlsSecretName: objectNameSchema
+      .min(1)
+      .describe(
+        'Name of an existing Secret with the serving certificate: tls.crt, tls.key and, for a private CA, ' +
+          'ca.crt. Updates take effect without a restart.',
+      ),
     extraSANs: stringList(/^(\*\.)?[A-Za-z0-9_.:-]+$/).describe(
       'DNS names and IP addresses to add to the serving certificate, in addition to those of the Service.',
     ),
@@ -149,18 +152,13 @@ const clients = z
           'need neither a token nor TLS. Set it to false if a service mesh forwards traffic to that address.',
       ),
   })
-  .partial();
-
-const pod = z
-  .object({
-    annotations: stringMap.describe('Annotations to add to the worker pods.'),
-    labels: stringMap.describe('Labels to add to the worker pods.'),
-    nodeSelector: stringMap.describe('Labels that a node must have to run a worker pod.'),
-    priorityClassName: objectNameSchema.describe('PriorityClass of the worker pods.'),
-    tolerations: z.array(z.looseObject({})).max(64).describe('Tolerations to add to the worker pods.'),
-    affinity: z.looseObject({}).describe('Affinity rules. podAntiAffinity replaces the default zone spread.'),
-  })
-  .partial();
+  .partial()
+  .meta(
+    celRules([
+      "!has(self.tlsSecretName) || !(has(self.issuerRef) || has(self.caSecretName) && self.caSecretName != '')",
+      'tlsSecretName cannot be combined with issuerRef or caSecretName',
+    ]),
+  );
 
 const replicasOf = (spec: string) =>
   `(has(${spec}.replicationFactor) ? ${spec}.replicationFactor : ${spec}.workers)`;
@@ -169,6 +167,11 @@ const specRules = celRules(
   [
     '!has(self.replicationFactor) || self.workers >= self.replicationFactor',
     'workers must be at least replicationFactor, because each replica of a partition needs its own worker',
+  ],
+  [
+    '!has(self.extraVolumeMounts) || self.extraVolumeMounts.all(mount, has(self.extraVolumes) && ' +
+      'self.extraVolumes.exists(volume, volume.name == mount.name))',
+    'each name in extraVolumeMounts must be the name of a volume in extraVolumes',
   ],
   [
     'self.partitions == oldSelf.partitions',
@@ -235,14 +238,7 @@ export const clusterSpec = z
     storage: storage
       .prefault({})
       .describe('The persistent volume of each worker. Volumes are retained when the cluster is deleted.'),
-    resources: z
-      .object({
-        requests: quantities.describe('Resources reserved for each worker, such as cpu and memory.'),
-        limits: quantities.describe('Maximum resources that each worker may use.'),
-      })
-      .partial()
-      .optional()
-      .describe('Resource requests and limits of the worker containers.'),
+    resources: resourcesSchema.optional().describe('Resource requests and limits of each worker.'),
     heartbeat: heartbeat.prefault({}).describe('Failure detection.'),
     replacementDelaySeconds: z
       .int32()
@@ -283,7 +279,7 @@ export const clusterSpec = z
       ),
     backup: clusterBackupSchema.optional(),
     restore: clusterRestoreSchema.optional(),
-    pod: pod.optional().describe('Additional metadata and scheduling constraints for the worker pods.'),
+    ...customizationFields,
   })
   .meta({ description: 'The desired state of the cluster.', ...specRules });
 

@@ -25,6 +25,8 @@ import { connectApplication, tokenExpiry } from './connect-application.js';
 import { documentedManifests } from './documented-manifests.js';
 import { noClusterKey } from './no-cluster-key.js';
 import { helmTest, install, pastedCommands, reinstall } from './installation.js';
+import { helmTemplate, namespaceAdministrator, subchart } from './installation-methods.js';
+import { restrictedPlatform } from './restricted-platform.js';
 import { networkPartition, permanentNodeLoss, powerLoss, powerLossWithOperator } from './node-loss.js';
 import { crdDowngrade } from './crd-downgrade.js';
 import { operationsGuides } from './operations-guides.js';
@@ -84,6 +86,10 @@ export const scenarios: Scenario[] = [
   { name: 'connect-application', needs: [], run: connectApplication },
   { name: 'token-expiry', needs: [], run: tokenExpiry },
   { name: 'documented-manifests', needs: [], run: documentedManifests },
+  { name: 'restricted-platform', needs: [], run: restrictedPlatform },
+  { name: 'subchart', needs: [], run: subchart },
+  { name: 'helm-template', needs: [], run: helmTemplate },
+  { name: 'namespace-admin', needs: [], run: namespaceAdministrator },
   { name: 'operations-guides', needs: [], run: operationsGuides },
   { name: 'no-cluster-key', needs: [], run: noClusterKey },
   { name: 'crd-downgrade', needs: [], run: crdDowngrade },

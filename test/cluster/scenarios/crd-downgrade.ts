@@ -22,11 +22,14 @@ export function separateTrial({ kubernetes, installation, log }: Trial, suffix: 
   );
 }
 
-export async function uninstall({ kubernetes }: Trial): Promise<void> {
+export async function uninstall({ kubernetes }: Trial, { wait = true } = {}): Promise<void> {
   const { namespace, release } = kubernetes;
-  const shared = `${namespace}-${release}-operator`;
-  await kubernetes.kubectl(['delete', 'clusterrole,clusterrolebinding', shared, '--ignore-not-found']);
-  await kubernetes.kubectl(['delete', 'namespace', namespace, '--ignore-not-found'], { timeoutMs });
+  const current = ['operator', 'view', 'admin'].map((role) => `kvorum:${namespace}:${release}:${role}`);
+  const shared = [...current, `${namespace}-${release}-operator`];
+  await kubernetes.kubectl(['delete', 'clusterrole,clusterrolebinding', ...shared, '--ignore-not-found']);
+  await kubernetes.kubectl(['delete', 'namespace', namespace, '--ignore-not-found', `--wait=${wait}`], {
+    timeoutMs,
+  });
 }
 
 export function crdDowngrade(trial: Trial): Promise<void> {

@@ -51,7 +51,7 @@ const backups = {
   ...{ scheduler: null, log: { restorable: null }, target: parseTarget('/backups'), recipients: [] },
 } as unknown as BackupRoutesOptions;
 
-function controllerWith(options: { backups?: BackupRoutesOptions }): Server {
+function controllerWith(options: { backups?: BackupRoutesOptions; isLoopbackOnly?: boolean }): Server {
   const source = {
     ...{ status: () => ({ workers: [] }), ring: () => buildRing(7, 3, 'a'), safety: () => [] },
     ...{ dataBrowser: () => 'http://localhost/ui/', pidOf: () => null, notReady: () => null },
@@ -68,7 +68,7 @@ function controllerWith(options: { backups?: BackupRoutesOptions }): Server {
 }
 
 const local = { mode: 'local', server: controllerWith({ backups }), port: 0 };
-const kubernetes = { mode: 'Kubernetes', server: controllerWith({}), port: 0 };
+const kubernetes = { mode: 'Kubernetes', server: controllerWith({ isLoopbackOnly: true }), port: 0 };
 
 beforeAll(async () => {
   await Promise.all([secured.api.start(), open.start()]);
@@ -103,6 +103,17 @@ describe.each([
       }
     expect(backupsStarted).toBe(before);
   });
+});
+
+it('on Kubernetes, the controller serves only probes and metrics to other hosts', async () => {
+  const server = controllerWith({ isLoopbackOnly: true });
+  // The test host may have no other address than the loopback address.
+  server.on('connection', (socket) => Object.defineProperty(socket, 'localAddress', { value: '10.0.0.7' }));
+  const port = await listenOnAddress(server, '127.0.0.1', 0);
+  const served: string[] = [];
+  for (const view of views) if ((await send(port, view, null)).status !== 403) served.push(view.target);
+  server.close().closeAllConnections();
+  expect(served).toEqual(['/livez', '/readyz', '/startupz', '/metrics']);
 });
 
 describe.each(['the configured target', 'a directory'])('a backup to %s', (destination) => {

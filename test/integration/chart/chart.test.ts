@@ -75,11 +75,13 @@ function changed(at: string, value: unknown): unknown {
 
 /** The Roles for the operator, for backups and for restores. */
 const roleKinds = ['Role', 'Role', 'Role'];
+/** The ClusterRole of the operator, and those that extend `view` and `admin`. */
+const clusterRoleKinds = ['ClusterRole', 'ClusterRole', 'ClusterRole'];
 const always = ['Deployment', 'KvorumAccess', 'KvorumCluster', 'Pod', 'Service'];
 const kindsWith: Record<string, string[]> = {
   'everything-values.yaml': [
     ...[
-      'ClusterRole',
+      ...clusterRoleKinds,
       'ClusterRoleBinding',
       'ConfigMap',
       'Deployment',
@@ -88,7 +90,7 @@ const kindsWith: Record<string, string[]> = {
       'KvorumAccess',
       'KvorumAccess',
       'KvorumCluster',
-      'NetworkPolicy',
+      ...['NetworkPolicy', 'NetworkPolicy', 'NetworkPolicy'],
       'Pod',
     ],
     ...[
@@ -102,7 +104,7 @@ const kindsWith: Record<string, string[]> = {
     ],
   ],
   'minimal-values.yaml': [
-    'ClusterRole',
+    ...clusterRoleKinds,
     'ClusterRoleBinding',
     ...always,
     ...roleKinds,
@@ -143,7 +145,8 @@ describe('the schema of the Helm values', () => {
     ['image.repository', ''],
     ['image.tag', 'a b'],
     ['operator.replicas', 0],
-    ['operator.logLevel', 'loud'],
+    ['operator.logLevel', 'trace'],
+    ['image.digest', 'sha256:short'],
     ['metrics.serviceMonitor.interval', '15'],
     ['networkPolicy.enabled', 'yes'],
     ['clusters', {}],
@@ -213,8 +216,10 @@ describeWith('helm')('the rendered chart', () => {
 
   it('the Helm chart renders the expected object names and labels', () => {
     expect(kindsAndNames(objects)).toEqual([
-      'ClusterRole shop-kv-operator',
-      'ClusterRoleBinding shop-kv-operator',
+      'ClusterRole kvorum:shop:kv:admin',
+      'ClusterRole kvorum:shop:kv:operator',
+      'ClusterRole kvorum:shop:kv:view',
+      'ClusterRoleBinding kvorum:shop:kv:operator',
       'Deployment kv-operator',
       'KvorumAccess kv-own-namespace',
       'KvorumCluster kv',
@@ -323,7 +328,7 @@ describeWith('helm')('the rendered chart', () => {
 
   it('the Helm chart grants the operator minimal RBAC permissions, with no wildcards and no access to unrelated Secrets', () => {
     const roles = objects.filter(
-      ({ kind, metadata }) => /^(Cluster)?Role$/.test(kind) && metadata.name.endsWith('-operator'),
+      ({ kind, metadata }) => /^(Cluster)?Role$/.test(kind) && metadata.name.endsWith('operator'),
     );
     expect(roles).toHaveLength(2);
     for (const { kind, rules = [] } of roles) {

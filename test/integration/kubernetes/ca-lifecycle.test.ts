@@ -3,7 +3,12 @@ import { X509Certificate } from 'node:crypto';
 import { describe, expect, it, jest } from '@jest/globals';
 import type { ConfigMap, Secret } from '../../../operator/kubernetes/api/api-objects.js';
 import { caCopyAnnotation } from '../../../platform/kubernetes-conventions.js';
-import { createCa, splitCertificates, type CertificateWithKey } from '../../../platform/tls/built-in-ca.js';
+import {
+  createCa,
+  issueCertificate,
+  splitCertificates,
+  type CertificateWithKey,
+} from '../../../platform/tls/built-in-ca.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
 import type { TransportFaults } from '../../support/fake-api/memory-transport.js';
 import { ModelCluster } from './model-cluster.js';
@@ -184,4 +189,50 @@ describe('copies of the CA ConfigMap', () => {
     await expectRotation(cluster);
     expect(eventReasons(cluster).filter((reason) => reason === 'CACopyFailed')).toHaveLength(1);
   });
+});
+
+describe('a serving certificate that the administrator provides', () => {
+  /** Creates or replaces the Secret `name` with a new certificate from `ca`, and returns the certificate. */
+  function provide(cluster: ModelCluster, name: string, ca: CertificateWithKey, wrongKey?: string): string {
+    const { cert, key } = issueCertificate(ca, ['kv.example'], cluster.api.wall());
+    const data = { 'tls.crt': btoa(cert), 'tls.key': btoa(wrongKey ?? key), 'ca.crt': btoa(ca.cert) };
+    if (certificateIn(cluster, name) !== '') remove(cluster, pathOf(`secrets/${name}`));
+    create(cluster, pathOf('secrets'), { kind: 'Secret', metadata: { name }, data });
+    return cert;
+  }
+
+  it('replaces the built-in CA with an overlap, and is renewed unless the new version is invalid', async () => {
+    const cluster = await started();
+    await reached(cluster, () => bundle(cluster, 'shop').length === 1);
+    const ca = createCa('Company', cluster.api.wall());
+    const first = provide(cluster, 'company', ca);
+    const clients = { caOverlapSeconds: overlapMs / 1_000, caNamespaces: ['shop'], tlsSecretName: 'company' };
+    cluster.patchSpec({ clients });
+    await expectRotation(cluster);
+    expect(certificateIn(cluster, 'kv-tls')).toBe(first);
+
+    provide(cluster, 'company', ca, ca.key);
+    await reached(cluster, () => JSON.stringify(cluster.status).includes('does not match tls.crt'));
+    expect(certificateIn(cluster, 'kv-tls')).toBe(first);
+    const renewed = provide(cluster, 'company', ca);
+    await reached(cluster, () => certificateIn(cluster, 'kv-tls') === renewed);
+    expect(bundle(cluster)).toEqual(splitCertificates(ca.cert));
+  });
+
+  it.each(['company', 'kv-tls'])(
+    'is served from the start, and its Secret %s gets no owner',
+    async (name) => {
+      const cluster = new ModelCluster();
+      const ca = createCa('Company', cluster.api.wall());
+      const cert = provide(cluster, name, ca);
+      cluster.createCluster({ workers: 1, partitions: 1, clients: { tlsSecretName: name } });
+      cluster.startOperator();
+      await reached(cluster, () => bundle(cluster).length === 1);
+      expect([certificateIn(cluster, 'kv-tls'), ...bundle(cluster)]).toEqual([
+        cert,
+        ...splitCertificates(ca.cert),
+      ]);
+      expect(read(cluster, pathOf(`secrets/${name}`))?.metadata.ownerReferences).toBeUndefined();
+    },
+  );
 });

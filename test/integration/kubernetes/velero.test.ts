@@ -36,7 +36,7 @@ it('the operator labels the ring ConfigMap and the PVCs so that Velero skips the
   });
   await reached(() => powerless.operator.isActive);
   await cluster.time.run(200_000);
-  expect(cluster.log.filter((line) => line.includes('cannot exclude the PVC'))).toHaveLength(1);
+  expect(cluster.log.filter((line) => line.includes('cannot update the metadata of a PVC'))).toHaveLength(1);
   expect(cluster.status).toMatchObject({ phase: 'Running' });
   expect(cluster.condition('Degraded')).toBe('False');
 

@@ -39,6 +39,7 @@ function exampleErrors(page: string): string[][] {
 
 describe.each([
   'authentication',
+  'customize-pods',
   'install-on-kubernetes',
   'production-checklist',
   'scaling',

@@ -10,6 +10,7 @@ const introduction = `<!-- Generated from charts/kvorum/values.yaml by \`npm run
 
 These are the values of the chart in [charts/kvorum](../../charts/kvorum). See [Install on Kubernetes](../how-to/install-on-kubernetes.md).
 A value of \`null\` selects the default that its description states, and unknown values are rejected.
+\`global.imageRegistry\` replaces the registry of the image, and \`global.imagePullSecrets\` adds pull Secrets.
 
 The fields of \`cluster.backup\`, \`cluster.restore\` and \`cluster.access\` are described in [Custom resources](custom-resources.md).
 The [deprecated field names](custom-resources.md#deprecated-fields) are also accepted under \`cluster\`, as is \`cluster.clients.ownNamespace\` for \`grantNamespaceAccess\`.`;
@@ -44,12 +45,14 @@ export function helmValuesPage(root) {
     code(JSON.stringify(names.reduce((parent, name) => parent[name], defaults))),
     prose(comment),
   ];
-  const sections = keys
-    .filter(({ names }) => names.length === 1)
+  const head = ['Value', 'Type', 'Default', 'Description'];
+  const topLevel = keys.filter(({ names }) => names.length === 1);
+  const general = table(head, topLevel.filter((key) => under(key).length === 0).map(row));
+  const sections = topLevel
+    .filter((section) => under(section).length > 0)
     .flatMap((section) => {
       const rows = under(section).filter((key) => under(key).length === 0);
-      const head = ['Value', 'Type', 'Default', 'Description'];
       return [`## ${section.names[0]}`, prose(section.comment), table(head, rows.map(row))];
     });
-  return `${[introduction, ...sections].filter(Boolean).join('\n\n')}\n`;
+  return `${[introduction, general, ...sections].filter(Boolean).join('\n\n')}\n`;
 }

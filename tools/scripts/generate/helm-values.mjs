@@ -1,9 +1,17 @@
 // Generates the chart's values.schema.json, and the table by which its templates convert renamed values.
 // values.yaml documents the values.
+import { readFileSync } from 'node:fs';
+import { parse } from 'yaml';
 import { z } from 'zod';
+import { scheduleSpec } from '../../../dist/operator/kubernetes/schemas/backup.js';
+import {
+  containerSecurityContextSchema,
+  podSecurityContextSchema,
+} from '../../../dist/operator/kubernetes/schemas/cluster-pod.js';
 import { clusterSpec, partitionCounts } from '../../../dist/operator/kubernetes/schemas/cluster.js';
 import { renamedFields } from '../../../dist/operator/kubernetes/schemas/renamed-fields.js';
 import { accessFields } from '../../../dist/platform/access/access-schema.js';
+import { logLevels } from '../../../dist/platform/logger.js';
 import { mapSchema, toJsonSchema, withDeprecatedFields } from './json-schema.mjs';
 
 const renames = [
@@ -30,6 +38,8 @@ const enabled = z.boolean();
 const quantityPattern = /^[0-9]+(\.[0-9]+)?([eE][0-9]+|[numkMGTPE]|[KMGTPE]i)?$/;
 const quantities = z.record(z.string(), z.union([z.number(), z.string().regex(quantityPattern)]));
 const resources = section({}, { requests: quantities, limits: quantities, claims: objects });
+const size = z.string().regex(/^[0-9]+(\.[0-9]+)?([kMGTPE]|[KMGTPE]i)$/);
+const digest = 'sha(256:[0-9a-f]{64}|512:[0-9a-f]{128})';
 
 const image = section(
   {
@@ -37,7 +47,8 @@ const image = section(
     pullPolicy: clusterSpec.shape.imagePullPolicy,
   },
   {
-    tag: z.string().regex(/^([A-Za-z0-9_][A-Za-z0-9_.-]{0,127})?$/),
+    tag: z.string().regex(new RegExp(`^([A-Za-z0-9_][A-Za-z0-9_.-]{0,127}(@${digest})?)?$`)),
+    digest: z.string().regex(new RegExp(`^(${digest})?$`)),
     pullSecrets: z.array(z.object({ name: optionalName })),
   },
 );
@@ -51,20 +62,33 @@ const cluster = clusterSpec.omit({ image: true, imagePullPolicy: true, imagePull
   partitions: z.literal(partitionCounts),
   // A size without a unit is almost certainly a mistake.
   storage: section(
-    { size: z.string().regex(/^[0-9]+(\.[0-9]+)?([kMGTPE]|[KMGTPE]i)$/) },
-    { whenScaled: z.enum(['Retain', 'Delete']), className: optionalName },
+    { size },
+    { whenScaled: z.enum(['Retain', 'Delete']), className: optionalName, annotations: stringMap },
   ),
   resources: resources.optional(),
   // Helm stores large integers in floating-point notation.
   rebalance: rebalance.extend({ maxBytesPerSecond: z.number().multipleOf(1).min(minRate).max(maxRate) }),
   clients: clients
-    .extend({ issuerRef: clients.shape.issuerRef.unwrap().partial(), grantNamespaceAccess: z.boolean() })
+    .extend({
+      issuerRef: clients.shape.issuerRef.unwrap().partial(),
+      tlsSecretName: optionalName,
+      grantNamespaceAccess: z.boolean(),
+    })
     .partial()
     .optional(),
   access: z
     .record(z.string().regex(/^[a-z0-9]([-.a-z0-9]{0,198}[a-z0-9])?$/), z.object(accessFields))
     .optional(),
-  pod: pod.extend({ priorityClassName: optionalName.optional() }).optional(),
+  backup: clusterSpec.shape.backup
+    .unwrap()
+    .extend({
+      ...scheduleSpec.omit({ cluster: true }).shape,
+      volume: section({}, { create: z.boolean(), size, className: optionalName, annotations: stringMap }),
+    })
+    .partial()
+    .optional(),
+  serviceAccount: section({}, { create: z.boolean(), annotations: stringMap }).optional(),
+  pod: pod.extend({ priorityClassName: optionalName, serviceAccountName: optionalName }).partial().optional(),
   // Removed. The template accepts only false, which --reuse-values passes on from release 0.2.0.
   plainStreams: z.boolean().optional(),
 });
@@ -73,7 +97,7 @@ const operator = section(
   {
     replicas: z.int().min(1).max(5),
     nodeLossTolerationSeconds: z.int().min(0).max(3_600),
-    logLevel: z.enum(['trace', 'debug', 'info', 'warn', 'error']),
+    logLevel: z.enum(logLevels),
   },
   {
     resources,
@@ -84,6 +108,12 @@ const operator = section(
     affinity: z.looseObject({}),
     priorityClassName: optionalName,
     extraEnv: z.array(z.looseObject({ name: z.string().min(1) })),
+    extraEnvFrom: objects,
+    extraVolumes: objects,
+    extraVolumeMounts: objects,
+    topologySpreadConstraints: pod.shape.topologySpreadConstraints,
+    podSecurityContext: podSecurityContextSchema,
+    containerSecurityContext: containerSecurityContextSchema,
     podDisruptionBudget: section({ enabled }),
   },
 );
@@ -109,17 +139,28 @@ const values = section(
     cluster,
     operator,
     serviceAccount: section({ create: z.boolean() }, { name: optionalName, annotations: stringMap }),
-    rbac: section({ create: z.boolean(), clusterWide: z.boolean() }),
-    networkPolicy: section({ enabled }, { clients: objects }),
+    rbac: section(
+      { create: z.boolean(), clusterWide: z.boolean() },
+      { aggregate: enabled, podStatus: enabled },
+    ),
+    networkPolicy: section({ enabled }, { clients: objects, monitoring: objects }),
     metrics,
   },
-  // Helm passes `global` to every subchart.
-  { global: z.looseObject({}), crds: section({}, { manage: z.boolean() }) },
+  {
+    fullnameOverride: optionalName,
+    nameOverride: optionalName,
+    enabled,
+    // Helm passes `global` to every subchart.
+    global: z.looseObject({}),
+    crds: section({}, { manage: z.boolean() }),
+    tests: section({}, { resources, podAnnotations: stringMap }),
+  },
 );
 
 /** Converts one subschema of a CRD for Helm, which neither applies defaults nor evaluates CEL rules. */
 function forHelm(node) {
-  for (const keyword of ['description', 'format', 'x-kubernetes-validations']) delete node[keyword];
+  for (const keyword of Object.keys(node))
+    if (/^(description|format|x-kubernetes-.*)$/.test(keyword)) delete node[keyword];
   if (!node.properties) return node;
   const names = Object.keys(node.properties);
   const required = names.filter(
@@ -127,6 +168,13 @@ function forHelm(node) {
   );
   for (const name of names) delete node.properties[name].default;
   return { additionalProperties: false, ...node, ...(required.length > 0 && { required }) };
+}
+
+/** Returns the paths of the values that are null in `defaults`. */
+function nullPaths(defaults, parents = []) {
+  if (defaults === null) return [parents.join('.')];
+  if (typeof defaults !== 'object') return [];
+  return Object.entries(defaults).flatMap(([name, value]) => nullPaths(value, [...parents, name]));
 }
 
 /** Allows null for the value at `path`, which values.yaml uses for unset values. */
@@ -147,8 +195,11 @@ export function helmValuesFiles() {
     const name = parent.pop();
     return { parent, name, previous, values: spellings, previousDefault: previousDefaults[previous] };
   });
-  for (const path of ['cluster.replicationFactor', 'cluster.clients.audit', 'cluster.clients.tls'])
-    allowNull(schema, path);
+  const defaults = parse(
+    readFileSync(new URL('../../../charts/kvorum/values.yaml', import.meta.url), 'utf8'),
+  );
+  const ids = ['runAsUser', 'runAsGroup', 'fsGroup'].map((id) => `cluster.pod.securityContext.${id}`);
+  for (const path of [...nullPaths(defaults), ...ids]) allowNull(schema, path);
   for (const { parent, name, previous } of table) {
     if (renames.some(({ path }) => path === ['cluster', ...parent].join('.'))) continue;
     for (const one of [name, previous]) allowNull(schema, ['cluster', ...parent, one].join('.'));

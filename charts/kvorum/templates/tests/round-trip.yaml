@@ -1,34 +1,34 @@
 # `helm test`: writes a test key, reads it back, checks that a stale conditional write is rejected, and deletes the key.
+{{- $tests := .Values.tests | default dict }}
 apiVersion: v1
 kind: Pod
 metadata:
   name: {{ include "kvorum.cluster" . }}-test
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
-    app.kubernetes.io/component: test
+    {{- include "kvorum.podLabels" (list . "test") | nindent 4 }}
   annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    {{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+    {{- toYaml (merge $hook ($tests.podAnnotations | default dict) (.Values.operator.podAnnotations | default dict)) | nindent 4 }}
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
-  enableServiceLinks: false
   activeDeadlineSeconds: 120
-  {{- with .Values.image.pullSecrets }}
-  imagePullSecrets:
+  {{- with include "kvorum.workerServiceAccount" . }}
+  serviceAccountName: {{ . }}
+  {{- end }}
+  {{- include "kvorum.podSpec" . | nindent 2 }}
+  {{- with .Values.operator.tolerations }}
+  tolerations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  securityContext:
-    runAsNonRoot: true
-    runAsUser: 1000
-    runAsGroup: 1000
-    seccompProfile:
-      type: RuntimeDefault
+  {{- with pick (.Values.operator.affinity | default dict) "nodeAffinity" }}
+  affinity:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
   containers:
     - name: test
-      image: {{ include "kvorum.image" . | quote }}
-      imagePullPolicy: {{ .Values.image.pullPolicy }}
+      {{- include "kvorum.container" . | nindent 6 }}
       env:
         - name: STORE
           value: {{ include "kvorum.cluster" . }}.{{ .Release.Namespace }}
@@ -45,13 +45,8 @@ spec:
           mountPath: /etc/kvorum
           readOnly: true
       resources:
-        requests: {cpu: 10m, memory: 64Mi}
-        limits: {memory: 256Mi}
-      securityContext:
-        allowPrivilegeEscalation: false
-        readOnlyRootFilesystem: true
-        capabilities:
-          drop: [ALL]
+        {{- /* The operator's resources satisfy the ResourceQuota, if there is one. */}}
+        {{- toYaml ($tests.resources | default .Values.operator.resources | default dict) | nindent 8 }}
   # A token and the CA certificate, as any application needs.
   volumes:
     - name: kvorum

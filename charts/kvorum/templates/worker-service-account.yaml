@@ -1,0 +1,16 @@
+{{- if include "kvorum.createsWorkerServiceAccount" . }}
+# The identity of the workers and backup pods. It has no Kubernetes permissions.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ include "kvorum.workerServiceAccount" . }}
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "kvorum.labels" . | nindent 4 }}
+    app.kubernetes.io/component: worker
+  {{- with .Values.cluster.serviceAccount.annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+automountServiceAccountToken: false
+{{- end }}

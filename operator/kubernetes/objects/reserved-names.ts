@@ -1,0 +1,35 @@
+/** The environment variables, volumes and mount paths that a KvorumCluster cannot add to its pods. */
+import { acceptedSettingNames } from '../../../platform/configuration/deprecated-settings.js';
+import { environmentVariableName } from '../../../platform/configuration/setting-name.js';
+
+/**
+ * The worker settings that the operator controls. Overriding one could disable authentication, give a worker
+ * the wrong identity or data, or make it disagree with the controller.
+ */
+const reservedSettings = [
+  ...['id', 'clusterId', 'deploymentId', 'dataDir', 'config', 'host', 'port', 'peerPort', 'opsPort'],
+  ...['clusterKeyFile', 'accessPolicyFile', 'waitForAccessPolicy', 'allowUnauthenticatedLoopback'],
+  ...['auditLevel', 'allowedHosts', 'allowedOrigins', 'tls', 'tlsCert', 'tlsKey'],
+  ...['backupCredentials', 'backupIdentity', 'readMode', 'shutdownDelayMs', 'logLevel', 'logFormat'],
+  ...['heartbeatIntervalMs', 'heartbeatTimeoutMs', 'maxConcurrentTransfers', 'maxTransferRate'],
+  // In release 0.2.0, this setting allows peers without the cluster key.
+  'plainStreams',
+];
+
+/** All spellings of the variables of the reserved settings, including deprecated ones. */
+export const reservedVariables = reservedSettings.flatMap(acceptedSettingNames).map(environmentVariableName);
+
+export const reservedVolumes = [
+  ...['data', 'tmp', 'cluster-key', 'tls'],
+  ...['backup-credentials', 'backup-identity', 'backups', 'scratch'],
+];
+
+/** Matches the directories that Kvorum uses, their contents, and the parent of `/etc/kvorum`. */
+const reservedMountPaths = '^/(etc/?|(app|data|tmp|backups|scratch|etc/kvorum)(/.*)?)$';
+
+export function isReservedMountPath(path: string): boolean {
+  return new RegExp(reservedMountPaths).test(path);
+}
+
+/** The CEL rule with which the API server rejects a reserved mount path. */
+export const reservedMountPathRule = `!self.matches('${reservedMountPaths}')`;
