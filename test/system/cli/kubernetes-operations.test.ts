@@ -211,7 +211,7 @@ describe('restart', () => {
     expect((await run('restart', '--wait', '--wait-timeout', '1ms')).code).toBe(5);
     api.listen(({ collection, object }) => {
       if (collection !== `${group}/kvorumclusters`) return;
-      const { annotations } = parseKvorumCluster(object, null).spec.pod;
+      const { annotations } = parseKvorumCluster(object, null).spec.pod.workers;
       api.update(pod, ({ metadata }) => Object.assign(metadata, { annotations }));
     });
     expect((await run('restart', '--wait', '--wait-timeout', '30s')).code).toBe(0);
