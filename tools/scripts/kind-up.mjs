@@ -12,6 +12,7 @@ import { linkPlugin } from './kind/plugin.mjs';
 import { checkPrerequisites } from './kind/prerequisites.mjs';
 import { installRelease, waitForRelease } from './kind/release.mjs';
 import { main, step } from './kind/steps.mjs';
+import { versionOf } from './release/versions.mjs';
 
 const root = path.resolve(import.meta.dirname, '../..');
 /** Qualified, because Docker and Podman expand a short name differently. */
@@ -38,7 +39,8 @@ await main(async () => {
   // The nodes download the monitoring images while the Kvorum image is built.
   if (withMonitoring) await installMonitoring(engine);
   const image = { repository, tag: imageTag(root) };
-  await buildImage(engine, `${repository}:${image.tag}`);
+  // The second name is the chart's default image, which the manifests in the documentation use.
+  await buildImage(engine, [`${repository}:${image.tag}`, `docker.io/library/kvorum:${versionOf(root)}`]);
   await installRelease(image);
   const { cluster } = await waitForRelease(options.timeout, withMonitoring ? monitoringWarnings : undefined);
   const monitoring = withMonitoring ? await waitForMonitoring(engine, options.timeout) : [];
@@ -56,18 +58,14 @@ await main(async () => {
   console.log(`\n${lines.join('\n\n')}`);
 });
 
-async function buildImage(engine, image) {
-  await step(`Building ${image} (the first build takes a few minutes)`, engine, [
-    'build',
-    '--tag',
-    image,
-    '.',
-  ]);
+async function buildImage(engine, names) {
+  const build = ['build', ...names.flatMap((name) => ['--tag', name]), '.'];
+  await step(`Building ${names[0]} (the first build takes a few minutes)`, engine, build);
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-image-'));
   try {
     // Unlike `kind load docker-image`, an archive works with every container engine.
     const archive = path.join(directory, 'image.tar');
-    await step('Saving the image', engine, ['save', '--output', archive, image]);
+    await step('Saving the image', engine, ['save', '--output', archive, ...names]);
     const load = ['load', 'image-archive', archive, '--name', clusterName];
     await step('Loading the image into the nodes', 'kind', load);
   } finally {

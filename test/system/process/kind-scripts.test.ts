@@ -86,6 +86,7 @@ describe('kind:up', () => {
         /kind create [^]*manifests\/monitoring[^]*kind-node-ports[^]* build [^]*kind load[^]*helm upgrade/,
       );
       expect(calls.match(/^(kubectl (?!version)|helm upgrade)(?!.*context kind-kvorum).*/gm)).toBeNull();
+      expect(calls).toMatch(/ save .* localhost\/kvorum:\S+ docker.io\/library\/kvorum:\d/);
       expect(stdout).toContain(`Grafana: http://127.0.0.1:${port}/`);
       expect(stdout).toContain(`Prometheus: http://127.0.0.1:${port}/`);
     },
