@@ -53,6 +53,7 @@ export class PlanExecutor {
   get rejections(): string[] {
     return [
       ...[...this.rejected].map(([subject, reason]) => `${subject}: ${reason}`),
+      ...(this.pvcLabeler.problem === '' ? [] : [toStatusLine(this.pvcLabeler.problem)]),
       ...[...this.rejectedExpansions].map(
         ([claim, { to, reason }]) => `PVC ${claim} cannot be expanded to ${to}: ${reason}`,
       ),

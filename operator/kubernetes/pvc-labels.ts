@@ -10,6 +10,8 @@ import type { PvcMetadataPatch } from './plans/plan-pvc-metadata.js';
 const retryMs = 60_000;
 
 export class PvcLabeler {
+  /** Why the API server rejects the annotations from the spec; '' if it does not. */
+  problem = '';
   private isRejected = false;
   private failed = { text: '', at: -Infinity };
 
@@ -26,6 +28,8 @@ export class PvcLabeler {
       const { type, reason } = await this.actions.patchPvcMetadata(patch);
       if (type === 'done') continue;
       this.failed = { text, at: timers.now() };
+      const isFromSpec = type === 'refused' && patch.metadata.annotations !== undefined;
+      this.problem = isFromSpec ? `annotations of PVC ${patch.claim}: ${reason}` : '';
       if (type !== 'refused' || this.isRejected) return;
       this.isRejected = true;
       warn('cannot update the metadata of a PVC', { claim: patch.claim, reason });
@@ -33,5 +37,7 @@ export class PvcLabeler {
       return;
     }
     this.isRejected = false;
+    this.problem = '';
+    this.failed = { text: '', at: -Infinity };
   }
 }

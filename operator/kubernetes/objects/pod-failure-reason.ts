@@ -40,12 +40,20 @@ const maxMessageLength = 500;
  */
 export function podFailureReason(pod: Pod, wallMs: number, finding = ''): string {
   if (isPodReady(pod)) return '';
-  const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
+  const {
+    phase,
+    reason,
+    message = '',
+    initContainerStatuses = [],
+    containerStatuses = [],
+  } = pod.status ?? {};
+  // The kubelet has rejected or evicted the pod.
+  if (phase === 'Failed' && reason !== undefined) return `${reason}: ${toStatusLine(message)}`;
   const reasons = [
-    pod.status?.phase === 'Pending' ? finding : '',
+    phase === 'Pending' ? finding : '',
     ...[...initContainerStatuses, ...containerStatuses].map((status) => containerFailure(status, wallMs)),
     schedulingFailure(pod),
-  ].filter((reason) => reason !== '');
+  ].filter((text) => text !== '');
   if (reasons.length > 0) return reasons.join('; ');
   const ms = unreadyMs(pod, wallMs);
   return ms >= graceMs ? `it has not been ready for ${Math.round(ms / 1_000)} s` : '';

@@ -54,7 +54,12 @@ export function planRollout(
   const target = parseRestartAnnotation(observation.statefulSet);
   const members = view.workers.slice(0, view.currentReplicas);
   const outdated = members.filter((worker) => worker.outdated === true).map(({ id }) => id);
-  const steps = members.filter((worker) => worker.outdated === true && isDown(worker)).map(deletePodStep);
+  // Until the cluster has been created, a pod that is not ready serves no clients and need not wait either.
+  const isIdle = ({ podReady, markedNotReady, terminating }: ObservedWorker) =>
+    observation.controller?.isRingAbsent === true && !podReady && !markedNotReady && !terminating;
+  const steps = members
+    .filter((worker) => worker.outdated === true && (isDown(worker) || isIdle(worker)))
+    .map(deletePodStep);
   const plan: RolloutPlan = {
     restarting: null,
     shouldHandOver: false,
@@ -64,7 +69,7 @@ export function planRollout(
     stuck: false,
   };
   const scope: RolloutScope = {
-    members: members.filter((worker) => worker.id === target?.pod || !isWaitingForRoom(worker)),
+    members: members.filter((worker) => worker.id === target?.pod || !isWaitingForCapacity(worker)),
     fullyReplicated: view.fullyReplicated,
     ring: observation.controller?.ring ?? null,
   };
@@ -92,7 +97,7 @@ interface RolloutScope {
  * Whether a worker stores no replicas and its pod cannot be created or scheduled. It must not block a
  * rollout, which may be what frees the quota or the node capacity that it needs.
  */
-function isWaitingForRoom({ hasReplicas, failure, pod }: ObservedWorker): boolean {
+function isWaitingForCapacity({ hasReplicas, failure, pod }: ObservedWorker): boolean {
   return !hasReplicas && failure !== '' && (pod?.spec?.nodeName ?? '') === '';
 }
 

@@ -2,10 +2,12 @@
  * Plans the deletion of worker PVCs that contain no data that the cluster needs, and the replacement of the
  * immutable volume claim template from which new PVCs are created.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { isTerminating, nameOf, uidOf, type VolumeClaim } from '../api/api-objects.js';
 import { parseQuantity } from '../objects/cluster-spec.js';
 import { parsePvcOrdinal, workerName } from '../objects/object-names.js';
 import type { ObservedCluster, ObservedState } from '../objects/observed-state.js';
+import { desiredPvcAnnotations } from '../objects/pvc-annotations.js';
 import type { ScalePlan } from './plan-scale.js';
 
 /** A PVC to delete. The deletion fails if the PVC has changed since it was observed. */
@@ -22,7 +24,8 @@ const bindingMs = 10_000;
 
 /**
  * Returns whether the workers' StatefulSet must be recreated, because it would create PVCs that differ from
- * `spec.storage`. A different size matters only while a worker lacks a volume; existing volumes are expanded.
+ * `spec.storage`. The size and the annotations matter only while a worker lacks a volume, because existing
+ * PVCs are updated in place.
  */
 export function isClaimTemplateOutdated(
   { cluster, statefulSet }: ObservedState,
@@ -34,7 +37,11 @@ export function isClaimTemplateOutdated(
   const { size, className } = cluster.spec.storage;
   if ((template.spec?.storageClassName ?? '') !== className) return true;
   const bound = view.workers.slice(0, scale.replicas).filter(({ claim }) => claim?.status?.phase === 'Bound');
-  return bound.length < scale.replicas && !requestsSize(template, size);
+  const hasAnnotations = isDeepStrictEqual(
+    { ...template.metadata?.annotations },
+    desiredPvcAnnotations(cluster),
+  );
+  return bound.length < scale.replicas && !(requestsSize(template, size) && hasAnnotations);
 }
 
 export function planUnusedPvcs(observation: ObservedState, view: ObservedCluster): UnusedPvc[] {

@@ -157,6 +157,15 @@ describe('KvorumBackup', () => {
     ]);
   });
 
+  it('lists a corrected target immediately, although the listing of the wrong one has just failed', async () => {
+    backups.surveyFailure = 'NoSuchBucket';
+    startReconciler();
+    await reached(() => backups.surveys.length === 1);
+    target = { folder: '/corrected' };
+    await reached(() => backups.surveys.length === 2, 3_000);
+    expect(backups.surveys).toHaveLength(2);
+  });
+
   it('waits for the previous backup, and starts even if that one fails', async () => {
     create('KvorumBackup', 'a', {});
     create('KvorumBackup', 'b', {});

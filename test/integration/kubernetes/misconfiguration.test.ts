@@ -56,6 +56,12 @@ const memoryOf = (pod: Pod) => pod.spec?.containers?.[0]?.resources?.limits?.mem
 const limitRange = (resource: string, pod: Pod) =>
   resource === 'pods' && memoryOf(pod) === '64Gi' ? 'maximum memory usage per Pod is 8Gi' : '';
 
+/** Returns an admission check that limits the memory of all pods to 8Gi. */
+const memoryQuota = (cluster: ModelCluster) => (resource: string, pod: Pod) => {
+  const used = [...cluster.pods(), pod].reduce((sum, one) => sum + Number.parseInt(memoryOf(one) ?? ''), 0);
+  return resource === 'pods' && used > 8 ? 'exceeded quota: q' : '';
+};
+
 describe('a pod that the API server rejects', () => {
   it('is reported on first install, and is created promptly once the quota is raised', async () => {
     const cluster = installed({}, (resource) => (resource === 'pods' ? 'exceeded quota: q' : ''));
@@ -81,12 +87,19 @@ describe('a pod that the API server rejects', () => {
     expect(cluster.lostWrites()).toEqual([]);
   });
 
+  it('is created on first install when the corrected spec replaces the pods that use up the quota', async () => {
+    const cluster = installed(memory('4Gi'));
+    cluster.api.admit = memoryQuota(cluster);
+    await reports(cluster, 'exceeded quota');
+    expect(cluster.pods()).toHaveLength(2);
+    cluster.patchSpec(memory('2Gi'));
+    await converges(cluster);
+  });
+
   it('does not block the rollout that frees the quota for it', async () => {
     const cluster = await running(memory('2Gi'));
     const checker = new SafetyChecker(cluster);
-    const used = (pods: Pod[]) => pods.reduce((sum, pod) => sum + Number.parseInt(memoryOf(pod) ?? ''), 0);
-    cluster.api.admit = (resource, pod) =>
-      resource === 'pods' && used([...cluster.pods(), pod]) > 8 ? 'exceeded quota: q' : '';
+    cluster.api.admit = memoryQuota(cluster);
     cluster.patchSpec({ workers: 5 });
     await reports(cluster, 'exceeded quota');
     cluster.patchSpec(memory('1Gi'));
@@ -147,6 +160,17 @@ describe('spec.storage', () => {
     );
     await reports(cluster, 'its PVC cannot be created: 403 exceeded quota: storage');
     cluster.patchSpec({ storage: { size: '9Gi' } });
+    await converges(cluster);
+  });
+
+  it('recovers from an annotation with which no PVC can be created', async () => {
+    const cluster = installed(
+      { storage: { annotations: { tier: 'forbidden' } } },
+      (_, { metadata }: VolumeClaim) =>
+        metadata?.annotations?.tier === 'forbidden' ? 'denied by policy' : '',
+    );
+    await reports(cluster, 'its PVC cannot be created: 403 denied by policy');
+    cluster.patchSpec({ storage: { annotations: { tier: 'gold' } } });
     await converges(cluster);
   });
 

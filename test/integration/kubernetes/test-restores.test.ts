@@ -95,6 +95,17 @@ function end(report: object | null): void {
   });
 }
 
+function schedule() {
+  const found = api.find(`${group}/kvorumbackupschedules`, 'nightly');
+  if (found === undefined) throw new Error('there is no schedule');
+  return found;
+}
+
+function useDecryptionKey(secretName: string): void {
+  const testRestore = { interval: '7d', decryptionKey: { secretName } };
+  api.update(schedule(), (copy) => (copy.spec = { ...(copy.spec as object), testRestore }));
+}
+
 const backupStatus = (name: string) =>
   api.find(`${group}/kvorumbackups`, name)?.status as { conditions?: { type: string; status: string }[] };
 
@@ -146,6 +157,41 @@ describe('the scheduled test restore that verifies backups', () => {
     await keep(started(), 120_000);
     expect(api.all(jobs)).toHaveLength(1);
     expect(measured.testLateMs(startOfTime + time.now())).toBe(0);
+  });
+
+  it('reports why its Job or pod cannot start, and replaces the Job when the settings are corrected', async () => {
+    createBackup('one', { phase: 'Completed', id: '2026-01' });
+    const tests = started();
+    const problem = () => tests.problemOf(parseSchedule(schedule()));
+    for (const rejected of ['jobs', 'pods']) {
+      api.admit = (resource) => (resource === rejected ? `exceeded quota: ${rejected}` : '');
+      await keep(tests, 120_000);
+      expect(problem()).toContain(`cannot be created: 403 exceeded quota: ${rejected}`);
+    }
+    api.admit = () => '';
+    const status = {
+      phase: 'Pending',
+      conditions: [{ type: 'PodScheduled', status: 'False', message: 'no room' }],
+    };
+    const metadata = { labels: { 'job-name': 'nightly-test-restore' } };
+    create('api/v1/namespaces/default/pods', 'pending', { metadata, status });
+    await keep(tests, 60_000);
+    expect(problem()).toBe('The test restore cannot start: it cannot be scheduled: no room');
+    useDecryptionKey('corrected');
+    await keep(tests, 120_000);
+    expect(JSON.stringify(api.all(jobs))).toContain('"secretName":"corrected"');
+    expect(problem()).toBe('');
+  });
+
+  it('is retried immediately after a failure if its settings change, even by another operator', async () => {
+    createBackup('one', { phase: 'Completed', id: '2026-01' });
+    await keep(started(), 60_000);
+    end({ reason: 'no key matches' });
+    await keep(started(), 180_000);
+    expect(api.all(jobs)).toEqual([]);
+    useDecryptionKey('corrected');
+    await keep(started(), 60_000);
+    expect(api.all(jobs)).toHaveLength(1);
   });
 
   it('is retried the day after it fails, and is reported as overdue if it keeps failing', async () => {

@@ -208,7 +208,11 @@ export class FakeWorkloads {
       body: {
         apiVersion: 'v1',
         kind: 'PersistentVolumeClaim',
-        metadata: { name, labels: { ...selector?.matchLabels } },
+        metadata: {
+          name,
+          labels: { ...selector?.matchLabels },
+          annotations: { ...template.metadata?.annotations },
+        },
         spec: structuredClone(spec),
         status: spec.storageClassName === missingClass ? { phase: 'Pending' } : bound,
       },

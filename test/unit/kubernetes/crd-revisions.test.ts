@@ -26,3 +26,11 @@ it('the status schema of the KvorumCluster CRD has one marker field for each rev
   const expected = Array.from({ length: crdRevision(kvorumclusters) }, (_, index) => `revision${index + 1}`);
   expect(Object.keys(markers)).toEqual(['pruned', ...expected]);
 });
+
+it.each(customResources)(
+  'the default status of %s says that no operator has processed the object',
+  (resource) => {
+    const status = schemaOf(definitions[resource]).properties?.status as { default?: unknown };
+    expect(JSON.stringify(status.default)).toContain('No operator has processed');
+  },
+);

@@ -187,7 +187,9 @@ function ringOfHolders(workers: readonly WorkerDescription[], replicationFactor 
       epoch: 1,
       attempt: 1,
       primary: { id, storeId: 's', bootCount: 1 },
-      voters: [{ id, storeId: 's' }],
+      voters: [id, ...ids.filter((other) => other !== id)]
+        .slice(0, replicationFactor)
+        .map((voter) => ({ id: voter, storeId: 's' })),
       learners: [],
     })),
   };

@@ -1,5 +1,6 @@
 /** Checks that a pod counts as broken based on how long it has not been ready, not on its age. */
 import { expect, it } from '@jest/globals';
+import { podFailureReason } from '../../../operator/kubernetes/objects/pod-failure-reason.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { buildObservedState, wallMs } from './observed-state-builder.js';
 
@@ -39,3 +40,17 @@ it.each([
     expect(planCluster(observation).rollout.waitingFor).toMatch(awaited);
   },
 );
+
+it.each([
+  [5, 'its container exited 2 times, exit code 137 (OOMKilled)'],
+  [600, ''],
+])('a running container that last crashed %i s ago is described as "%s"', (seconds, expected) => {
+  const terminated = { exitCode: 137, reason: 'OOMKilled', finishedAt: ago(seconds) };
+  const containerStatuses = [{ restartCount: 2, state: { running: {} }, lastState: { terminated } }];
+  expect(podFailureReason({ status: { containerStatuses } }, wallMs)).toBe(expected);
+});
+
+it('a pod that the kubelet has rejected is described by the reason for the rejection', () => {
+  const status = { phase: 'Failed', reason: 'SysctlForbidden', message: 'forbidden sysctl' };
+  expect(podFailureReason({ status }, wallMs)).toBe('SysctlForbidden: forbidden sysctl');
+});
