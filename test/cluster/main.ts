@@ -22,6 +22,7 @@ const { values: options, positionals } = parseArgs({
     namespace: { type: 'string', default: 'kvorum-test' },
     release: { type: 'string', default: 'kv' },
     set: { type: 'string', multiple: true, default: [] },
+    fields: { type: 'string', default: '' },
     'kill-operator': { type: 'boolean', default: false },
     histories: { type: 'string', default: '' },
     'misbehaving-minutes': { type: 'string', default: '1' },
@@ -46,6 +47,7 @@ function help(): number {
   --namespace NAME        namespace to create for the run and delete afterward (default kvorum-test)
   --release NAME          Helm release name (default kv)
   --set KEY=VALUE         additional chart value, as for helm
+  --fields NAME,NAME      rows of test/cluster/spec-changes.ts to test in spec-changes (default all)
   --kill-operator         kill operators at random times during the scenarios that support it
   --histories DIRECTORY   save all client calls there, one file per scenario
   --misbehaving-minutes N minimum duration of the misbehaving-clients scenario (default 1)
@@ -80,6 +82,7 @@ async function main(): Promise<number> {
     earlier: { image: options['earlier-image'], chart: options['earlier-chart'] },
     chart: 'charts/kvorum',
     values,
+    fields: options.fields.split(',').filter((name) => name !== ''),
     histories: options.histories,
     misbehavingMinutes: Number(options['misbehaving-minutes']),
     disaster: {

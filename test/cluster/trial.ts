@@ -66,6 +66,8 @@ export interface Installation {
   earlier: { image: string; chart: string };
   chart: string;
   values: string[];
+  /** Names of the rows that the scenario `spec-changes` tests. Empty for all rows. */
+  fields: string[];
   /** Minimum time for which the misbehaving clients run. */
   misbehavingMinutes: number;
   /** Settings of the disaster recovery scenario. `target` is a bucket URL, or '' for a PVC. */

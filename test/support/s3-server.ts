@@ -73,6 +73,7 @@ export class S3Server {
     if (!isKnown) return fail(response, 403, 'InvalidAccessKeyId');
     if (this.shouldInject('busy')) return fail(response, 503, 'SlowDown');
     const key = decodeURIComponent(url.pathname.slice(1));
+    if (key.split('/')[0] === 'absent') return fail(response, 404, 'NoSuchBucket');
     if (request.method === 'PUT') return this.put(key, body, response);
     if (request.method === 'DELETE') {
       this.objects.delete(key);

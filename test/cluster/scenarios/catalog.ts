@@ -28,6 +28,8 @@ import { helmTest, install, pastedCommands, reinstall } from './installation.js'
 import { helmTemplate, namespaceAdministrator, subchart } from './installation-methods.js';
 import { restrictedPlatform } from './restricted-platform.js';
 import { networkPartition, permanentNodeLoss, powerLoss, powerLossWithOperator } from './node-loss.js';
+import { misconfiguredInstall, objectsDeleted, upgradeSizes } from './convergence.js';
+import { changeEveryField } from './spec-changes.js';
 import { crdDowngrade } from './crd-downgrade.js';
 import { operationsGuides } from './operations-guides.js';
 import { operatorsKilled } from './operator-loss.js';
@@ -91,6 +93,10 @@ export const scenarios: Scenario[] = [
   { name: 'helm-template', needs: [], run: helmTemplate },
   { name: 'namespace-admin', needs: [], run: namespaceAdministrator },
   { name: 'operations-guides', needs: [], run: operationsGuides },
+  { name: 'misconfigured-install', needs: [], run: misconfiguredInstall },
+  { name: 'objects-deleted', needs: [], run: objectsDeleted },
+  { name: 'upgrade-sizes', needs: [], run: upgradeSizes },
+  { name: 'spec-changes', needs: [], run: changeEveryField },
   { name: 'no-cluster-key', needs: [], run: noClusterKey },
   { name: 'crd-downgrade', needs: [], run: crdDowngrade },
   // Removes the cluster and installs a new one with the earlier release.
