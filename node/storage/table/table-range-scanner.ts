@@ -25,6 +25,7 @@ import {
 } from '../../../core/protocol/messages/range-read.js';
 import { assert } from '../../../core/assert.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
+import type { ReplicaPositions } from './replica-positions.js';
 import type { TableRowColumns } from './snapshot-record.js';
 
 /** `slots` is one slot number or a JSON array of them, depending on the statement. */
@@ -44,9 +45,6 @@ const inSlot = `rows WHERE slot = ? AND ${inRange}`;
 // With a bare parameter as its limit, SQLite would compile a statement again for every execution.
 const limitParameter = '? + 0';
 
-/** A partition that is not in the table has slot 0, which has no rows. */
-const slotsSql = `SELECT json_group_array(ifnull(slot, 0)), json_group_array(ifnull(applied_seq, 0))
-  FROM json_each(?) LEFT JOIN replicas ON partition = value`;
 const countSql = `SELECT count(*) FROM (SELECT 1 FROM ${inSlot} LIMIT ${limitParameter})`;
 const nextUncountedSql = `SELECT key FROM ${inSlot} ORDER BY key LIMIT 1 OFFSET ${limitParameter}`;
 const rowsSql = (order: string) => `SELECT key, epoch, seq, content_type, checksum, value
@@ -62,7 +60,6 @@ const slotKeysSql = (order: string) => keysSql(`${inSlot} ORDER BY key ${order}`
 const unsortedKeysSql = keysSql(`json_each(?) AS slots CROSS JOIN rows ON slot = slots.value AND ${inRange}`);
 
 export class TableRangeScanner {
-  private readonly slotsStatement;
   private readonly countStatement;
   private readonly nextUncountedStatement;
   private readonly rowsStatement;
@@ -70,14 +67,16 @@ export class TableRangeScanner {
   private readonly slotKeysStatement;
   private readonly unsortedKeysStatement;
 
-  constructor(database: Database.Database) {
+  constructor(
+    database: Database.Database,
+    private readonly positions: ReplicaPositions,
+  ) {
     const prepare = <Columns>(sql: string): Database.Statement<RangeValues, Columns> =>
       database.prepare<RangeValues, Columns>(sql).raw();
     const inBothOrders = <Columns>(sql: (order: string) => string) => {
       const [forward, reverse] = [prepare<Columns>(sql('ASC')), prepare<Columns>(sql('DESC'))];
       return (isReverse: boolean) => (isReverse ? reverse : forward);
     };
-    this.slotsStatement = database.prepare<[string], [string, string]>(slotsSql).raw();
     this.countStatement = prepare<[number]>(countSql);
     this.nextUncountedStatement = prepare<[Uint8Array]>(nextUncountedSql);
     this.rowsStatement = inBothOrders<TableRowColumns>(rowsSql);
@@ -88,11 +87,12 @@ export class TableRangeScanner {
 
   /** Implements `KeyValueTable.readRange`. Must be called inside a read transaction. */
   read(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {
-    const [slots = '[]', appliedSeqs = '[]'] = this.slotsStatement.get(JSON.stringify(partitions)) ?? [];
-    const chunk = this.readSlots(partitions, JSON.parse(slots) as number[], read);
+    const positions = this.positions.of(partitions);
+    const slots = positions.map(({ slot }) => slot);
+    const chunk = this.readSlots(partitions, slots, read);
     if (chunk === 'corrupt') return chunk;
     const { rows, count, next } = chunk;
-    return { rows, count, next, appliedSeqs: JSON.parse(appliedSeqs) as number[] };
+    return { rows, count, next, appliedSeqs: positions.map(({ appliedSeq }) => appliedSeq) };
   }
 
   private readSlots(partitions: readonly number[], slots: number[], read: PartitionRangeRead) {

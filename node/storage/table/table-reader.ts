@@ -8,6 +8,7 @@ import type { PartitionRangeRead, TableRangeResult } from '../../../core/protoco
 import type { IdempotencyRecord } from '../../ports.js';
 import { StorageError, isCorruptionError, toStorageError } from '../storage-error.js';
 import { IdempotencyReader } from './idempotency-index.js';
+import { ReplicaPositions } from './replica-positions.js';
 import { TableRangeScanner } from './table-range-scanner.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
 
@@ -20,6 +21,7 @@ export class TableReader {
   private readonly keyStatement;
   private readonly sizeStatement;
   private readonly idempotencyRecords: IdempotencyReader;
+  private readonly positions: ReplicaPositions;
   private readonly ranges: TableRangeScanner;
 
   constructor(database: Database.Database) {
@@ -29,7 +31,8 @@ export class TableReader {
     this.keyStatement = select<number>('1').pluck();
     this.sizeStatement = select<number>('length(value)').pluck();
     this.idempotencyRecords = new IdempotencyReader(database);
-    this.ranges = new TableRangeScanner(database);
+    this.positions = new ReplicaPositions(database);
+    this.ranges = new TableRangeScanner(database, this.positions);
   }
 
   /**
@@ -83,6 +86,7 @@ export class TableReader {
   /** Invalidates caches. Call it after the table has been written to, before the next read. */
   changed(): void {
     this.idempotencyRecords.changed();
+    this.positions.changed();
   }
 }
 

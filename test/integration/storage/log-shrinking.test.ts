@@ -1,6 +1,7 @@
 /** Tests that the log file returns unused space to the disk. */
 import { statSync } from 'node:fs';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
@@ -19,6 +20,7 @@ import {
   open,
   read,
   removeTempDirectory,
+  submit,
   submitDone,
 } from './temp-directory.js';
 
@@ -129,6 +131,22 @@ describe('the log file of a local store', () => {
     expect([recovered.log.position, await bytesIn(recovered)]).toEqual([position, keptBytes]);
     await recovered.close();
     removeTempDirectory(image);
+  });
+
+  it('resumes shrinking after a step has failed', async () => {
+    const earlier = await open(directory);
+    await fillAndCompact(earlier);
+    await earlier.close();
+    const store = await open(directory, { vacuumDelayMs: 20 });
+    const other = new Database(file);
+    other.exec('BEGIN IMMEDIATE');
+    // A step becomes due while the first commit waits for the lock, and fails before the second.
+    for (let attempt = 0; attempt < 2; attempt += 1)
+      expect(await submit(store, [append(2, 5, [entryOfSize(31, 200)])])).toEqual([{ status: 'locked' }]);
+    other.close();
+    while (statSync(file).size > mebibyte) await sleep(20);
+    expect(await bytesIn(store)).toEqual(keptBytes);
+    await store.close();
   });
 
   it('is converted at startup if it was created without incremental vacuum', async () => {

@@ -1,12 +1,15 @@
 /** Tests range reads of the table across several partitions. */
+import path from 'node:path';
 import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
 import type { PartitionRangeRead } from '../../../core/protocol/messages/range-read.js';
 import { unreadKeyRange, type KeyRange } from '../../../core/protocol/model/key-range.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
+import { TableReader } from '../../../node/storage/table/table-reader.js';
 import '../../support/property-seed.js';
 import { bytesOf, entry } from './entries.js';
+import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
 
 const partitions = Array.from({ length: 12 }, (_, partition) => partition);
 const everything: KeyRange = { start: bytesOf(''), end: null };
@@ -14,9 +17,9 @@ const keysOnly = { wanted: 'keys', bytesMax: 1, consistency: 'eventual' } as con
 
 type Write = readonly [partition: number, key: string];
 
-function tableOf(writes: readonly Write[]): TableFile {
+function tableOf(writes: readonly Write[], file = ':memory:'): TableFile {
   const limits = { idempotencyTtlMs: 1_000, maxIdempotencyKeysPerPartition: 3, idempotencyMinTtlMs: 100 };
-  const table = new TableFile(new Database(':memory:'), { newStoreId: 'a1', limits });
+  const table = new TableFile(new Database(file), { newStoreId: 'a1', limits });
   for (const partition of partitions) {
     const own = writes.filter(([of]) => of === partition);
     if (own.length > 0)
@@ -25,7 +28,7 @@ function tableOf(writes: readonly Write[]): TableFile {
   return table;
 }
 
-function readOnce(table: TableFile, from: readonly number[], read: PartitionRangeRead) {
+function readOnce(table: TableFile | TableReader, from: readonly number[], read: PartitionRangeRead) {
   const found = table.readRange(from, read);
   if (found === 'corrupt') throw new Error('the table is corrupt');
   return { ...found, keys: found.rows.map(({ key }) => Buffer.from(key).toString()) };
@@ -103,5 +106,27 @@ describe('reading keys from several partitions', () => {
     expect(keys).toEqual(['a', 'c', 'd']);
     expect(rows.map(({ version }) => version)).toEqual([1, 1, 2].map((seq) => ({ epoch: 5, seq })));
     expect(appliedSeqs).toEqual([2, 0, 0, 1]);
+  });
+
+  it('reports the applied positions of the rows that it returns, while another connection writes', () => {
+    const directory = createTempDirectory('memory');
+    const file = path.join(directory, 'table.db');
+    const table = tableOf([[1, 'a']], file);
+    const connection = new Database(file, { readonly: true });
+    const reader = new TableReader(connection);
+    const read = { ...keysOnly, range: everything, limit: 9, isReverse: false };
+    const [before, after] = [
+      { keys: ['a'], appliedSeqs: [1, 0] },
+      { keys: ['a', 'b'], appliedSeqs: [1, 1] },
+    ];
+    connection.exec('BEGIN');
+    for (const source of [table, reader]) expect(readOnce(source, [1, 2], read)).toMatchObject(before);
+    table.apply([{ partition: 2, entries: [entry(5, 1, { key: 'b' })] }]);
+    expect(readOnce(reader, [1, 2], read)).toMatchObject(before);
+    connection.exec('COMMIT; BEGIN');
+    for (const source of [table, reader]) expect(readOnce(source, [1, 2], read)).toMatchObject(after);
+    connection.close();
+    table.close();
+    removeTempDirectory(directory);
   });
 });

@@ -1,0 +1,67 @@
+/** Tests which partitions may serve a range read, and that it includes unapplied entries. */
+import { describe, expect, it } from '@jest/globals';
+import type { RangeReadOutcome } from '../../../core/protocol/messages/range-read.js';
+import { minDataKey } from '../../../core/protocol/model/key-range.js';
+import type { Consistency } from '../../../core/protocol/model/operation.js';
+import { ScriptedWorker } from './harness.js';
+
+function startRead(a: ScriptedWorker, numbers: number[], consistency: Consistency = 'linearizable') {
+  const outcomes: (string[] | RangeReadOutcome)[] = [];
+  const range = { start: minDataKey, end: null };
+  const read = { range, wanted: 'keys', isReverse: false, limit: 9, bytesMax: 1, consistency } as const;
+  const partitions = numbers.map((partition) => ({ partition, epoch: 0 }));
+  a.worker.readRange(partitions, read, (outcome) =>
+    outcomes.push(
+      outcome.type === 'found' ? outcome.rows.map(({ key }) => Buffer.from(key).toString()) : outcome,
+    ),
+  );
+  a.endTick();
+  return outcomes;
+}
+
+/** Acknowledges the primary's latest message without granting a lease. */
+function acknowledge(a: ScriptedWorker): void {
+  a.settle();
+  const round = a.take('b', 'append').at(-1)?.round ?? 0;
+  a.from('b', a.ackMessage(2, a.replica.log.lastSeq, round));
+}
+
+/** Returns a primary whose table has `x` and `y`, while unapplied entries delete `x` and add `w`. */
+function primaryWithUnappliedEntries(): ScriptedWorker {
+  const a = new ScriptedWorker();
+  a.serve(2);
+  for (const key of ['x', 'y']) a.write(key);
+  acknowledge(a);
+  a.pass(100);
+  a.settle();
+  a.remove('x');
+  a.write('w');
+  acknowledge(a);
+  expect([a.replica.log.appliedSeq, a.replica.log.commitSeq]).toEqual([2, 4]);
+  return a;
+}
+
+describe('a range read', () => {
+  it('returns only committed changes, once a quorum has confirmed a primary that has no lease', () => {
+    const a = primaryWithUnappliedEntries();
+    a.write('uncommitted');
+    const outcomes = startRead(a, [0]);
+    expect(outcomes).toEqual([]);
+    acknowledge(a);
+    expect(outcomes).toEqual([['w', 'y']]);
+  });
+
+  it('returns no rows if any partition is not served here, and names only those partitions', () => {
+    const a = primaryWithUnappliedEntries();
+    const outcomes = startRead(a, [7, 0, 9]);
+    acknowledge(a);
+    expect(outcomes).toMatchObject([{ type: 'notApplied', reason: 'moved', partitions: [7, 9] }]);
+  });
+
+  it('is served by a former primary only if it is eventually consistent', () => {
+    const a = primaryWithUnappliedEntries();
+    a.fence(3);
+    expect(startRead(a, [0])).toMatchObject([{ type: 'notApplied', partitions: [0] }]);
+    expect(startRead(a, [0], 'eventual')).toEqual([['w', 'y']]);
+  });
+});
