@@ -105,11 +105,11 @@ async function withoutFailures(
 /** Starts an application with the token of another ServiceAccount, replaces it, and revokes the first. */
 async function replaceToken(own: DefaultInstallation): Promise<void> {
   const token =
-    await own.shell(`kubectl kvorum connect ${own.kubernetes.namespace}/previous --prefix carts/ -o json |
+    await own.shell(`kubectl kvorum connect ${own.shop.namespace}/previous --prefix carts/ -o json |
       node -e 'const list = JSON.parse(fs.readFileSync(0)); list.items.pop(); console.log(JSON.stringify(list))' > previous.json
     kubectl apply -f previous.json >&2
     kubectl wait kvorumaccess --all --for=condition=Ready >&2
-    kubectl create token previous --audience kvorum`);
+    kubectl -n ${own.shop.namespace} create token previous --audience kvorum`);
   await inPod(own, 'tee /tmp/previous > /tmp/token', token);
   await startApplication(own, 'second', 'KVORUM_TOKEN_FILE=/tmp/token');
   await withoutFailures(own, 'second', async () => {

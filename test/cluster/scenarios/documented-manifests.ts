@@ -86,8 +86,8 @@ async function validateValues({ kubernetes }: DefaultInstallation, input: string
     'charts/kvorum',
     '--namespace',
     kubernetes.namespace,
-    '--values',
-    '-',
+    '--skip-tests',
+    '--values=-',
   ];
   const manifest = await run(helmProgram, template, { input });
   await run('kubectl', ['create', '--dry-run=server', '--filename=-'], { input: manifest });
