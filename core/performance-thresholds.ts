@@ -54,6 +54,11 @@ export const defaultThresholds = Object.freeze({
   expiredClaimsPerWrite: 25,
   /** Maximum number of keys that a cascading delete removes in one transaction. */
   dependentKeysPerWrite: 200,
+  /**
+   * Maximum number of bytes that a multiplexed response buffers. The client must request values that do not fit
+   * separately.
+   */
+  multiplexUnsentBytes: 4 * 1024 * 1024,
 });
 
 export type Thresholds = Record<keyof typeof defaultThresholds, number>;

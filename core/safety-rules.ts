@@ -105,6 +105,8 @@ export const safetyRules = {
   'no-writes-after-long-pause':
     'A worker rejects writes that may have waited through a long pause, as their records may have expired.',
   'idempotency-min-ttl-enforced': 'An idempotency record is never evicted before its minimum TTL.',
+  'multiplexed-write-keeps-idempotency-key':
+    'A multiplexed write has its own idempotency key, so a retry is applied once however it is sent.',
   'retry-returns-first-result':
     'A retried put with a TTL returns its first result, unless it acquires a lock.',
 

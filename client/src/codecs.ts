@@ -81,8 +81,11 @@ export function json<Value = unknown>(schema?: StandardSchema<unknown, Value>): 
   };
 }
 
+let decoder: TextDecoder | undefined;
+
 function decodeUtf8(value: Uint8Array): string {
-  return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(value);
+  decoder ??= new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+  return decoder.decode(value);
 }
 
 function formatIssue({ message, path = [] }: SchemaIssue): string {

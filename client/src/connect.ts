@@ -3,7 +3,8 @@ import { text } from './codecs.js';
 import type { Collection } from './collection.js';
 import { invalidRequestError } from './errors.js';
 import { createHttpClient, createTokenSource } from './runtime/credentials.js';
-import { readEnvironment } from './runtime/node-modules.js';
+import { nodeModule, readEnvironment } from './runtime/node-modules.js';
+import type { Defer } from './transport/batcher.js';
 import type { Fetch } from './transport/fetch.js';
 import { HttpCollection } from './http-collection.js';
 import { Transport } from './transport/transport.js';
@@ -41,6 +42,13 @@ export interface ConnectOptions {
    * `node:http` and `node:https` in Node.js, and the global `fetch` in other runtimes.
    */
   fetch?: Fetch | undefined;
+  /**
+   * Combines concurrent single-key calls into one HTTP request. Each call keeps its own result, timeout and
+   * abort signal. Disable it if a proxy buffers responses, or if a proxy or a custom `fetch` must see each call.
+   *
+   * @defaultValue true
+   */
+  autoBatch?: boolean | undefined;
 }
 
 /**
@@ -59,7 +67,7 @@ const localEndpoints =
  *
  * @param addresses - Worker URLs, as an array or a comma-separated string. Defaults to the environment
  *   variable `KVORUM_URL`, or else to the local cluster on ports 7401 to 7404.
- * @param options - Credentials, default timeout (15,000 ms) and custom `fetch`.
+ * @param options - Credentials, default timeout (15,000 ms), automatic batching and custom `fetch`.
  * @returns A collection of all keys, with UTF-8 string values.
  * @throws {@link InvalidRequestError} if the list is empty, an address is not an HTTP or HTTPS URL, or a token
  *   or CA file cannot be read.
@@ -74,10 +82,20 @@ export function connect(
   const endpoints = (typeof addresses === 'string' ? addresses.split(',') : addresses).map(parseEndpoint);
   if (endpoints.length === 0)
     throw invalidRequestError('At least one address is required', 'malformed-address');
-  const { timeoutMs = defaultTimeoutMs } = options;
+  const { timeoutMs = defaultTimeoutMs, autoBatch = true } = options;
   const tokens = createTokenSource(endpoints, options);
   const http = createHttpClient(endpoints, options);
-  return new HttpCollection(new Transport({ endpoints, tokens, http, timeoutMs }), '', text);
+  const defer = autoBatch ? chooseDefer(options) : undefined;
+  return new HttpCollection(new Transport({ endpoints, tokens, http, defer, timeoutMs }), '', text);
+}
+
+/**
+ * Returns the function that ends the collection of a batch. `setImmediate` also combines the calls that result
+ * from different I/O events. Browsers lack it, and a custom `fetch` is often used with fake timers.
+ */
+function chooseDefer({ fetch }: ConnectOptions): Defer {
+  const timers = fetch === undefined ? nodeModule('node:timers') : undefined;
+  return timers?.setImmediate ?? ((run) => void Promise.resolve().then(run));
 }
 
 function parseEndpoint(address: string): string {

@@ -19,5 +19,5 @@ export { MemoryStore } from './testing/in-memory-store.js';
  * expect((await kv.get('users/ada'))?.value).toBe('Ada');
  */
 export function memoryStore(): Collection<string> {
-  return connect('http://memory', { fetch: new MemoryStore().fetch, token: '' });
+  return connect('http://memory', { fetch: new MemoryStore().fetch, token: '', autoBatch: false });
 }

@@ -11,6 +11,7 @@ import {
   exportOperations,
   historyOperations,
   listOperations,
+  multiplexOperations,
   transactionOperations,
   watchOperations,
 } from './openapi/multi-key-operations.js';
@@ -18,7 +19,7 @@ import { transactionEndpoint } from './routes/transaction-endpoint.js';
 import { buildKeyPathItem } from './openapi/key-operations.js';
 import { claimOperations, redriveOperations } from './openapi/queues.js';
 import { keyPathParameter, keyQueryParameter } from './openapi/components.js';
-import { bodyTooLargeError, type Endpoint, type EndpointDependencies } from './endpoint.js';
+import { bodyTooLargeError, type Endpoint, type EndpointDependencies, type Route } from './endpoint.js';
 import type { RequestHead } from './server/request-head.js';
 import type { PathAndQuery } from './key-path.js';
 import { historyEndpoint } from './routes/history-endpoint.js';
@@ -26,6 +27,7 @@ import { exportEndpoint } from './routes/export-endpoint.js';
 import { ListEndpoint } from './routes/list-endpoint.js';
 import { WatchEndpoint } from './routes/watch-endpoint.js';
 import { KvEndpoint } from './routes/kv-endpoint.js';
+import { MultiplexEndpoint, NonBlockingKvEndpoint } from './routes/multiplex-endpoint.js';
 import { claimEndpoint, redriveEndpoint } from './routes/queue-endpoints.js';
 
 export interface DataRoute {
@@ -37,9 +39,15 @@ export interface DataRoute {
 }
 
 const keys = ({ service, limits }: EndpointDependencies) => new KvEndpoint(service, limits);
+const keyInQuery = buildKeyPathItem(keyQueryParameter, '');
+const multiplex = ({ service, limits }: EndpointDependencies) =>
+  new MultiplexEndpoint(
+    new BoundDataRoute({ pathItem: keyInQuery }, new NonBlockingKvEndpoint(service, limits)),
+  );
 
 export const dataRoutes: readonly DataRoute[] = [
   { path: '/v1/batch', pathItem: batchOperations, endpoint: (services) => new BatchEndpoint(services) },
+  { path: '/v1/multiplex', pathItem: multiplexOperations, endpoint: multiplex },
   { path: '/v1/keys', pathItem: listOperations, endpoint: ({ service }) => new ListEndpoint(service) },
   { path: '/v1/txn', pathItem: transactionOperations, endpoint: transactionEndpoint },
   { path: '/v1/claim', pathItem: claimOperations, endpoint: claimEndpoint },
@@ -47,17 +55,16 @@ export const dataRoutes: readonly DataRoute[] = [
   { path: '/v1/watch', pathItem: watchOperations, endpoint: (services) => new WatchEndpoint(services) },
   { path: '/v1/export', pathItem: exportOperations, endpoint: exportEndpoint },
   { path: '/v1/history', pathItem: historyOperations, endpoint: historyEndpoint },
-  { path: '/v1/kv', pathItem: buildKeyPathItem(keyQueryParameter, ''), endpoint: keys },
+  { path: '/v1/kv', pathItem: keyInQuery, endpoint: keys },
   { path: '/v1/kv/{key}', pathItem: buildKeyPathItem(keyPathParameter, 'ByPath'), endpoint: keys },
 ];
 
-export class BoundDataRoute {
-  /** Value of the `Allow` header. */
+export class BoundDataRoute implements Route {
   readonly allow: string;
   private readonly methods: readonly string[];
 
   constructor(
-    { pathItem }: DataRoute,
+    { pathItem }: Pick<DataRoute, 'pathItem'>,
     readonly endpoint: Endpoint,
   ) {
     this.methods = Object.keys(pathItem)

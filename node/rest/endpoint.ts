@@ -24,6 +24,30 @@ export interface EndpointDependencies {
 
 export type RespondCallback = (response: HttpResponse) => void;
 
+/** An endpoint together with the methods that it allows. */
+export interface Route {
+  readonly endpoint: Endpoint;
+  /** Value of the `Allow` header. */
+  readonly allow: string;
+  /** Parses the request head. Throws `KvorumError` if the request can be rejected before its body is read. */
+  accept(head: RequestHead, target: PathAndQuery): ApiRequest;
+}
+
+/** A request that arrived in the body of another request. */
+export interface EnclosedRequest {
+  head: RequestHead;
+  target: PathAndQuery;
+  body: Uint8Array;
+  /** The charge for the enclosing request against the rate limit covers the first enclosed request. */
+  isFirst: boolean;
+}
+
+/** The client of an HTTP request. */
+export interface HttpCaller extends Caller {
+  /** Serves a request as if this client had sent it separately. Calls `respond` once, and does not throw. */
+  dispatch(route: Route, request: EnclosedRequest, respond: RespondCallback): void;
+}
+
 /** Parses the requests of one route and formats their responses. */
 export interface Endpoint<Request extends ApiRequest = ApiRequest> {
   /**
@@ -53,7 +77,7 @@ export interface Endpoint<Request extends ApiRequest = ApiRequest> {
    * Executes the request and calls `respond` exactly once. The caller must not modify or reuse the `body`
    * buffer after this call.
    */
-  perform(request: Request, caller: Caller, respond: RespondCallback, body: Uint8Array): void;
+  perform(request: Request, caller: HttpCaller, respond: RespondCallback, body: Uint8Array): void;
 }
 
 /**

@@ -23,4 +23,9 @@ export type StatusRequest =
    */
   | { type: 'explain'; key: Uint8Array; isOwn: boolean };
 
-export type ApiRequest = Command | WatchCommand | ImportRequest | StatusRequest;
+/** A request that encloses others. It requires only authentication, because each is authorized separately. */
+export interface MultiplexRequest {
+  type: 'multiplex';
+}
+
+export type ApiRequest = Command | WatchCommand | ImportRequest | StatusRequest | MultiplexRequest;

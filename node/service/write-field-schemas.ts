@@ -75,20 +75,18 @@ export const ifMatchFieldSchema = versionOrAny.describe(
   'Requires the key to have this version, or with `*` to exist.',
 );
 
+export const base64FieldSchema = z
+  .string()
+  // The published pattern would overflow the stack of the regular expression engine on a large value.
+  .refine(
+    (input) => input.length % 4 === 0 && base64Characters.test(input),
+    'must be padded base64 (RFC 4648 section 4)',
+  )
+  .meta({ pattern: '^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$' });
+
 export const rowValueFieldSchemas = {
   value: text.describe('The value, if it is text.').optional(),
-  valueBase64: z
-    .string()
-    // The published pattern would overflow the stack of the regular expression engine on a large value.
-    .refine(
-      (input) => input.length % 4 === 0 && base64Characters.test(input),
-      'must be padded base64 (RFC 4648 section 4)',
-    )
-    .meta({
-      description: 'The value, if it is binary.',
-      pattern: '^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$',
-    })
-    .optional(),
+  valueBase64: base64FieldSchema.describe('The value, if it is binary.').optional(),
   contentType: z
     .string()
     .max(255, mediaTypeMessage)

@@ -33,6 +33,11 @@ export interface ResponseBodySource {
    */
   readonly isEndless: boolean;
   /**
+   * True if the body consists of the results of requests that are already running. Like any other response to
+   * such a request, it is completed even if the client loses its permissions in the meantime.
+   */
+  readonly outlivesPermissions?: boolean;
+  /**
    * Starts producing the response body. The server calls this after it has written the headers. The
    * implementation may write to `output` until it ends the body or the server calls `stopped`.
    */

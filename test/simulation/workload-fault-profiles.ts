@@ -36,6 +36,10 @@ function pausedLockHolders(profile: Profile): void {
   profile.chaosMs = 30_000;
 }
 
+function batchedCalls(profile: Profile): void {
+  run(profile, { batcher: 2, watcher: 1 }, { lossChance: 0.1, watched: prefixes.registers });
+}
+
 export const workloadFaultProfiles: Partial<Record<MutationName, FaultProfile>> = {
   'expiry-rechecks-ttl': (profile) => {
     run(profile, { session: 12 });
@@ -80,6 +84,9 @@ export const workloadFaultProfiles: Partial<Record<MutationName, FaultProfile>> 
   },
   'retry-budget-refills': (profile) =>
     run(profile, { watcher: 3, register: 1 }, { pauseMs: 500, proxyOutageMs: 9_000 }),
+  'multiplexed-write-keeps-idempotency-key': batchedCalls,
+  'batched-timeout-is-unknown': batchedCalls,
+  'batched-results-match-calls': batchedCalls,
   'lock-counts-from-request': pausedLockHolders,
   'lock-checks-wall-clock': pausedLockHolders,
   'list-includes-unapplied': listings,

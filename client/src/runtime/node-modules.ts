@@ -35,6 +35,7 @@ export interface NodeHttp {
 interface NodeModules {
   'node:http': NodeHttp;
   'node:https': NodeHttp;
+  'node:timers': { setImmediate: (run: () => void) => void };
   'node:fs': { existsSync(path: string): boolean; readFileSync(path: string, encoding: 'utf8'): string };
 }
 

@@ -100,9 +100,10 @@ export class Exchange implements ResponseHandler {
   private readonly stop: () => void;
   private readonly probeIntervalMs: number;
   private readonly deadline: number;
-  /** When the attempt ends if the headers have not arrived. */
-  private headDeadline: number;
+  /** When the attempt ends if the headers, or the next part of a streamed body, have not arrived. */
+  private progressDeadline: number;
   private timer: ReturnType<typeof setTimeout> | undefined;
+  private readonly isStreamed: boolean;
   private isOpen = true;
 
   constructor(
@@ -117,9 +118,10 @@ export class Exchange implements ResponseHandler {
     const bodyBytes = typeof body === 'string' ? 3 * body.length : body.byteLength;
     const headMs = Math.min(timeLeftMs, responseTimeoutMs + waitMs + sendMsPerByte * bodyBytes);
     const now = performance.now();
-    this.headDeadline = now + headMs;
+    this.progressDeadline = now + headMs;
     // Downloading a value may use the call's entire remaining time.
     this.deadline = now + (method === 'GET' || isStreamed ? timeLeftMs : headMs);
+    this.isStreamed = isStreamed;
     this.probeIntervalMs = probeAfterMs + waitMs / 4;
     this.stop = exchanges.http(endpoint, request, this);
     this.wait(headMs, now + this.probeIntervalMs, this.probeIntervalMs);
@@ -131,11 +133,12 @@ export class Exchange implements ResponseHandler {
   }
 
   onHead(head: ResponseHead): void {
-    this.headDeadline = this.deadline;
+    this.recordProgress();
     if (this.isOpen) this.handler.onHead(head);
   }
 
   onData(chunk: Uint8Array): void {
+    this.recordProgress();
     if (this.isOpen) this.handler.onData(chunk);
   }
 
@@ -149,6 +152,11 @@ export class Exchange implements ResponseHandler {
     this.handler.onFailure(failure);
   }
 
+  private recordProgress(): void {
+    const { deadline, isStreamed } = this;
+    this.progressDeadline = isStreamed ? Math.min(deadline, performance.now() + responseTimeoutMs) : deadline;
+  }
+
   /** Returns whether the exchange was open. */
   private close(): boolean {
     const { isOpen } = this;
@@ -160,9 +168,9 @@ export class Exchange implements ResponseHandler {
   /** Sets the timer for the timeout or the next probe, whichever comes first. */
   private wait(timeoutMs: number, probeAt: number, probeInMs: number): void {
     clearTimeout(this.timer);
-    const { headDeadline } = this;
+    const { progressDeadline } = this;
     const expire = () => {
-      if (this.headDeadline === headDeadline) this.onFailure({ type: 'silent' });
+      if (this.progressDeadline === progressDeadline) this.onFailure({ type: 'silent' });
       else this.waitUntil(probeAt);
     };
     this.timer =
@@ -171,7 +179,7 @@ export class Exchange implements ResponseHandler {
 
   private waitUntil(probeAt: number): void {
     const now = performance.now();
-    this.wait(Math.max(0, this.headDeadline - now), probeAt, Math.max(0, probeAt - now));
+    this.wait(Math.max(0, this.progressDeadline - now), probeAt, Math.max(0, probeAt - now));
   }
 
   private probe(): void {

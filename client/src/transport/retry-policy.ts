@@ -38,6 +38,9 @@ export interface FailedAttempt {
   detail?: string;
 }
 
+/** The outcome of an attempt whose deadline passed before it was sent. */
+export const tooLate: FailedAttempt = { type: 'refused', cause: new Error('The request timed out') };
+
 export type AttemptOutcome =
   Pick<ParsedResponse, 'type' | 'status' | 'code' | 'applied' | 'retryAfterMs'> | FailedAttempt;
 

@@ -1,7 +1,7 @@
 /** Timeout and cancellation helpers for promises. */
 
 /** Maximum delay that `setTimeout` supports. */
-const maxTimerMs = 2 ** 31 - 1;
+export const maxTimerMs = 2 ** 31 - 1;
 
 /**
  * Runs `work` with a timeout. Resolves to its result, or to `fallback` if it takes longer than `limitMs`. If

@@ -2,6 +2,7 @@
  * Sends requests with retries and endpoint failover until they succeed or time out. The retry decisions are made in `retry-policy.ts`.
  */
 import { invalidRequestError } from '../errors.js';
+import { Batcher, type Defer } from './batcher.js';
 import { toClientError } from './error-mapping.js';
 import { Exchanges, type AttemptResult } from './exchanges.js';
 import type { HttpClient } from './http-client.js';
@@ -10,6 +11,7 @@ import {
   decideRetry,
   initialEndpointIndex,
   failoverEndpointIndex,
+  tooLate,
   type CallState,
   type FailedAttempt,
 } from './retry-policy.js';
@@ -58,6 +60,8 @@ export interface TransportOptions {
   endpoints: readonly string[];
   http: HttpClient;
   tokens: TokenSource;
+  /** Determines which calls are batched together. Undefined disables automatic batching. */
+  defer: Defer | undefined;
   timeoutMs: number;
 }
 
@@ -71,9 +75,8 @@ const maxWriteDelayMs = 5_000;
 /** Matches strings that every HTTP implementation accepts as a header value: printable ASCII. */
 const headerText = /^[ -~]*$/;
 
-// These count as `refused` because no request was sent.
+// This counts as `refused` because no request was sent.
 const noToken: FailedAttempt = { type: 'refused', cause: new Error('The token function timed out') };
-const tooLate: FailedAttempt = { type: 'refused', cause: new Error('The request timed out') };
 
 export class Transport {
   private endpoint: number;
@@ -85,10 +88,12 @@ export class Transport {
   private readonly idempotencyKeyPrefix = randomId();
   private writes = 0;
   private readonly exchanges: Exchanges;
+  private readonly batcher: Batcher | undefined;
   private readonly startingWatches = new Set<Promise<unknown>>();
 
   constructor(readonly options: TransportOptions) {
     this.exchanges = new Exchanges(options.http);
+    this.batcher = options.defer && new Batcher(this.exchanges, options.defer);
     this.endpoint = initialEndpointIndex(options.endpoints.length, Math.random());
   }
 
@@ -129,7 +134,10 @@ export class Transport {
       const bearer =
         token.value ?? (await withTimeout(remainingMs(), call.signal, noToken, () => token.loaded));
       if (typeof bearer === 'object') tokens.invalidate(token);
-      let outcome = await this.attempt(url, request, bearer, remainingMs());
+      // The calls of a failed worker move together. Later retries are sent alone, so that they succeed even if
+      // something on the way fails only for batches.
+      const batcher = state.attempts < 2 ? this.batcher : undefined;
+      let outcome = await this.attempt(url, request, bearer, remainingMs, batcher);
       if (outcome.type === 'answer') outcome = tokens.explain(url, call.read?.(outcome) ?? outcome);
       state = recordAttempt(state, outcome);
       if (call.retry !== undefined && state.attempts === 1) {
@@ -167,17 +175,22 @@ export class Transport {
     url: string,
     call: TransportCall,
     token: string | FailedAttempt,
-    timeLeftMs: number,
+    remainingMs: () => number,
+    batcher: Batcher | undefined,
   ): Promise<AttemptResult> | FailedAttempt {
     if (call.signal?.aborted === true) throw call.signal.reason;
     if (typeof token === 'object') return token;
     // The preceding steps may have overrun the deadline.
+    const timeLeftMs = remainingMs();
     if (timeLeftMs <= 0) return tooLate;
     const { method, target, body, waitMs = 0, signal } = call;
     const headers =
       token === '' ? { ...call.headers } : { ...call.headers, Authorization: `Bearer ${token}` };
     if (!Object.values(headers).every((text) => headerText.test(text))) return { type: 'unsendable' };
-    return this.exchanges.fetch(url, { method, target, headers, body }, { timeLeftMs, waitMs, signal });
+    const request = { method, target, headers, body };
+    if (batcher?.accepts(url, request) === true)
+      return batcher.send({ endpoint: url, request, remainingMs, signal });
+    return this.exchanges.fetch(url, request, { timeLeftMs, waitMs, signal });
   }
 }
 

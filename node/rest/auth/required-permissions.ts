@@ -30,6 +30,7 @@ export function requiredPermissions(apiRequest: ApiRequest): readonly RequiredPe
     case 'view':
       return [{ verb: 'view', keys: null }];
     case 'import':
+    case 'multiplex':
       return [];
     default:
       return permissionsOfCommand(apiRequest);

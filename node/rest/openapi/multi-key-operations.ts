@@ -1,6 +1,7 @@
 /** Multi-key operations in the OpenAPI specification. */
 import { maxDelimiterBytes } from '../../../core/protocol/messages/range-read.js';
 import { batchKeyLengthMax } from '../routes/batch-endpoint.js';
+import { multiplexMediaType } from '../routes/multiplex-stream.js';
 import {
   headerParameter,
   idempotencyKeyParameter,
@@ -61,6 +62,28 @@ export const batchOperations = {
       '503': results('Some operations could not be executed. Retry the same batch.'),
       '504': results('The outcome of some operations is unknown.'),
       '507': results('A disk is full.'),
+    },
+  },
+};
+
+export const multiplexOperations = {
+  post: {
+    operationId: 'multiplex',
+    summary: 'Executes up to 256 single-key requests, and streams each response when it is ready',
+    parameters: [requestIdParameter],
+    requestBody: { required: true, content: json('Multiplex') },
+    responses: {
+      ...errorResponses(
+        ...(['malformed-body', 'malformed-query', 'unknown-parameter', 'malformed-header'] as const),
+        ...(['malformed-request', 'origin-not-allowed', 'method-not-allowed', 'request-timeout'] as const),
+        ...(['body-too-large', 'uri-too-long', 'headers-too-large', 'overloaded'] as const),
+      ),
+      '200': {
+        description:
+          'One response per request, in order of completion: a line of JSON with `index`, `status`, ' +
+          '`headers` and `length`, followed by `length` bytes of body and a line break.',
+        content: { [multiplexMediaType]: { schema: { type: 'string' } } },
+      },
     },
   },
 };

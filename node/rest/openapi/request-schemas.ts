@@ -5,6 +5,7 @@
  */
 import * as z from 'zod';
 import { batchSchema } from '../routes/batch-endpoint.js';
+import { multiplexSchema } from '../routes/multiplex-endpoint.js';
 import { transactionSchema } from '../routes/transaction-endpoint.js';
 
 type Schema = z.core.JSONSchema.JSONSchema;
@@ -49,4 +50,8 @@ function toOpenApi(schema: z.ZodType): object {
   return JSON.parse(JSON.stringify(z.toJSONSchema(schema, { io: 'input' })), simplify) as object;
 }
 
-export const requestSchemas = { Batch: toOpenApi(batchSchema), Transaction: toOpenApi(transactionSchema) };
+export const requestSchemas = {
+  Batch: toOpenApi(batchSchema),
+  Multiplex: toOpenApi(multiplexSchema),
+  Transaction: toOpenApi(transactionSchema),
+};

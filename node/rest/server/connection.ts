@@ -17,7 +17,7 @@ import { TLSSocket } from 'node:tls';
 import { KvorumError } from '../../../core/errors.js';
 import { subscribeToSocketData, type SocketSubscription } from '../../../platform/socket-read-buffer.js';
 import { preflightHeaders } from '../../../platform/http/origin-guard.js';
-import type { BoundDataRoute } from '../data-routes.js';
+import type { Route } from '../endpoint.js';
 import { splitRequestTarget } from '../key-path.js';
 import {
   errorResponse,
@@ -272,7 +272,7 @@ export class Connection {
     return true;
   }
 
-  private beginBody(head: RequestHead, { endpoint }: BoundDataRoute): void {
+  private beginBody(head: RequestHead, { endpoint }: Route): void {
     if (head.expect !== null) {
       if (head.expect.toLowerCase() !== '100-continue')
         throw new KvorumError('expectation-failed', 'Only Expect: 100-continue is supported.');
@@ -303,7 +303,7 @@ export class Connection {
     return true;
   }
 
-  private perform(route: BoundDataRoute, body: Uint8Array): void {
+  private perform(route: Route, body: Uint8Array): void {
     this.state = 'performing';
     // The service enforces its own deadline and always responds.
     this.deadline = Infinity;

@@ -8,7 +8,7 @@ import { KvorumError } from '../../../core/errors.js';
 import { isLoopback } from '../../../platform/http/origin-guard.js';
 import { randomId } from '../../../platform/random.js';
 import { errorResponse, requestIdHeader, type HttpResponse } from '../../../platform/http/response.js';
-import type { Caller, TypeTaggedValue } from '../../service/operation.js';
+import type { TypeTaggedValue } from '../../service/operation.js';
 import {
   VerificationPendingError,
   type AuthenticationCache,
@@ -17,16 +17,15 @@ import {
 } from '../auth/authorizer.js';
 import { isWriteRequest } from '../auth/required-permissions.js';
 import type { ApiRequest } from '../request-types.js';
-import type { BoundDataRoute } from '../data-routes.js';
 import type { PathAndQuery } from '../key-path.js';
 import { sanitizeRequestId } from '../request-id.js';
 import type { ConnectionOptions } from './connection-context.js';
 import type { RequestHead } from './request-head.js';
-import type { RespondCallback } from '../endpoint.js';
+import type { EnclosedRequest, HttpCaller, RespondCallback, Route } from '../endpoint.js';
 
-export class CurrentRequest implements AuthContext, Caller {
+export class CurrentRequest implements AuthContext, HttpCaller {
   method = '';
-  route: BoundDataRoute | null = null;
+  route: Route | null = null;
   /** Client-supplied request ID, or an empty string. */
   requestId = '';
   authorization: string | null = null;
@@ -34,7 +33,7 @@ export class CurrentRequest implements AuthContext, Caller {
   bodyBytes = 0;
   authorized: TypeTaggedValue | null = null;
   /** Authentication cache that persists across the connection's requests. */
-  readonly authCache: AuthenticationCache = { authorization: null, client: null };
+  readonly authCache: AuthenticationCache;
   client: AuthenticatedClient | null = null;
   /**
    * The client's remote address. It is saved when the connection opens, because a closed socket no longer
@@ -67,14 +66,17 @@ export class CurrentRequest implements AuthContext, Caller {
    */
   endWaiting: (() => void) | null = null;
 
+  /** @param enclosing - The request in whose body this request arrived, if any. */
   constructor(
     private readonly context: ConnectionOptions,
     private readonly socket: Socket,
     private readonly connection: { readonly isGone: boolean },
+    enclosing?: CurrentRequest,
   ) {
-    this.isLoopback = isLoopback(socket);
+    this.authCache = enclosing?.authCache ?? { authorization: null, client: null };
+    this.isLoopback = enclosing?.isLoopback ?? isLoopback(socket);
     this.isSecure = socket instanceof TLSSocket;
-    this.address = socket.remoteAddress ?? '';
+    this.address = enclosing?.address ?? socket.remoteAddress ?? '';
   }
 
   get isGone(): boolean {
@@ -98,7 +100,7 @@ export class CurrentRequest implements AuthContext, Caller {
     if (!this.isSecure && !this.isLocal && tls.mode !== 'none') tls.admitPlaintext(this.socket);
   }
 
-  begin(head: RequestHead, route: BoundDataRoute): void {
+  begin(head: RequestHead, route: Route): void {
     this.route = route;
     this.requestId = sanitizeRequestId(head.requestId);
     this.origin = head.origin;
@@ -122,7 +124,7 @@ export class CurrentRequest implements AuthContext, Caller {
   }
 
   /** Parses and authorizes the request head. Throws `KvorumError` to reject it before the body is read. */
-  accept(route: BoundDataRoute, head: RequestHead, target: PathAndQuery): void {
+  accept(route: Route, head: RequestHead, target: PathAndQuery): void {
     const apiRequest = route.accept(head, target);
     this.verification = this.authorize(apiRequest);
     this.apiRequest = apiRequest;
@@ -144,7 +146,7 @@ export class CurrentRequest implements AuthContext, Caller {
     }
   }
 
-  perform(route: BoundDataRoute, body: Uint8Array, respond: RespondCallback): void {
+  perform(route: Route, body: Uint8Array, respond: RespondCallback): void {
     let { apiRequest } = this;
     if (apiRequest === null) throw new Error('the connection has no accepted request to execute');
     if (this.verification !== null) {
@@ -174,9 +176,29 @@ export class CurrentRequest implements AuthContext, Caller {
     }
   }
 
+  dispatch(route: Route, { head, target, body, isFirst }: EnclosedRequest, respond: RespondCallback): void {
+    const request = new CurrentRequest(this.context, this.socket, this.connection, this);
+    request.method = head.method;
+    request.isLocal = this.isLocal;
+    request.requestId = this.requestId;
+    request.authorization = this.authorization;
+    request.traceparent = this.traceparent;
+    if (isFirst) request.authorized = this.authorized;
+    const send: RespondCallback = (response) => {
+      request.addFields(response);
+      respond(response);
+    };
+    try {
+      request.accept(route, head, target);
+    } catch (error) {
+      return send(request.rejectionResponse(request.containError(error)));
+    }
+    request.perform(route, body, send);
+  }
+
   /** Authorizes and executes a request that had to wait until the signature of its token was verified. */
   private performVerified(
-    route: BoundDataRoute,
+    route: Route,
     apiRequest: ApiRequest,
     body: Uint8Array,
     respond: RespondCallback,

@@ -97,7 +97,7 @@ export class ResponseStream implements ResponseBodySink {
    * one.
    */
   stop(): void {
-    if (!this.isOpen) return;
+    if (!this.isOpen || this.source.outlivesPermissions === true) return;
     if (!this.isEndless) return this.abort();
     this.source.stopped();
     this.end();

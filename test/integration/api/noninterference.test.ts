@@ -206,6 +206,12 @@ const requested: Record<
   batch: fc.array(item, { maxLength: 4 }).map((items) => ({
     ...{ method: 'POST', path: '/v1/batch', body: json(items) },
   })),
+  multiplex: conditioned.chain(([one, { 'If-Match': ifMatch, 'If-None-Match': ifNoneMatch }]) =>
+    fc.constantFrom({ method: 'GET' }, { method: 'PUT', body: '5' }, { method: 'DELETE' }).map((request) => ({
+      ...{ method: 'POST', path: '/v1/multiplex' },
+      body: json([{ ...request, query: `key=${encodeURIComponent(one)}`, ifMatch, ifNoneMatch }]),
+    })),
+  ),
   transaction: fc
     .tuple(fc.array(versioned, { maxLength: 2 }), fc.array(key, { maxLength: 2 }), key, fc.nat(3))
     .map(([conditions, read, one, kind]) => ({

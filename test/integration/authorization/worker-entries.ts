@@ -189,7 +189,17 @@ export const entries: readonly Entry[] = [
     ['POST /v1/claim?prefix={t}a', 200],
     [`POST ${kv('{t}a')}&enqueue`, 201, { body }],
   ]),
-].flatMap((entry) => [entry, ...withKeyInPath(entry)]);
+].flatMap((entry) => [entry, ...withKeyInPath(entry), ...multiplexed(entry)]);
+
+/** Returns the same request inside a multiplexed one. `status` then refers to the enclosed response. */
+function multiplexed({ method, target, headers = {}, body: content, ...expected }: Entry): Entry[] {
+  const query = /^\/v1\/kv\?(.*)$/.exec(target)?.[1];
+  if (query === undefined || method === 'HEAD' || query.includes('wait=')) return [];
+  const conditions = { ifMatch: headers['If-Match'], ifNoneMatch: headers['If-None-Match'] };
+  const encoded = query.includes('enqueue') ? { bodyBase64: btoa(content ?? '') } : { body: content };
+  const item = { method, query, ...conditions, ...encoded, contentType: 'a/b', idempotencyKey: 'matrix' };
+  return [{ ...expected, method: 'POST', target: '/v1/multiplex', body: JSON.stringify([item]) }];
+}
 
 /** Returns the same request with its key in the path, for routes that accept both forms. */
 function withKeyInPath(entry: Entry): Entry[] {

@@ -118,8 +118,16 @@ function rejectionOf({ requires }: Entry, { permissions }: Caller): number | nul
 /** Sends a request and returns its response, and whether it changed data. */
 async function attempt(entry: Entry, token: string | null) {
   const before = new Map(secured.store.rows);
-  const response = await secured.send({ ...entry, headers: { ...entry.headers, ...commonHeaders } }, token);
-  return { ...response, isApplied: !isDeepStrictEqual(before, secured.store.rows) };
+  const headers: Record<string, string> = { ...entry.headers, ...commonHeaders };
+  const isMultiplexed = entry.target === '/v1/multiplex';
+  if (isMultiplexed) delete headers['Idempotency-Key'];
+  const { status, text } = await secured.send({ ...entry, headers }, token);
+  const enclosedStatus = isMultiplexed ? /"index":0,"status":(\d+)/.exec(text)?.[1] : undefined;
+  return {
+    status: Number(enclosedStatus ?? status),
+    text,
+    isApplied: !isDeepStrictEqual(before, secured.store.rows),
+  };
 }
 
 const auditedWrites = () => secured.audit.filter(({ audit }) => audit === 'allowed');
@@ -133,7 +141,7 @@ async function checkCaller(entry: Entry, caller: Caller, isRetry: boolean): Prom
   const isAudited = auditedWrites().some(({ subject }) => subject.startsWith(`${caller.name} via`));
   // An error may repeat the version that the request asked for.
   const leaks = findLeaks(
-    text.replaceAll(/(?<=version=).*/.exec(entry.target)?.[0] ?? '', ''),
+    text.replaceAll(/(?<=version=)[\d-]+/.exec(entry.target + (entry.body ?? ''))?.[0] ?? '', ''),
     caller.permissions,
   );
   const found = { caller: caller.name, isRetry, status, leaks };

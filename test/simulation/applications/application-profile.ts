@@ -44,6 +44,7 @@ const features: Processes[] = [
   { lock: 3 },
   { producer: 1, consumer: 2, claimer: 1 },
   { session: 3 },
+  { batcher: 2, watcher: 1 },
   { counter: 2, transfer: 2 },
   { exporter: 1, rateLimit: 2, register: 1 },
 ];

@@ -9,6 +9,7 @@ import { formatRequest } from './http-messages.js';
 
 const responseFaults: ResponseFault[] = ['reset', 'reset', 'reset', 'bad gateway', 'silence'];
 const delayedRequestMsMax = 3_000;
+const multiplexPath = '/v1/multiplex';
 
 export class Transport {
   /** Whether requests and responses may be lost. */
@@ -55,13 +56,14 @@ export class Transport {
   private send(host: ClientHost, place: string, target: string, init: FetchInit): Exchange {
     const { world, random } = this;
     const { scheduler, coverage, retryWindow, profile } = world;
-    const idempotencyKey = init.headers['Idempotency-Key'];
-    if (idempotencyKey !== undefined) retryWindow.attempted(idempotencyKey);
+    const idempotencyKeys = idempotencyKeysOf(target, init);
+    for (const key of idempotencyKeys) retryWindow.attempted(key);
+    if (target === multiplexPath) coverage.count('automatic batch');
     const abort = () => exchange.abort(init.signal.reason as Error);
     const exchange: Exchange = new Exchange(world, host, place, (status) => {
       this.open.delete(exchange);
       init.signal.removeEventListener('abort', abort);
-      if (idempotencyKey !== undefined) retryWindow.attempted(idempotencyKey);
+      for (const key of idempotencyKeys) retryWindow.attempted(key);
       scheduler.mix(status);
       coverage.count(status === 0 ? 'http: no response' : `http: ${status}`);
       if (scheduler.tracing) world.note(host.name, `${place} ${init.method} ${target}: ${exchange.summary}`);
@@ -96,4 +98,12 @@ export class Transport {
     if (run === null) exchange.inject(node?.machineUp === true ? 'refused' : 'silence');
     else exchange.deliver(run, request, fault);
   }
+}
+
+function idempotencyKeysOf(target: string, { headers, body }: FetchInit): string[] {
+  const requests =
+    target === multiplexPath
+      ? (JSON.parse(body as string) as { idempotencyKey?: string }[])
+      : [{ idempotencyKey: headers['Idempotency-Key'] }];
+  return requests.flatMap(({ idempotencyKey }) => idempotencyKey ?? []);
 }

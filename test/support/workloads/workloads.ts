@@ -16,6 +16,7 @@ import { claimManually, consumeJobs, produce } from './queues.js';
 import { readExpiry, useSession } from './sessions.js';
 import { follow, keepMirror, type View } from './watchers.js';
 import {
+  callConcurrently,
   incrementCounter,
   incrementRateLimit,
   listAndRecord,
@@ -47,6 +48,7 @@ const writers = {
   producer: [produce, 2],
   consumer: [consumeJobs, 1],
   claimer: [claimManually, 2],
+  batcher: [callConcurrently, 3],
 } as const;
 
 /** The number of processes of each kind. */

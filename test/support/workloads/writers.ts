@@ -16,6 +16,18 @@ export async function useRegister(actor: Actor): Promise<unknown> {
   return actor.put(key, entry === undefined ? { ifAbsent: true } : { ifMatch: entry.version });
 }
 
+/** Makes several calls at once, which the client batches. Some have a timeout that others outlast. */
+export function callConcurrently(actor: Actor): Promise<unknown> {
+  const { random } = actor;
+  const hurried = () =>
+    actor.put(`${random.pick(registerGroups)}${random.integer(1, 3)}`, { timeoutMs: random.between(1, 20) });
+  const read = () => actor.get(`${random.pick(registerGroups)}${random.integer(1, 3)}`);
+  const calls = Array.from({ length: random.integer(3, 8) }, () =>
+    random.pick([useRegister, useRegister, read, read, incrementCounter, incrementCounter, hurried])(actor),
+  );
+  return Promise.all(calls.map((call) => call.catch((error: unknown) => actor.recordError(error))));
+}
+
 /** Overwrites one of a few keys with a TTL, or deletes all of them. */
 export async function useCache(actor: Actor): Promise<unknown> {
   const { random } = actor;

@@ -53,7 +53,7 @@ describe('bearer token handling in the client library', () => {
       await new Promise((resolve) => setTimeout(resolve, 5));
       return ['first', 'second'][calls - 1] ?? 'third';
     };
-    const kv = connect('http://store', { fetch: slowly, token });
+    const kv = connect('http://store', { fetch: slowly, token, autoBatch: false });
     await Promise.all(Array.from({ length: 20 }, (_, key) => kv.put(String(key), 'value')));
     expect(calls).toBe(2);
     expect(seen.length).toBe(40);
@@ -61,7 +61,7 @@ describe('bearer token handling in the client library', () => {
 
   it('fails a call after one retry if the refreshed token is rejected too', async () => {
     const { fetch, seen } = guarded(new Set());
-    const kv = connect('http://store', { fetch, token: () => 'revoked' });
+    const kv = connect('http://store', { fetch, token: () => 'revoked', autoBatch: false });
     const calls = Array.from({ length: 20 }, (_, key) => kv.get(String(key)));
     await Promise.all(calls.map((call) => expect(call).rejects.toThrow(AccessError)));
     expect(seen.length).toBe(40);

@@ -1,0 +1,144 @@
+/**
+ * The response body of `/v1/multiplex`. Each response is sent as soon as it is ready, so a slow partition delays
+ * only its own requests. A response is a line of JSON, followed by `length` bytes of body and a line break.
+ */
+import { Buffer } from 'node:buffer';
+import { thresholds } from '../../../core/performance-thresholds.js';
+import {
+  problemResponse,
+  toAsciiJson,
+  type HttpResponse,
+  type ResponseBodySink,
+  type ResponseBodySource,
+} from '../../../platform/http/response.js';
+
+export const multiplexMediaType = 'application/vnd.kvorum.multiplex';
+
+/** Maximum number of bytes that all responses together buffer for clients that read slowly. */
+const totalUnsentBytesMax = 64 * 1024 * 1024;
+/** A value of at most this size is always included, because an error in its place would be no smaller. */
+const smallValueBytes = 256;
+const initialBufferBytes = 2 * 1024;
+const lineBreak = 0x0a;
+const noBytes = Buffer.alloc(0);
+
+export class MultiplexStream implements ResponseBodySource {
+  readonly isEndless = false;
+  readonly outlivesPermissions = true;
+  private output: ResponseBodySink | null = null;
+  /** The responses that have not been written yet are the first `length` bytes. */
+  private buffer = noBytes;
+  private length = 0;
+  /** The bytes in `buffer` and in the write buffer of the socket. */
+  private unsentBytes = 0;
+  private isWritable = true;
+
+  /**
+   * @param remaining - The number of responses.
+   * @param total - The unsent bytes of all streams.
+   * @param start - Starts the requests, each of which must call {@link add} once.
+   */
+  constructor(
+    private remaining: number,
+    private readonly total: { bytes: number },
+    private readonly start: (stream: MultiplexStream) => void,
+  ) {}
+
+  begin(output: ResponseBodySink): void {
+    this.output = output;
+    if (this.remaining === 0) setImmediate(this.flush);
+    else this.start(this);
+  }
+
+  /**
+   * Adds a response, and copies its body.
+   *
+   * @param isRead - Whether the request can be repeated without effect. If its value exceeds the memory limits,
+   *   the client is asked to do so.
+   */
+  add(index: number, response: HttpResponse, isRead: boolean): void {
+    if (this.output === null) return;
+    const isOmitted = isRead && response.status === 200 && !this.fits(response.body.length);
+    const sent = isOmitted ? omittedValueResponse() : response;
+    const { status, body } = sent;
+    const line = `{"index":${index},"status":${status},"headers":{${formatHeaders(sent)}},"length":${body.length}}\n`;
+    const bytes = line.length + body.length + 1;
+    // All responses of one event loop iteration share one write.
+    if (this.length === 0) setImmediate(this.flush);
+    const at = this.reserve(bytes);
+    this.buffer.write(line, at, 'latin1');
+    if (typeof body === 'string') this.buffer.write(body, at + line.length, 'latin1');
+    else this.buffer.set(body, at + line.length);
+    this.buffer[at + bytes - 1] = lineBreak;
+    this.remaining -= 1;
+  }
+
+  drained(): void {
+    this.isWritable = true;
+    this.setUnsentBytes(this.length);
+    this.flush();
+  }
+
+  stopped(): void {
+    this.output = null;
+    this.buffer = noBytes;
+    this.setUnsentBytes(0);
+  }
+
+  private fits(bytes: number): boolean {
+    if (bytes <= Math.min(smallValueBytes, thresholds.multiplexUnsentBytes)) return true;
+    const isWithinTotal = this.total.bytes + bytes <= totalUnsentBytesMax;
+    return isWithinTotal && this.unsentBytes + bytes <= thresholds.multiplexUnsentBytes;
+  }
+
+  /** Extends the content of the buffer by `bytes`, and returns their offset. */
+  private reserve(bytes: number): number {
+    const at = this.length;
+    this.length += bytes;
+    this.setUnsentBytes(this.unsentBytes + bytes);
+    if (this.length > this.buffer.length) {
+      const larger = Buffer.allocUnsafe(Math.max(initialBufferBytes, this.length, 4 * at));
+      this.buffer.copy(larger, 0, 0, at);
+      this.buffer = larger;
+    }
+    return at;
+  }
+
+  private setUnsentBytes(bytes: number): void {
+    this.total.bytes += bytes - this.unsentBytes;
+    this.unsentBytes = bytes;
+  }
+
+  private readonly flush = (): void => {
+    const { output } = this;
+    if (output === null || !this.isWritable) return;
+    const bytes = this.buffer.subarray(0, this.length);
+    this.buffer = noBytes;
+    this.length = 0;
+    this.isWritable = output.write(bytes);
+    // The stream stays open until its bytes have left the process, so that they remain accounted for.
+    if (!this.isWritable) return;
+    this.setUnsentBytes(0);
+    if (this.remaining > 0) return;
+    this.output = null;
+    output.end();
+  };
+}
+
+function omittedValueResponse(): HttpResponse {
+  return problemResponse('body-too-large', 'Other values fill the response: send this request alone.');
+}
+
+/** Returns the headers as JSON members, without the preformatted ones that only concern browsers. */
+function formatHeaders({ headers, fields = '' }: HttpResponse): string {
+  let members =
+    formatField(fields, 'Content-Type: ', 'content-type') + formatField(fields, '\nETag: ', 'etag');
+  for (let at = 0; at + 1 < headers.length; at += 2)
+    members += `,"${headers[at]?.toLowerCase()}":${toAsciiJson(headers[at + 1])}`;
+  return members.slice(1);
+}
+
+function formatField(fields: string, label: string, name: string): string {
+  const at = fields.indexOf(label);
+  return at < 0 ? '' : `,"${name}":${toAsciiJson(fields.slice(at + label.length, fields.indexOf('\r', at)))}`;
+}
