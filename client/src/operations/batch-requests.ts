@@ -1,7 +1,12 @@
 /** Sends operations to `/v1/batch`, split into as many requests as the server's limits require. */
 import type { WriteOptions } from '../collection.js';
 import { KvorumError, UnknownOutcomeError } from '../errors.js';
-import { requestJsonWrite, type JsonRow } from '../transport/json-request.js';
+import {
+  partialDeletionFailure,
+  requestJsonWrite,
+  type JsonRequest,
+  type JsonRow,
+} from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -18,6 +23,7 @@ interface ResponseBody {
   results: BatchResultRow[];
 }
 
+const conflictStatus = 412;
 /** Maximum number of operations in one batch request, as enforced by the server. */
 const maxOperations = 1_000;
 /**
@@ -37,7 +43,7 @@ export async function* executeBatchRows(
     const keys = content.map(({ key }) => key.slice(store.prefix.length));
     const isRead = content.every(({ op }) => op === 'get');
     const request = { method: 'POST', isRead, target: '/v1/batch', field: 'results', content } as const;
-    const call = { ...callOptions, ...request };
+    const call = { ...callOptions, ...request, review: detectPartialDeletion(content) };
     const extractVersions = ({ results }: ResponseBody) => results.map(({ version }) => version);
     try {
       yield* (await requestJsonWrite<ResponseBody>(store, keys, call, extractVersions)).results;
@@ -50,6 +56,17 @@ export async function* executeBatchRows(
     }
     from += content.length;
   }
+}
+
+function detectPartialDeletion(rows: readonly BatchOperationRow[]): JsonRequest['review'] {
+  return (response, body, isUncertain) => {
+    if (!isUncertain || response.code !== 'done') return response;
+    const { results } = body as ResponseBody;
+    const hasFailed = results.some(
+      ({ status }, at) => status === conflictStatus && rows[at]?.op === 'delete',
+    );
+    return hasFailed ? partialDeletionFailure(response) : response;
+  };
 }
 
 /**

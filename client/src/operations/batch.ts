@@ -44,6 +44,8 @@ const tooLargeStatus = 413;
  * @param callOptions - Abort signal and timeout. `timeoutMs` applies to each request.
  * @returns One result per operation, in order. Missing keys and unmet conditions are results, not errors.
  * @throws {@link InvalidValueError} if a value cannot be encoded or decoded.
+ * @throws {@link UnknownOutcomeError} if a `delete` fails its condition on a retry, because the earlier attempt
+ *   may have deleted dependent keys.
  * @throws {@link KvorumError} if an operation cannot be executed. If `applied` is `unknown`, other operations
  *   may have been applied.
  * @example

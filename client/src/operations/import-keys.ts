@@ -4,7 +4,13 @@ import { KvorumError, UnknownOutcomeError, invalidRequestError } from '../errors
 import { invalidLineError, readExport, type ExportLine, type ExportSource } from './export-format.js';
 import { rethrowWithUpgradeHint } from './export-keys.js';
 import { rejectLegacyOptions } from './legacy-names.js';
-import { requestJsonWrite, asHttpCollection, buildRequestTarget } from '../transport/json-request.js';
+import {
+  requestJsonWrite,
+  asHttpCollection,
+  buildRequestTarget,
+  partialDeletionFailure,
+} from '../transport/json-request.js';
+import type { ParsedResponse } from '../transport/response.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -51,6 +57,12 @@ export interface ImportResult {
 
 type ImportResponse = Partial<ImportResult> & { ownerMissingLines?: number[] };
 
+/** The fields that a failed import adds to its error response. Release 0.2.0 omits them. */
+interface ImportProblem {
+  reason?: string;
+  line?: number;
+}
+
 const maxRequestRows = 1_000;
 /**
  * Maximum length of the body of one import request, in characters. Requests are kept small so that the server
@@ -84,6 +96,8 @@ const strictFields = ['contentType', 'owner', 'expiresAt', 'notBefore', 'ifAbsen
  * @throws {@link InvalidRequestError} with the code `invalid-export` if the file is invalid and nothing was
  *   stored.
  * @throws {@link UnknownOutcomeError} if the import failed after storing rows. The message states which.
+ *   Also if a request with a conditional deletion reports a conflict on a retry, because the earlier attempt
+ *   may have deleted dependent keys.
  * @example
  * const { rows, expired } = await importKeys(kv, createReadStream('users.ndjson'));
  */
@@ -197,7 +211,8 @@ class ImportRun {
     const keys = lines.map(({ row }) => row.key.slice(this.store.prefix.length));
     const call = { method: 'POST', target, lines: body, field: 'rows', signal, timeoutMs } as const;
     this.inFlight = lines;
-    const request = requestJsonWrite<ImportResponse>(this.store, keys, call, () => []);
+    const review = reviewResponse.bind(undefined, lines);
+    const request = requestJsonWrite<ImportResponse>(this.store, keys, { ...call, review }, () => []);
     const response = await request.catch(rethrowWithUpgradeHint);
     this.inFlight = [];
     for (const name of summedFields) this.result[name] += response[name] ?? 0;
@@ -254,7 +269,8 @@ class ImportRun {
     if (isAborted || (rows === 0 && !(error instanceof KvorumError))) return error;
     const cause = error instanceof KvorumError ? error : undefined;
     const isUncertain = cause?.applied === 'unknown';
-    const sentences = [this.withFileLines(error instanceof Error ? error.message : String(error))];
+    const text = error instanceof Error ? error.message : String(error);
+    const sentences = [this.inFlight.length === 0 ? text : `${text}.`];
     if (rows > 0) sentences.push(`${rows} rows were stored, from lines 1 to ${this.lastLine}.`);
     else if (!isUncertain) sentences.push('Nothing was stored.');
     const lastSentLine = Math.max(this.lastLine, ...this.inFlight.map(({ number }) => number));
@@ -264,21 +280,31 @@ class ImportRun {
     const { code = 'unreadable-source', requestId, attempts = 0 } = cause ?? {};
     return new UnknownOutcomeError(message, { code, requestId, attempts, applied: 'unknown', cause: error });
   }
+}
 
-  /**
-   * Rewrites the server's error message for one import request, so that it applies to the whole import file.
-   *
-   * The server counts lines and stored rows per request. The line number is therefore converted to a line
-   * number in the file, and the count of stored rows is removed.
-   */
-  private withFileLines(message: string): string {
-    if (this.inFlight.length === 0) return message;
-    const rewritten = message
-      .replace(/(?<=^[Ll]ine )\d+/, (number) => String(this.inFlight[Number(number) - 1]?.number ?? number))
-      .replace(
-        / (Nothing of it was stored|No rows were stored|The first \d+ rows were|\d+ (rows from|more may))[^.]*\./g,
-        '',
-      );
-    return `${rewritten}.`;
+/**
+ * Interprets the response to an import request that contains `lines`.
+ *
+ * The server counts lines and stored rows per request, so an error is rebuilt with the line number in the file.
+ */
+function reviewResponse(
+  lines: readonly ExportLine[],
+  response: ParsedResponse,
+  { conflicts = 0, reason, line }: ImportResponse & ImportProblem,
+  isUncertain: boolean,
+): ParsedResponse {
+  if (response.code === 'done') {
+    // The response does not identify the rows that had a conflict.
+    const isConditionalDeletion = ({ row }: ExportLine) =>
+      row.deleted === true && (row.ifMatch ?? row.ifNoneMatch) !== undefined;
+    const mayBePartial = isUncertain && conflicts > 0 && lines.some(isConditionalDeletion);
+    return mayBePartial ? partialDeletionFailure(response) : response;
   }
+  if (reason === undefined) {
+    const start = lines[0]?.number ?? 1;
+    const scope = start === 1 ? '' : `In the request that starts at line ${start}: `;
+    return { ...response, detail: scope + response.detail };
+  }
+  const number = line === undefined ? undefined : lines[line - 1]?.number;
+  return { ...response, detail: `${number === undefined ? '' : `line ${number}: `}${reason}.` };
 }

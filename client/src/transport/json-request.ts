@@ -23,6 +23,20 @@ export interface JsonRequest extends Omit<TransportCall, 'body' | 'headers' | 'r
   lines?: string;
   /** Name of a field that every successful response contains. */
   field: string;
+  /**
+   * Hook that can replace a response after its JSON body has been parsed. `isUncertain` is true if an earlier
+   * attempt may have been applied.
+   */
+  review?: (response: ParsedResponse, body: object, isUncertain: boolean) => ParsedResponse;
+}
+
+/**
+ * Returns the failure that replaces a successful response in which a deletion failed its condition, although an
+ * earlier attempt may have been applied. A cascading delete is not atomic, so a plain conflict would be wrong.
+ */
+export function partialDeletionFailure(response: ParsedResponse): ParsedResponse {
+  const detail = 'A deletion failed its condition, but an earlier attempt may have deleted dependent keys.';
+  return { ...response, code: 'precondition-failed', detail, applied: 'unknown' };
 }
 
 /** The result of a batch operation that could not be executed. */
@@ -57,11 +71,10 @@ export function buildRequestTarget(path: string, parameters: Query): string {
 /** Sends a request and returns the parsed JSON response. Throws a `KvorumError` on failure. */
 export async function requestJson<Answer>(
   { transport }: HttpCollection<unknown>,
-  { content, lines, field, ...call }: JsonRequest,
+  { content, lines, field, review, ...call }: JsonRequest,
 ): Promise<Answer> {
   let parsed: Record<string, unknown> = {};
-  const read = (response: ParsedResponse): ParsedResponse => {
-    parsed = parseObject(response.body);
+  const classify = (response: ParsedResponse): ParsedResponse => {
     if (response.status === 200)
       return parsed[field] === undefined ? response : { ...response, code: 'done' };
     // Other operations in the batch may have succeeded, so the overall outcome is unknown.
@@ -69,6 +82,11 @@ export async function requestJson<Answer>(
     const failed = results?.find(({ status }) => status === response.status);
     if (failed === undefined) return response;
     return { ...response, code: failed.code ?? '', detail: failed.detail ?? '', applied: 'unknown' };
+  };
+  const read = (response: ParsedResponse, isUncertain: boolean): ParsedResponse => {
+    parsed = parseObject(response.body);
+    const classified = classify(response);
+    return review?.(classified, parsed, isUncertain) ?? classified;
   };
   const type = lines === undefined ? 'application/json' : 'application/x-ndjson';
   const body = lines ?? (content && JSON.stringify(content));

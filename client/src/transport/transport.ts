@@ -52,8 +52,9 @@ export interface TransportCall extends CallOptions {
   /**
    * Hook that can reclassify a parsed response. By default, a response without a version header is treated as
    * unexpected. Calls whose successful responses lack that header use this hook to mark them as successful.
+   * `isUncertain` is true if an earlier attempt of the call may have been applied.
    */
-  read?: (response: ParsedResponse) => ParsedResponse;
+  read?: (response: ParsedResponse, isUncertain: boolean) => ParsedResponse;
 }
 
 export interface TransportOptions {
@@ -138,7 +139,8 @@ export class Transport {
       // something on the way fails only for batches.
       const batcher = state.attempts < 2 ? this.batcher : undefined;
       let outcome = await this.attempt(url, request, bearer, remainingMs, batcher);
-      if (outcome.type === 'answer') outcome = tokens.explain(url, call.read?.(outcome) ?? outcome);
+      if (outcome.type === 'answer')
+        outcome = tokens.explain(url, call.read?.(outcome, state.uncertain) ?? outcome);
       state = recordAttempt(state, outcome);
       if (call.retry !== undefined && state.attempts === 1) {
         Object.assign(request, call.retry, { waitMs: 0 });

@@ -234,6 +234,8 @@ export const componentSchemas = {
         oneOfSchema('nothing', 'unknown'),
         'Whether the request may have been applied.',
       ),
+      'reason?': textSchema('For a failed import, the cause without the line and the number of stored rows.'),
+      'line?': describeSchema(nonNegativeIntSchema, 'For a failed import, the line that caused the failure.'),
       'rows?': arraySchema(transactionRow, 'For a rejected transaction, the current state of its keys.'),
     },
     'Problem details (RFC 9457). Switch on `type` or `code`, which are stable. The texts may change.',

@@ -104,8 +104,8 @@ function formatResult(result: ImportResult, { onConflict, reportsMissingOwners }
   };
 }
 
-function sendError(response: Response, { code, detail, applied }: ImportError): void {
-  const body = `${toAsciiJson({ ...problemDetails(code, detail), applied })}\n`;
+function sendError(response: Response, { code, detail, applied, failure }: ImportError): void {
+  const body = `${toAsciiJson({ ...problemDetails(code, detail), applied, ...failure })}\n`;
   sendResponse(response, { ...problemResponse(code, detail), body });
 }
 

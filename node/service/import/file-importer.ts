@@ -62,14 +62,24 @@ export interface ImportResult extends Pick<ImportRowWriter, 'stored' | 'counts' 
   ownerMissingLines: number[];
 }
 
-/** The error of a failed import. Its `detail` text states which rows were stored before the failure. */
+/** Why an import failed, and the line of the file that caused it, if any. */
+interface ImportFailureCause {
+  reason: string;
+  line?: number;
+}
+
+/** The error of a failed import. Its `detail` text ends with `progress`, which states the rows that were stored. */
 export class ImportError extends KvorumError {
   constructor(
     code: ErrorCode,
-    detail: string,
+    readonly failure: ImportFailureCause,
+    progress: string,
     readonly applied: 'nothing' | 'unknown',
   ) {
-    super(code, detail);
+    super(
+      code,
+      `${failure.line === undefined ? '' : `line ${failure.line}: `}${failure.reason}. ${progress}`,
+    );
   }
 }
 
@@ -121,24 +131,25 @@ export class FileImporter {
       const { lines, isTooLong } = splitter.push(piece);
       for (const line of lines) await this.addLine(line);
       const limit = `a value is at most ${maxValueBytes} bytes (--max-value-bytes)`;
-      if (isTooLong) throw this.failure('invalid-import', `line ${this.lines + 1} is too long: ${limit}`);
+      if (isTooLong) throw this.failure('invalid-import', `the line is too long: ${limit}`, this.lines + 1);
     }
     await this.addLine(splitter.rest());
     if (!this.isComplete && !this.options.isPartial) {
-      const found = `line ${this.lines}: the file is truncated: it ends after ${this.rows} rows without a trailer`;
-      throw this.failure('invalid-import', `${found}; use ?partial=true to import it anyway`);
+      const found = `the file is truncated: it ends after ${this.rows} rows without a trailer`;
+      throw this.invalidLine(`${found}; use ?partial=true to import it anyway`);
     }
     await this.storeChunk({ isLast: true });
     return this.finish();
   }
 
   /**
-   * Creates the error for a failed import. Its message consists of `problem` and the number of rows that were
+   * Creates the error for a failed import. Its message consists of `line`, `reason` and the number of rows that were
    * already stored.
    */
-  failure(code: ErrorCode, problem: string): ImportError {
+  failure(code: ErrorCode, reason: string, line?: number): ImportError {
+    const cause = { reason, line };
     const { stored, uncertain } = this.writer;
-    if (stored + uncertain === 0) return new ImportError(code, `${problem}. No rows were stored.`, 'nothing');
+    if (stored + uncertain === 0) return new ImportError(code, cause, 'No rows were stored.', 'nothing');
     const isPrefix = stored === this.processedRows && this.startedLine === this.processedLine;
     const progress = isPrefix
       ? `The first ${stored} rows were stored (lines 1 to ${this.processedLine}).`
@@ -146,7 +157,7 @@ export class FileImporter {
     const possibly = uncertain === 0 ? '' : ` ${uncertain} more may have been stored.`;
     // Other codes promise that nothing was applied.
     const reported = code === 'import-interrupted' ? code : 'invalid-import';
-    return new ImportError(reported, `${problem}. ${progress}${possibly}`, 'unknown');
+    return new ImportError(reported, cause, progress + possibly, 'unknown');
   }
 
   private async addLine(bytes: Buffer): Promise<void> {
@@ -171,7 +182,7 @@ export class FileImporter {
   }
 
   private invalidLine(problem: string): ImportError {
-    return this.failure('invalid-import', `line ${this.lines}: ${problem}`);
+    return this.failure('invalid-import', problem, this.lines);
   }
 
   private parseObject(text: string): Record<string, unknown> {
@@ -203,7 +214,11 @@ export class FileImporter {
       row = parseImportRow(fields, `line ${line}`, limits, clock.wall());
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      throw this.failure('invalid-import', describeRowError(fields, error));
+      throw this.failure(
+        'invalid-import',
+        describeRowError(fields, error).replace(`line ${line}: `, ''),
+        line,
+      );
     }
     const { write } = row;
     const isPlainPut =
@@ -227,7 +242,7 @@ export class FileImporter {
       if (!(error instanceof KvorumError)) throw error;
       const problem =
         this.writer.stored === 0 ? error.detail : error.detail.replace(/^Nothing was applied[.:] /, '');
-      throw this.failure(error.code, `Line ${row.line}: ${problem.replace(/\.$/, '')}`);
+      throw this.failure(error.code, problem.replace(/\.$/, ''), row.line);
     }
   }
 
@@ -278,25 +293,25 @@ export class FileImporter {
     const { onConflict, reportsMissingOwners } = this.options;
     const { overflow, remaining } = this.deferred;
     if (overflow !== null) {
-      const problem = `line ${overflow.firstLine}: too many rows precede their owner`;
+      const reason = 'too many rows precede their owner; import the file again to store them';
       const count = overflow.count + remaining.length;
-      throw this.ownerFailure(`${problem}; import the file again to store them`, count);
+      throw this.ownerFailure(reason, overflow.firstLine, count);
     }
     // An owner with an expiry time can legitimately be gone.
     const missing = remaining.find(({ expiresAtMs }) => expiresAtMs === Infinity);
     if (missing !== undefined && onConflict === null && !reportsMissingOwners) {
       const key = quoteFieldName(decodeKey(missing.write.key));
       const problem = `the owner of ${key} does not exist, or is itself a dependent key, or the key has dependents`;
-      throw this.ownerFailure(`line ${missing.line}: ${problem}`, remaining.length);
+      throw this.ownerFailure(problem, missing.line, remaining.length);
     }
     const { stored, counts, samples } = this.writer;
     return { stored, counts, samples, ownerMissingLines: remaining.map(({ line }) => line) };
   }
 
-  private ownerFailure(problem: string, count: number): ImportError {
+  private ownerFailure(reason: string, line: number, count: number): ImportError {
     const { stored } = this.writer;
-    if (stored === 0) return this.failure('invalid-import', problem);
+    if (stored === 0) return this.failure('invalid-import', reason, line);
     const progress = `${count} dependent rows were not stored. The other rows were stored (${stored} in total).`;
-    return new ImportError('invalid-import', `${problem}. ${progress}`, 'unknown');
+    return new ImportError('invalid-import', { reason, line }, progress, 'unknown');
   }
 }

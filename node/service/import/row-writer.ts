@@ -85,6 +85,8 @@ interface Attempt {
    */
   reason: string;
   ownerMissing: ImportRow[];
+  /** The number of deletions that failed their condition after an earlier attempt with an unknown outcome. */
+  partlyDeleted: number;
 }
 
 const retryForMs = 20_000;
@@ -124,7 +126,8 @@ export class ImportRowWriter {
    * Writes a batch of rows with distinct keys. Rows that have an owner key are written last.
    *
    * @returns The rows that were not written because their owner key does not exist or cannot be an owner.
-   * @throws KvorumError `import-interrupted` if a row keeps failing for 20 seconds.
+   * @throws KvorumError `import-interrupted` if a row keeps failing for 20 seconds, or if a deletion may have
+   *   been applied in part.
    */
   async write(rows: readonly ImportRow[]): Promise<ImportRow[]> {
     await this.writeWithRetries(rows.filter((row) => ownerKeyOfRow(row) === null));
@@ -140,12 +143,12 @@ export class ImportRowWriter {
     const ownerMissing: ImportRow[] = [];
     let pending = rows.map((row): PendingRow => ({ row, uncertain: null }));
     for (const deadline = clock.now() + retryForMs; pending.length > 0;) {
-      const attempt: Attempt = { failed: [], reason: '', ownerMissing };
+      const attempt: Attempt = { failed: [], reason: '', ownerMissing, partlyDeleted: 0 };
       await this.apply(await this.plan(pending, attempt), attempt);
       pending = attempt.failed;
-      if (pending.length === 0) break;
-      if (clock.now() >= deadline) {
-        this.uncertain = pending.filter(({ uncertain }) => uncertain !== null).length;
+      if (pending.length + attempt.partlyDeleted === 0) break;
+      if (attempt.partlyDeleted > 0 || clock.now() >= deadline) {
+        this.uncertain = attempt.partlyDeleted + pending.filter(({ uncertain }) => uncertain !== null).length;
         throw new KvorumError('import-interrupted', attempt.reason);
       }
       await new Promise((resolve) => setTimeout(resolve, retryPauseMs));
@@ -204,6 +207,13 @@ export class ImportRowWriter {
         return this.count(pending.row, outcome);
       case 'preconditionFailed':
         if (result.cause === 'noOwner') return void attempt.ownerMissing.push(forResend(pending.row));
+        if (pending.uncertain !== null && pending.row.write.type === 'delete') {
+          // A conflict would imply that the row had no effect.
+          attempt.partlyDeleted += 1;
+          attempt.reason =
+            'a deletion failed its condition after an earlier attempt may have deleted dependent keys';
+          return;
+        }
         if (this.options.onConflict === null) return this.count(pending.row, 'conflict');
         return fail(attempt, pending, 'other clients keep changing the same keys');
       case 'notApplied':

@@ -131,7 +131,7 @@ describe('a worker with access control', () => {
     const init = { method: 'PUT', body: rows, headers: bearer(shop) };
     const problem = await parseProblem('PUT', '/v1/import', await api.fetch('/v1/import?partial=true', init));
     expect(problem).toMatchObject({ status: 403, code: 'forbidden' });
-    expect(problem.detail).toContain('Line 2: ');
+    expect(problem.detail).toContain('line 2: ');
     expect(api.store.rows.size).toBe(0);
   });
 });

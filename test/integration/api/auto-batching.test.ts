@@ -251,7 +251,7 @@ describe('automatic batching', () => {
     const kv = connect((await start(new RunningApi({}, { metrics }))).url(''));
     await times(10, (at) => kv.put(`k${at}`, 'value'));
     await times(10, (at) => kv.get(`k${at + 7}`));
-    const lines = (await metrics.render())
+    const lines = (await metrics.text())
       .split('\n')
       .filter((line) => /^\w+requests_total\{method.* [1-9]/.test(line));
     expect(lines.map((line) => line.replace(/^\w+/, '')).toSorted()).toEqual([

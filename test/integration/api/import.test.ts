@@ -1,5 +1,5 @@
 /** Imports through `/v1/import` and through the client, which must agree on the file format. */
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import {
   connect,
   importKeys,
@@ -110,6 +110,14 @@ describe.each([
     expect(failure).toMatch(new RegExp(`line 1201: .* ${stored} rows were stored.*lines 1 to ${stored}\\b`));
     expect(failure).not.toContain('Nothing');
   });
+
+  it('an import fails if the worker retries a deletion with an unknown outcome and gets a conflict', async () => {
+    await client().put('owner', 'value');
+    jest.spyOn(api.store, 'write').mockImplementationOnce((_, done) => done({ type: 'unknown', reason: '' }));
+    const rows = [{ key: 'owner', deleted: true, ifMatch: '1-1' }];
+    await expect(load(rows)).rejects.toThrow('may have deleted dependent keys');
+    expect(await load(rows)).toMatchObject({ conflicts: 1 });
+  });
 });
 
 describe('an invalid import file of up to 8 MiB', () => {
@@ -206,6 +214,17 @@ describe('importKeys', () => {
     ];
     expect(await importKeys(client(lossy), [fileOf(rows)], { partial: true })).toMatchObject({ rows: 2 });
     for (const key of ['a', 'b']) expect((await client().get(key))?.value).toBe('newer');
+  });
+
+  it('takes the line and the cause of a failure from the fields of the error, not from its text', async () => {
+    const reworded: Fetch = async (url, init) => {
+      const response = await fetch(url, init);
+      if (response.ok) return response;
+      return Response.json({ ...((await response.json()) as object), detail: 'Reworded.' }, { status: 400 });
+    };
+    const file = fileOf([...filler(1_001), { key: 'large', value: 'x'.repeat(1_001) }]);
+    const imported = importKeys(client(reworded), [file], { partial: true });
+    await expect(imported).rejects.toThrow(/^line 1002: [^:]*bytes.*"large"/);
   });
 
   it('rejects a row whose key is outside the collection being imported into', async () => {

@@ -1,6 +1,15 @@
 /** A deletion whose first attempt may have deleted dependent keys, and whose retry fails its condition. */
-import { expect, it } from '@jest/globals';
-import { ConflictError, connect, transaction, UnknownOutcomeError, type Fetch } from '@kvorum/client';
+import { describe, expect, it } from '@jest/globals';
+import {
+  batch,
+  ConflictError,
+  connect,
+  importKeys,
+  transaction,
+  UnknownOutcomeError,
+  type Collection,
+  type Fetch,
+} from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
 
 /** Returns a client whose first write is overtaken by a write of the owner, and ends with `504`. */
@@ -46,3 +55,36 @@ it('a transaction without deletes runs again if its commit times out and the ret
   await transaction(kv, async (t) => t.put('{s}', `was ${(await t.get('{s}'))?.value}`));
   expect((await kv.get('{s}'))?.value).toBe('was active');
 });
+
+describe.each([
+  {
+    name: 'batch',
+    remove: (kv: Collection<string>, ifMatch: string) => batch(kv, [{ op: 'delete', key: '{s}', ifMatch }]),
+    put: (kv: Collection<string>, ifMatch: string) =>
+      batch(kv, [{ op: 'put', key: '{s}', value: '', ifMatch }]),
+    conflict: [{ type: 'conflict' }],
+  },
+  {
+    name: 'importKeys',
+    remove: (kv: Collection<string>, ifMatch: string) => importRow(kv, { deleted: true, ifMatch }),
+    put: (kv: Collection<string>, ifMatch: string) => importRow(kv, { value: '', ifMatch }),
+    conflict: { conflicts: 1 },
+  },
+])('$name', ({ remove, put, conflict }) => {
+  it('throws UnknownOutcomeError if a deletion times out and its retry gets a conflict', async () => {
+    const { kv, version } = await interrupted();
+    const deletion = remove(kv, version);
+    await expect(deletion).rejects.toThrow(UnknownOutcomeError);
+    await expect(deletion).rejects.toThrow('may have deleted dependent keys');
+  });
+
+  it('reports a conflict for a retried put, and for a deletion without an earlier attempt', async () => {
+    const { kv, version } = await interrupted();
+    expect(await put(kv, version)).toMatchObject(conflict);
+    expect(await remove(kv, version)).toMatchObject(conflict);
+  });
+});
+
+function importRow(kv: Collection<string>, fields: object): Promise<unknown> {
+  return importKeys(kv, [JSON.stringify({ key: '{s}', ...fields })], { partial: true });
+}

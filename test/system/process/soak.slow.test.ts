@@ -15,7 +15,7 @@ const durationMs = 1_000 * Number(process.env.KVORUM_TEST_SOAK_SECONDS ?? 60);
 const mix: Mix = {
   processes: {
     ...{ watcher: 200, register: 2, cache: 1, session: 4, rateLimit: 1, exporter: 1 },
-    ...{ lock: 3, producer: 1, consumer: 3, claimer: 1, counter: 2, transfer: 2 },
+    ...{ lock: 3, producer: 1, consumer: 3, claimer: 1, counter: 2, transfer: 2, batcher: 1 },
   },
   pauseMs: 400,
 };
