@@ -1,7 +1,5 @@
 /** Automatic batching in the client, against the real HTTP API. */
-import { connect as dial } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { createPodFetch } from '../../../cli/connection/kubernetes/pod-fetch.js';
 import {
   bytes,
   connect,
@@ -162,10 +160,6 @@ describe('automatic batching', () => {
   it.each<[string, Fetch | undefined]>([
     ['node:http', undefined],
     ['fetch', runtimeFetch],
-    [
-      'the pod connections of the CLI',
-      createPodFetch((_pod, port) => Promise.resolve(dial(port, '127.0.0.1'))),
-    ],
   ])('does not delay calls while others in their batch get no result, with %s', async (_name, fetch) => {
     const held = withholdStuckWrites();
     const kv = connect(api.url(''), { fetch });

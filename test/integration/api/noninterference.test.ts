@@ -335,8 +335,10 @@ describe('data that a client may not read or change', () => {
     expect(failed).toBe(true);
   }
 
-  it.each(all)('is detected as exposed if the authorizer skips %s', (type, request) =>
-    isFoundIfForgotten(type, 0, request),
+  // A multiplexed request has no permissions of its own: the requests that it encloses are authorized.
+  it.each(all.filter(([type]) => type !== 'multiplex'))(
+    'is detected as exposed if the authorizer skips %s',
+    (type, request) => isFoundIfForgotten(type, 0, request),
   );
 
   it.each(['put', 'delete', 'increment', 'renew', 'batch', 'transaction', 'claim', 'release'] as const)(

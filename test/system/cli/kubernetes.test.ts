@@ -48,6 +48,17 @@ describe('the CLI with a cluster in Kubernetes', () => {
     await expect(runCase(one, connect(endpoints, { fetch }), number)).resolves.toBeUndefined();
   });
 
+  it('batches concurrent calls through the port-forward', async () => {
+    const { endpoints, fetch } = await findCluster({}, 10_000);
+    const forward = jest.fn(fetch);
+    const kv = connect(endpoints, { fetch: forward });
+    const keys = Array.from({ length: 50 }, (_, at) => `batched/${at}`);
+    await Promise.all(keys.map((key) => kv.put(key, key)));
+    expect(await Promise.all(keys.map(async (key) => (await kv.get(key))?.value))).toEqual(keys);
+    const paths = forward.mock.calls.map(([url]) => new URL(url).pathname).filter((one) => one !== '/livez');
+    expect(paths).toEqual(['/v1/kv', '/v1/multiplex', '/v1/kv', '/v1/multiplex']);
+  });
+
   it('applies a write once if the pod dies before responding', async () => {
     const deaths: string[] = [];
     kubernetes.forwarding.isCut = (pod) => {
