@@ -83,9 +83,13 @@ export function parseRequestKey(
   return validateKey(Buffer.from(inQuery), maxKeyBytes);
 }
 
+/** Matches a key of printable ASCII without `#` or `%`, which is valid and needs no decoding. */
+const literalKey = /^[!"$&-~]+$/;
+
 /** Decodes the key that follows `prefix` in a path. Throws `malformed-key`. */
 export function parseKey(path: string, maxKeyBytes: number, prefix = kvPathPrefix): Buffer {
   const encoded = path.slice(prefix.length);
+  if (encoded.length <= maxKeyBytes && literalKey.test(encoded)) return Buffer.from(encoded, 'latin1');
   if (encoded.length === 0) throw malformedKey('the key is empty');
   if (encoded.includes('#')) throw malformedKey('a # must be percent-encoded');
   // A byte takes at most three characters, so longer input can be rejected without decoding.

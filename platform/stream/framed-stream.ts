@@ -240,11 +240,9 @@ export class FramedStream {
     this.flushing = false;
     if (this.closedReason !== null || this.outgoing.bytes === 0) return;
     this.sentAt = this.settings.now();
-    this.outgoing.take((bytes) => {
+    this.outgoing.take((bytes, release) => {
       this.settings.traffic.sent += bytes.length;
-      this.socket.write(bytes);
-      // If nothing is buffered, the kernel has copied the bytes and the buffer can be reused.
-      return this.socket.writableLength === 0;
+      this.socket.write(bytes, release);
     });
     // No `drain` event follows a write that the kernel accepted completely.
     if (!this.bulk.isEmpty && !this.socket.writableNeedDrain) setImmediate(() => this.bulk.pump());

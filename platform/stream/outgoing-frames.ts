@@ -17,9 +17,13 @@ const frameHeaderBytes = 8;
  * discarded.
  */
 const maxReusedBytes = 1024 * 1024;
+/** Maximum number of idle send buffers. One event loop iteration flushes a connection at most twice. */
+const maxSpareBuffers = 2;
 
 export class OutgoingFrames {
   private writer = new Writer();
+  /** Earlier buffers that the socket has released. A TLS socket releases them asynchronously. */
+  private readonly spare: Writer[] = [];
   /** Offset of the frame that is being filled; -1 if there is none. */
   private openAt = -1;
   private messageCount = 0;
@@ -72,14 +76,17 @@ export class OutgoingFrames {
   /**
    * Passes all buffered bytes to `write` and empties the send buffer.
    *
-   * @param write - Returns true if it has finished with the bytes, so that their memory may be reused for
-   *   later messages.
+   * @param write - Must call `release` when it has finished with the bytes, so that their memory can be reused
+   *   for later messages.
    */
-  take(write: (bytes: Uint8Array) => boolean): void {
+  take(write: (bytes: Uint8Array, release: () => void) => void): void {
     this.closeFrame();
-    const bytes = this.writer.written;
-    if (write(bytes) && bytes.length <= maxReusedBytes) this.writer.at = 0;
-    else this.writer = new Writer();
+    const { writer } = this;
+    this.writer = this.spare.pop() ?? new Writer();
+    write(writer.written, () => {
+      if (writer.at <= maxReusedBytes && this.spare.length < maxSpareBuffers) this.spare.push(writer);
+      writer.at = 0;
+    });
   }
 
   private closeFrame(): void {

@@ -16,6 +16,7 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { KvorumError } from '../../../core/errors.js';
 import { subscribeToSocketData, type SocketSubscription } from '../../../platform/socket-read-buffer.js';
+import { SocketWriter } from '../../../platform/socket-write.js';
 import { preflightHeaders } from '../../../platform/http/origin-guard.js';
 import type { Route } from '../endpoint.js';
 import { splitRequestTarget } from '../key-path.js';
@@ -65,6 +66,7 @@ export class Connection {
   private isHalfClosed = false;
   private isAdvancing = false;
   private readonly bytes: SocketSubscription;
+  private readonly output: SocketWriter;
 
   constructor(
     private readonly socket: Socket,
@@ -76,6 +78,7 @@ export class Connection {
     this.body = new BodyReader(context.bodyMemory);
     this.request = new CurrentRequest(context, socket, this);
     this.bytes = subscribeToSocketData(socket, this.onData);
+    this.output = new SocketWriter(socket);
     socket.on('end', this.onEnd);
     socket.on('close', this.onClose);
     socket.on('drain', this.onDrain);
@@ -330,13 +333,7 @@ export class Connection {
     if (response.source !== undefined) return this.beginStream(response, response.source);
     const close = !this.keepAlive || this.context.isLeaving();
     const withBody = this.request.method !== 'HEAD';
-    const [first = '', second] = this.context.writer.serialize(response, withBody, close);
-    if (second !== undefined) this.socket.cork();
-    let isFlushed = this.socket.write(first, 'latin1');
-    if (second !== undefined) {
-      isFlushed = this.socket.write(second, 'latin1');
-      this.socket.uncork();
-    }
+    const isFlushed = this.context.writer.write(this.output, response, withBody, close);
     if (!isFlushed) this.context.backlog.hold(this.socket);
     this.afterResponse(close, isFlushed);
   }

@@ -2,24 +2,18 @@
  * Serializes HTTP responses, and limits the memory used by responses that clients have not read yet. A small
  * response is written with one system call.
  */
-import { Buffer } from 'node:buffer';
 import { STATUS_CODES } from 'node:http';
 import type { Clock } from '../../../platform/time/clock.js';
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
+import type { SocketWriter } from '../../../platform/socket-write.js';
 import type { Socket } from 'node:net';
 
-/**
- * Maximum body size that is copied into one buffer with the headers. Above it, a vectored write is cheaper.
- */
-const joinedBytesMax = 16 * 1024;
+const noBytes = new Uint8Array(0);
 const dateEveryMs = 500;
 const announcedShare = 0.8;
 const statusLines = new Map(
   Object.entries(STATUS_CODES).map(([status, text]) => [Number(status), `HTTP/1.1 ${status} ${text}\r\n`]),
 );
-
-/** Part of a serialized response. Strings must be written as latin1. */
-export type ResponseChunk = string | Buffer;
 
 export class ResponseWriter {
   private date = '';
@@ -39,19 +33,18 @@ export class ResponseWriter {
     this.keepAliveField = seconds > 0 ? `Keep-Alive: timeout=${seconds}\r\n` : '';
   }
 
-  /** Serializes a response. Pass `withBody` as false for HEAD, which has the same headers as GET. */
-  serialize(response: HttpResponse, withBody: boolean, close: boolean): ResponseChunk[] {
+  /**
+   * Writes a response. Pass `withBody` as false for HEAD, which has the same headers as GET.
+   *
+   * @returns False if the socket's write buffer is full.
+   */
+  write(output: SocketWriter, response: HttpResponse, withBody: boolean, close: boolean): boolean {
     const { status, body } = response;
     let head = this.head(response, close);
-    if (status === 204 || status === 304) return [`${head}\r\n`];
+    if (status === 204 || status === 304) return output.write(`${head}\r\n`, noBytes);
     head += `Content-Length: ${response.bodyBytes ?? body.length}\r\n\r\n`;
-    if (!withBody) return [head];
-    if (typeof body === 'string') return [head + body];
-    if (body.length > joinedBytesMax) return [head, Buffer.from(body.buffer, body.byteOffset, body.length)];
-    const joined = Buffer.allocUnsafe(head.length + body.length);
-    joined.write(head, 0, 'latin1');
-    joined.set(body, head.length);
-    return [joined];
+    if (!withBody) return output.write(head, noBytes);
+    return typeof body === 'string' ? output.write(head + body, noBytes) : output.write(head, body);
   }
 
   /** Serializes the headers of a streamed response. */

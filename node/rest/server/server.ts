@@ -7,6 +7,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { setImmediate as nextPoll, setTimeout as sleep } from 'node:timers/promises';
 import { KvorumError } from '../../../core/errors.js';
 import { startAlignedTimer } from '../../../platform/time/aligned-timer.js';
+import { SocketWriter } from '../../../platform/socket-write.js';
 import type { Clock } from '../../../platform/time/clock.js';
 import { errorResponse } from '../../../platform/http/response.js';
 import type { BodyMemoryBudget } from './body.js';
@@ -72,7 +73,7 @@ export class HttpServer {
     this.fallback.on('clientError', (_error, socket) => {
       const response = errorResponse(new KvorumError('malformed-request', 'The request is not valid HTTP.'));
       if (!socket.writable) return;
-      for (const part of this.context.writer.serialize(response, true, true)) socket.write(part, 'latin1');
+      this.context.writer.write(new SocketWriter(socket as Socket), response, true, true);
       socket.end();
     });
     this.server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => this.accept(socket));

@@ -39,9 +39,9 @@ function parse(chunks: Uint8Array[]): Uint8Array[] {
 /** Returns a copy of the pending output, as a socket write would make. */
 function taken(outgoing: OutgoingFrames): Uint8Array {
   let copy = new Uint8Array(0);
-  outgoing.take((bytes) => {
+  outgoing.take((bytes, release) => {
     copy = new Uint8Array(bytes);
-    return true;
+    release();
   });
   return copy;
 }
@@ -167,9 +167,27 @@ describe('OutgoingFrames', () => {
     const held: Uint8Array[] = [];
     for (let count = 0; count < 3; count += 1) {
       outgoing.frame(new Uint8Array(20).fill(count));
-      outgoing.take((bytes) => held.push(bytes) === 0);
+      outgoing.take((bytes) => held.push(bytes));
     }
     expect(held.map((bytes) => bytes[10])).toEqual([0, 1, 2]);
+  });
+
+  it('reuses buffers that the socket releases later, as a TLS socket does', () => {
+    const outgoing = new OutgoingFrames();
+    const buffers = new Set<ArrayBufferLike>();
+    for (let iteration = 0; iteration < 10; iteration += 1) {
+      const pending: { bytes: Uint8Array; release: () => void }[] = [];
+      for (const fill of [1, 2]) {
+        outgoing.frame(Uint8Array.of(fill));
+        outgoing.take((bytes, release) => pending.push({ bytes, release }));
+      }
+      expect(pending.map(({ bytes }) => bytes.join(''))).toEqual(['00011', '00012']);
+      for (const { bytes, release } of pending) {
+        buffers.add(bytes.buffer);
+        release();
+      }
+    }
+    expect(buffers.size).toBe(3);
   });
 
   it('discards the partial output of a message that cannot be encoded', () => {
