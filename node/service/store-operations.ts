@@ -126,7 +126,7 @@ function expiryOperation(key: Uint8Array, expiry: Expiry, wallMs: number): Trans
   if (expiry.type === 'keep') return { ...transactionOpDefaults, type: 'keep', key };
   if (expiry.type === 'owner') return { ...transactionOpDefaults, type: 'tie', key, value: expiry.owner };
   const by = expiry.type === 'ttl' ? expiry.ttlMs : Math.max(1, Math.ceil(expiry.wallMs - wallMs));
-  return { ...transactionOpDefaults, type: 'expire', key, by };
+  return { type: 'expire', key, contentType: '', value: noValue, by, min: null, max: null };
 }
 
 /**
@@ -155,8 +155,14 @@ export function encodeTransactionWrite(
   const value = encodeTransaction(transaction);
   if (value.length > limits.maxValueBytes + maxRequestOverheadBytes)
     throw notAppliedError('body-too-large', 'the transaction is too large');
-  const fields = { key, value, contentType: '', precondition: noWriteCondition, idempotencyKey };
-  const operation: WriteOperation = { type: 'transaction', ...fields };
+  const operation: WriteOperation = {
+    type: 'transaction',
+    key,
+    value,
+    contentType: '',
+    precondition: noWriteCondition,
+    idempotencyKey,
+  };
   if (needsCurrentPrimary(transaction)) operation.capability = 'tx';
   return operation;
 }
@@ -195,7 +201,9 @@ export function toWriteResult(write: Write, outcome: WriteOutcome): WriteResult 
   if (outcome.type === 'unchanged') return failedPut(expiry, decodeTransactionOutcome(outcome));
   if (outcome.type !== 'applied' || expiry === null) return outcome;
   const result = decodeTransactionOutcome(outcome);
-  const applied: AppliedWrite = { ...outcome, created: result?.rows[0]?.version === null };
+  const { version, partition, replayed, acks } = outcome;
+  const created = result?.rows[0]?.version === null;
+  const applied: AppliedWrite = { type: 'applied', version, partition, created, replayed, acks };
   // The time that remained for the first attempt would be misleading in a retry.
   const keptMs = expiry.type === 'keep' && !outcome.replayed ? (result?.numbers[0] ?? -1) : -1;
   const remainingMs = expiry.type === 'ttl' ? expiry.ttlMs : keptMs;

@@ -85,7 +85,9 @@ export function parseExpiryIndexKey(name: Uint8Array): { at: number; key: Uint8A
 export function formatExpiryRecord({ at, ttlMs, version, owner }: ExpiryRecord): Uint8Array {
   const suffix = owner === undefined ? '' : ` ${owner}`;
   const text = `${at} ${ttlMs} ${version.epoch}-${version.seq}${suffix}`;
-  return Uint8Array.from(text, (character) => character.charCodeAt(0));
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
+  return bytes;
 }
 
 export function parseExpiryRecord(value: Uint8Array): ExpiryRecord {

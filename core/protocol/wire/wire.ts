@@ -340,9 +340,17 @@ export function taggedUnion<V extends Record<string, Codec<object>>>(variants: V
   };
 }
 
+/** Largest output after which `encode` keeps its buffer for the next call, in bytes. */
+const maxReusedBytes = 256 * 1024;
+/** The buffer that `encode` reuses. It is null while in use, because a codec may call `encode` itself. */
+let idleWriter: Writer | null = null;
+
+/** Encodes one value into a new buffer. Throws a `WireError` if the value is invalid. */
 export function encode<T>(codec: Codec<T>, value: T): Uint8Array {
-  const writer = new Writer();
+  const writer = idleWriter ?? new Writer();
+  idleWriter = null;
   codec.write(writer, value);
+  if (writer.at <= maxReusedBytes) idleWriter = writer;
   return writer.take();
 }
 

@@ -96,13 +96,25 @@ export function toWriteReply(id: number, outcome: WriteOutcome, ringVersion: num
   return reply;
 }
 
-function toWriteOutcome(message: WriteReply, partition: number): WriteOutcome {
-  const { version, created, replayed, acks, reason, detail } = message;
+/** Converts a peer's response to a forwarded write or transaction to an outcome. */
+export function replyToOutcome(message: WriteReply | TransactionReply, partition: number): WriteOutcome {
+  const { version, replayed, acks, reason, detail } = message;
   switch (message.result) {
     case 'applied':
       if (version === null)
         return { type: 'unknown', reason: 'the primary acknowledged the write without a version' };
-      return { type: 'applied', version, partition, created, replayed, acks };
+      if (message.type === 'writeReply')
+        return { type: 'applied', version, partition, created: message.created, replayed, acks };
+      // Copy the result, because the message shares memory with a network buffer.
+      return {
+        type: 'applied',
+        version,
+        partition,
+        created: false,
+        replayed,
+        acks,
+        result: message.body.slice(),
+      };
     case 'preconditionFailed':
       return { type: 'preconditionFailed', current: version };
     case 'absent':
@@ -112,14 +124,16 @@ function toWriteOutcome(message: WriteReply, partition: number): WriteOutcome {
     case 'unknown':
       return { type: 'unknown', reason: detail };
     case 'unchanged':
+      if (message.type === 'transactionReply') return { type: 'unchanged', result: message.body.slice() };
       return { type: 'unknown', reason: 'the primary sent a transaction result for a plain write' };
   }
 }
 
 export function toTransactionReply(id: number, outcome: WriteOutcome, ringVersion: number): TransactionReply {
-  const { type: _type, created: _created, ...reply } = toWriteReply(id, outcome, ringVersion);
-  const hasResult = outcome.type === 'applied' || outcome.type === 'unchanged';
-  return { type: 'transactionReply', ...reply, body: (hasResult ? outcome.result : undefined) ?? noValue };
+  const { result, version, replayed, acks, reason, detail } = toWriteReply(id, outcome, ringVersion);
+  const body =
+    (outcome.type === 'applied' || outcome.type === 'unchanged' ? outcome.result : undefined) ?? noValue;
+  return { type: 'transactionReply', id, result, version, replayed, acks, ringVersion, reason, detail, body };
 }
 
 export function toReadReply(
@@ -156,14 +170,4 @@ export function toReadOutcome(message: PeerMessageOf<'readReply'>, partition: nu
     case 'notApplied':
       return { type: 'notApplied', reason, detail };
   }
-}
-
-/** Converts a peer's response to a forwarded write or transaction to an outcome. */
-export function replyToOutcome(message: WriteReply | TransactionReply, partition: number): WriteOutcome {
-  if (message.type === 'writeReply') return toWriteOutcome(message, partition);
-  // Copy the result, because the message shares memory with a network buffer.
-  const result = message.body.slice();
-  if (message.result === 'unchanged') return { type: 'unchanged', result };
-  const outcome = toWriteOutcome({ ...message, type: 'writeReply', created: false }, partition);
-  return outcome.type === 'applied' ? { ...outcome, result } : outcome;
 }

@@ -53,8 +53,16 @@ export interface LogTransactionRows {
 }
 
 export function emptyLogTransactionRows(): LogTransactionRows {
-  const lists = { slots: [], deletedPartitions: [], replicas: [], peerBoots: [] };
-  return { dataFormat: oldestDataFormat, ...lists, store: null, owner: null, boot: null };
+  return {
+    dataFormat: oldestDataFormat,
+    slots: [],
+    deletedPartitions: [],
+    replicas: [],
+    peerBoots: [],
+    store: null,
+    owner: null,
+    boot: null,
+  };
 }
 
 /** Returns whether a log transaction has no rows to write. */
