@@ -3,7 +3,7 @@
  * process. `Socket.write` needs a buffer per message, allocates a native request object and schedules a
  * callback, even if the kernel accepts all bytes immediately.
  *
- * Node.js does not document the descriptor of a socket. Where it is unavailable, as on Windows, the stream is
+ * Node.js does not document the descriptor of a socket. If it is unavailable, as on Windows, the stream is
  * used instead.
  */
 import { Buffer } from 'node:buffer';

@@ -155,7 +155,7 @@ export class KeyLookup {
       if (!isInternalKey(text) && partitionOf(key, partitionCount) !== partition) return null;
       let row: Row | null | 'corrupt' | undefined = text === ownKey ? cached : undefined;
       if (row === undefined)
-        row = needed.has(text) ? this.rowInTable(partition, key) : this.existence(partition, key, text);
+        row = needed.has(text) ? this.storedRow(partition, key, text) : this.existence(partition, key, text);
       if (row === 'corrupt') return row;
       rows.set(text, row !== null && expiring.has(text) ? { ...row, value: noValue } : row);
     }
@@ -222,6 +222,15 @@ export class KeyLookup {
     return found;
   }
 
+  /**
+   * Loads a row for a transaction. The table is not read if the key is known not to exist, or if it has an
+   * unapplied log entry, which takes precedence over the result.
+   */
+  private storedRow(partition: number, key: Uint8Array, keyText: string): Row | null | 'corrupt' {
+    const known = this.machine.known(partition, { key, keyText }, false);
+    return known?.version === null ? null : this.rowInTable(partition, key);
+  }
+
   private rowInTable(partition: number, key: Uint8Array): Row | null | 'corrupt' {
     const row = this.table.get(partition, key);
     if (row === 'corrupt') this.foundCorruption(partition);
@@ -250,14 +259,15 @@ function expiringKeys({ operations }: Transaction): Set<string> {
  * whether they exist.
  */
 function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly Uint8Array[]): Set<string> {
-  const isRead = ({ type }: Transaction['operations'][number]) => type !== 'put' && type !== 'delete';
-  const reading = operations.filter(isRead);
-  const ownKeys = [...conditions, ...reading].map(({ key }) => key);
-  const expiryKeys = reading.flatMap(({ key }) => [expiryRecordKey(key), jobClaimRecordKey(key)]);
-  const ties = operations.filter(({ type }) => type === 'tie');
-  const owners = ties.flatMap(({ key, value }) => keysToAttachDependent(key, value));
-  const jobRecords = reading.flatMap(keysReadByJobOperation);
-  return new Set([...ownKeys, ...expiryKeys, ...owners, ...jobs, ...jobRecords, ...reads].map(toKeyString));
+  const keys = [...jobs, ...reads];
+  for (const { key } of conditions) keys.push(key);
+  for (const operation of operations) {
+    const { type, key, value } = operation;
+    if (type === 'put' || type === 'delete') continue;
+    keys.push(key, expiryRecordKey(key), jobClaimRecordKey(key), ...keysReadByJobOperation(operation));
+    if (type === 'tie') keys.push(...keysToAttachDependent(key, value));
+  }
+  return new Set(keys.map(toKeyString));
 }
 
 const jobsPerRead = 256;

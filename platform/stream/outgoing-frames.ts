@@ -16,7 +16,7 @@ const frameHeaderBytes = 8;
  * Maximum size of a send buffer that is kept for reuse, in bytes. A buffer that grew larger during a burst is
  * discarded.
  */
-const maxReusedBytes = 1024 * 1024;
+const maxReusedBytes = 256 * 1024;
 /** Maximum number of idle send buffers. One event loop iteration flushes a connection at most twice. */
 const maxSpareBuffers = 2;
 

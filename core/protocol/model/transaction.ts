@@ -167,8 +167,7 @@ export function tryDecodeTransaction(operation: {
   transaction?: Transaction;
 }): Transaction | null {
   try {
-    // Copy the value, which may share memory with a frame.
-    operation.transaction ??= decodeTransaction(operation.value.slice());
+    operation.transaction ??= decodeTransaction(operation.value);
     return operation.transaction;
   } catch (error) {
     if (error instanceof WireError) return null;

@@ -110,7 +110,7 @@ export function keysChangedByEntry(entry: Entry): string[] {
 const changesByKey = new WeakMap<Entry, Map<string, LogEntryChange>>();
 
 /** Returns the changes of a multi-key entry by `toKeyString` of their key. The result is cached. */
-export function indexEntryChanges(entry: Entry): ReadonlyMap<string, LogEntryChange> {
+function indexEntryChanges(entry: Entry): ReadonlyMap<string, LogEntryChange> {
   let changes = changesByKey.get(entry);
   if (changes === undefined) {
     changes = new Map();

@@ -342,7 +342,7 @@ export function taggedUnion<V extends Record<string, Codec<object>>>(variants: V
 
 /** Largest output after which `encode` keeps its buffer for the next call, in bytes. */
 const maxReusedBytes = 256 * 1024;
-/** The buffer that `encode` reuses. It is null while in use, because a codec may call `encode` itself. */
+/** The buffer that `encode` reuses. Each call takes it away, because a codec may call `encode` itself. */
 let idleWriter: Writer | null = null;
 
 /** Encodes one value into a new buffer. Throws a `WireError` if the value is invalid. */

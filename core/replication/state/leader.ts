@@ -3,14 +3,8 @@
  * serves as primary once the ring confirms it.
  */
 import { idempotencyLookupId } from '../../protocol/model/idempotency.js';
-import { indexEntryChanges, findKeyChange } from '../../protocol/wire/log-entry-changes.js';
-import {
-  decodeEntryContent,
-  readEntryKey,
-  isMultiKeyEntry,
-  toKeyString,
-  type Entry,
-} from '../../protocol/wire/log-entry.js';
+import { decodeLogEntryChanges, type LogEntryChange } from '../../protocol/wire/log-entry-changes.js';
+import { decodeEntryContent, toKeyString, type Entry } from '../../protocol/wire/log-entry.js';
 import type { Version } from '../../protocol/model/operation.js';
 import {
   commitQuorumSize,
@@ -351,26 +345,22 @@ export function unindexAppliedEntries(
       const scope = idempotencyLookupId(decodeEntryContent(entry).idempotencyKey);
       if (leader.idempotency.get(scope) === entry.seq) leader.idempotency.delete(scope);
     }
-    if (isMultiKeyEntry(entry)) {
-      for (const key of indexEntryChanges(entry).keys())
-        releaseChange(leader, key, entry, appliedSeq, known, settled);
-    } else {
-      releaseChange(leader, toKeyString(readEntryKey(entry)), entry, appliedSeq, known, settled);
-    }
+    for (const change of decodeLogEntryChanges(entry))
+      releaseChange(leader, change, appliedSeq, known, settled);
   }
 }
 
 function releaseChange(
   leader: LeaderState,
-  key: string,
-  entry: Entry,
+  change: LogEntryChange,
   appliedSeq: number,
   known: RowCache,
   settled: Set<string>,
 ): void {
+  const key = toKeyString(change.key);
   const newest = leader.unapplied.get(key);
   if (newest === undefined || settled.has(key)) return;
-  if (isRuleEnabled('row-cache-follows-table')) cacheChange(known, leader.generation, key, entry);
+  if (isRuleEnabled('row-cache-follows-table')) cacheChange(known, leader.generation, key, change);
   if (newest.seq <= appliedSeq) {
     leader.unapplied.delete(key);
     return;
@@ -381,8 +371,12 @@ function releaseChange(
   settled.add(key);
 }
 
-function cacheChange(known: RowCache, generation: RowCacheGeneration, key: string, entry: Entry): void {
-  const change = isMultiKeyEntry(entry) ? findKeyChange(entry, key) : decodeEntryContent(entry);
+function cacheChange(
+  known: RowCache,
+  generation: RowCacheGeneration,
+  key: string,
+  change: LogEntryChange,
+): void {
   const { version, contentType, value } = change;
   known.applied(generation, key, change.kind === 'delete' ? null : version, () => {
     // Copy the value. The entry's bytes are a slice of a large buffer, which they would keep alive.

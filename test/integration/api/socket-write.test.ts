@@ -44,7 +44,7 @@ describe('SocketWriter', () => {
       sent.push(Buffer.concat([Buffer.from(text), bytes]));
       return output.write(text, bytes);
     };
-    while (write(10_007));
+    for (let hasCapacity = true; hasCapacity;) hasCapacity = write(10_007);
     for (const size of [1, 100_000, 0, 10_007]) write(size);
     expect((await received()).equals(Buffer.concat(sent))).toBe(true);
   });

@@ -15,7 +15,8 @@ it.each<[TransactionOperation['type'], number]>([
   ['release', 100],
   ['increment', 100],
 ])('the key lookup for a %s operation keeps the version and %d bytes of the value', (type, bytes) => {
-  const stored = new KeyLookup({ get: () => row } as never, { context: {} } as never, () => undefined);
+  const machine = { context: {}, known: () => undefined };
+  const stored = new KeyLookup({ get: () => row } as never, machine as never, () => undefined);
   const operations = [{ ...plain, type, key: Uint8Array.of(97) }];
   const rows = stored.transactionRows(
     0,
@@ -24,3 +25,29 @@ it.each<[TransactionOperation['type'], number]>([
   const found = typeof rows === 'object' ? rows?.get('a') : null;
   expect([found?.version, found?.value.length]).toEqual([row.version, bytes]);
 });
+
+it.each([
+  ['is not cached', undefined, 2],
+  ['has a cached version', { version: row.version, row: null }, 2],
+  ['is absent or has an unapplied entry', { version: null, row: null }, 0],
+])(
+  'the key lookup reads a key and its expiry record only if needed, when each %s',
+  (_state, known, expected) => {
+    let reads = 0;
+    const get = () => {
+      reads += 1;
+      return row;
+    };
+    const stored = new KeyLookup(
+      { get } as never,
+      { context: {}, known: () => known } as never,
+      () => undefined,
+    );
+    const operations = [{ ...plain, type: 'keep' as const, key: Uint8Array.of(97) }];
+    stored.transactionRows(
+      0,
+      encodeTransactionWrite({ conditions: [], operations, reads: [] }, '', defaultLimits),
+    );
+    expect(reads).toBe(expected);
+  },
+);
