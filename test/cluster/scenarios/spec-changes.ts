@@ -76,7 +76,7 @@ async function install(cluster: SmallCluster): Promise<Fixtures> {
     fixture,
     '--verb=get',
     '--resource=secrets',
-    `--resource-name=${secrets.join()}`,
+    ...secrets.map((name) => `--resource-name=${name}`),
   ]);
   const account = `--serviceaccount=${kubernetes.namespace}:${release}-operator`;
   await kubernetes.kubectl(['create', 'rolebinding', fixture, `--role=${fixture}`, account]);
