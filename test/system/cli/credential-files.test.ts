@@ -19,7 +19,9 @@ it('`kvorum lock` keeps its lock while the token and the CA are replaced', () =>
     const { code, stderr } = await kvorum(['lock', 'key', '--ttl', '10s', '--', ...command], {
       environment,
       started: ({ stdout }) =>
-        stdout?.once('data', () => (rotation = rotate().finally(() => writeFileSync(stop, '')))),
+        stdout?.once('data', () => {
+          rotation = rotate().finally(() => writeFileSync(stop, ''));
+        }),
     });
     await rotation;
     expect([code, stderr]).toEqual([0, '']);

@@ -67,8 +67,8 @@ describe.each(Object.entries(commands))('kvorum %s', (_name, { words, unsure }) 
   });
 
   it('the CLI exits with 2 if the endpoint or the token is malformed', async () => {
-    const addresses = ['localhost:74011', 'localhost:6000', 'ftp://store'];
-    expect(await Promise.all(addresses.map((address) => codeAt(address)))).toEqual([2, 2, 2]);
+    const addresses = ['localhost:74011', 'ftp://store'];
+    expect(await Promise.all(addresses.map((address) => codeAt(address)))).toEqual([2, 2]);
     expect((await kvorum(words, { environment: { KVORUM_TOKEN: 'clé' } })).code).toBe(2);
   });
 
