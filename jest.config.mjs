@@ -12,7 +12,7 @@ const smoke = ['system/process/smoke\\.test'];
 const system = [
   'system/',
   'integration/(bench|chart|launcher)/',
-  'integration/api/(connections|noninterference|watch)\\.test',
+  'integration/api/(client-isolation|connections|noninterference|watch)\\.test',
   'integration/authorization/worker-matrix\\.test',
   // These load the Kubernetes client, whose thousand modules take long to compile on the first run.
   'integration/kubernetes/(api-contract|client-transport|cluster-crd)\\.test',

@@ -5,10 +5,7 @@
  */
 
 export const defaultThresholds = Object.freeze({
-  /**
-   * Maximum number of watchers to notify in one event loop iteration. A notification with a lot of data
-   * counts as several.
-   */
+  /** Maximum number of watchers to notify in one event loop iteration, unless a long backlog has built up. */
   watchFanOut: 100,
   /**
    * Maximum number of bytes that a watch reads from one partition's log per request. At least one entry is
@@ -41,6 +38,10 @@ export const defaultThresholds = Object.freeze({
    * bytes. It is limited because replication traffic uses the same connection.
    */
   listingResponseBytes: 1024 * 1024,
+  /** Size of a request and its response, in bytes, from which the request counts as bulk work. */
+  bulkRequestBytes: 128 * 1024,
+  /** Total size of the bulk requests in progress, in bytes, at which further ones wait for small requests. */
+  bulkBytesInProgress: 1024 * 1024,
   /** Maximum number of concurrent writes for one batch request, import or range delete. */
   batchWritesInFlight: 256,
   /** Chunk size of an import, in bytes. All rows of a chunk are validated before any of them is written. */

@@ -71,6 +71,7 @@ import { watchKeyFile } from '../platform/stream/key-file.js';
 import { ClusterKeyError, type ClusterKeys } from '../platform/stream/cluster-keys.js';
 import { createStreamSettings } from '../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../platform/stream/stream-metrics.js';
+import { SliceScheduler } from '../platform/time/slice-scheduler.js';
 import { Ticker } from '../platform/time/ticker.js';
 import { startTracer } from '../platform/traces/start-tracer.js';
 import type { Tracer } from '../platform/traces/tracer.js';
@@ -186,6 +187,7 @@ async function run(): Promise<void> {
     traces: tracer !== null,
     ...createGatewayTransport(peers),
     defer: endOfTick.defer,
+    nextSlice: new SliceScheduler(clock).next,
     checksum,
   });
   const ticker = createTicker(worker, gateway);

@@ -3,6 +3,11 @@ import { hostAndPort } from '../core/address.js';
 import { StartupError } from './startup-error.js';
 import type { AddressInfo, Server } from 'node:net';
 
+/**
+ * Length of the queue of connections that have not been accepted yet. When it overflows during a burst of
+ * connections, every other client that connects waits a second for a retransmission.
+ */
+const acceptBacklog = 4_096;
 /** Error codes for binding `::` on a host without IPv6. */
 const noIpv6Codes = new Set(['EAFNOSUPPORT', 'EADDRNOTAVAIL']);
 /** Error codes for binding a host name or IP address that does not belong to this machine. */
@@ -40,7 +45,7 @@ export function listenOnAddress(server: Server, host: string, port: number): Pro
       else reject(addressError(error, host, port));
     };
     server.once('error', failed);
-    server.listen({ host, port, backlog: 511 }, () => {
+    server.listen({ host, port, backlog: acceptBacklog }, () => {
       server.off('error', failed);
       resolve((server.address() as AddressInfo).port);
     });

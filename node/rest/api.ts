@@ -102,6 +102,7 @@ export function createApi(options: ApiOptions): Api {
       maxKeyBytes: limits.maxKeyBytes,
     }),
     clock,
+    timers,
     httpLimits,
     tls,
     ...shared,

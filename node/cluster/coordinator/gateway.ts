@@ -18,10 +18,10 @@ import { Coordinator } from './coordinator.js';
 import { PeerRpc } from './peer-rpc.js';
 import { RangeScanService } from './ranges/range-scan.js';
 import { ChangeFeedServer } from '../watch/change-feed-server.js';
-import { WatchHub } from '../watch/watch-hub.js';
+import { WatchHub, type WatchHubOptions } from '../watch/watch-hub.js';
 import type { ReadCallback, WriteCallback } from '../../../core/replication/state/replica-effect.js';
 
-export interface GatewayOptions extends CoordinatorOptions {
+export interface GatewayOptions extends CoordinatorOptions, Pick<WatchHubOptions, 'nextSlice'> {
   /** Runs a function once, at the end of the current event loop iteration. */
   defer: (run: () => void) => void;
   checksum: ChecksumFunction;
@@ -37,7 +37,7 @@ export class Gateway implements KvBackend {
   private readonly histories: HistoryService;
 
   constructor(private readonly options: GatewayOptions) {
-    const { id, clock, isConnected, send, limits, defer, checksum } = options;
+    const { id, clock, isConnected, send, limits, defer, nextSlice, checksum } = options;
     this.expiry = new ExpirySweeper(id, clock, options.local);
     const local = this.expiry.replicas;
     this.coordinator = new Coordinator({ ...options, local });
@@ -48,7 +48,7 @@ export class Gateway implements KvBackend {
     this.histories = new HistoryService(shared, limits);
     this.changeServer = new ChangeFeedServer(local, clock, defer);
     this.changeServer.servePeers(this.rpc);
-    this.watches = new WatchHub({ ...shared, checksum, defer, server: this.changeServer });
+    this.watches = new WatchHub({ ...shared, checksum, defer, nextSlice, server: this.changeServer });
   }
 
   get counts(): CoordinatorRequestStats {

@@ -15,12 +15,13 @@ import type { WatchRequest, WatchSink } from '../../ports.js';
 import { WatchIndex } from './watch-index.js';
 import { oncePerIteration } from '../event-loop-budget.js';
 
+/** Normal time spent on delivering changes before other work may run, in milliseconds. */
+const sliceMs = 0.5;
 /**
- * Converts value sizes into units of work, in order to limit the work spent on watchers per event loop
- * iteration. Sending this many bytes counts as one unit, because it takes about as long as one small
- * notification.
+ * Number of queued batches for which a slice grows by its normal size. Watchers thus keep up with a write load
+ * that saturates the worker, instead of falling behind until the log is compacted.
  */
-const bytesPerCostUnit = 16 * 1024;
+const batchesPerExtraSlice = 256;
 /** Approximate memory overhead of each batch of changes that is queued for delivery, in bytes. */
 const batchOverheadBytes = 1024;
 /**
@@ -29,6 +30,14 @@ const batchOverheadBytes = 1024;
  * its requests would leave many abandoned polls waiting on the primary.
  */
 const unwatchedMs = 5_000;
+
+export interface WatchHubOptions extends ChangeFeedOptions {
+  /**
+   * Runs a slice of a long task after the event loop has handled pending I/O. The default is `defer`, which may
+   * run it before.
+   */
+  nextSlice?: (run: () => void) => void;
+}
 
 interface QueuedBatch {
   partition: number;
@@ -48,6 +57,8 @@ interface Delivery {
   through: Version;
   /** The subscriptions that have not yet received this batch, each with the changes that match its watch. */
   pending: Map<Subscription, Change[]>;
+  /** Live iterator over `pending`, which skips the subscriptions that are removed from it. */
+  remaining: Iterator<[Subscription, Change[]]>;
 }
 
 export class WatchHub implements SharedChangeFeed {
@@ -77,13 +88,13 @@ export class WatchHub implements SharedChangeFeed {
   private delivery: Delivery | null = null;
   private readonly scheduleDelivery: () => void;
 
-  constructor(private readonly options: ChangeFeedOptions) {
+  constructor(private readonly options: WatchHubOptions) {
     this.feed = new ChangeFeed(options, {
       changes: (partition, entries, through) => this.enqueue(partition, entries, through),
       gone: (partition) => this.onFeedGap(partition),
       sending: () => this.freshness.advanceRound(),
     });
-    this.scheduleDelivery = oncePerIteration(options.defer, () => this.deliverQueued());
+    this.scheduleDelivery = oncePerIteration(options.nextSlice ?? options.defer, () => this.deliverQueued());
     // One response confirms many partitions, so subscriptions are checked once per event loop iteration.
     const scheduleNotify = oncePerIteration(options.defer, () => this.notifyUnconfirmed());
     this.freshness = new ChangeFeedFreshnessTracker(options, () => {
@@ -220,18 +231,17 @@ export class WatchHub implements SharedChangeFeed {
     this.queue.push({ partition, entries, through, bytes });
     this.queuedBytes += bytes;
     if (this.queuedBytes > thresholds.watchQueueBytes) this.feed.pause();
-    this.deliverQueued();
+    this.scheduleDelivery();
   }
 
-  /**
-   * Delivers queued changes to watchers in order. After a fixed amount of work, continues in the next event
-   * loop iteration.
-   */
+  /** Delivers queued changes to watchers in order, for one slice. Schedules another slice if work remains. */
   private deliverQueued(): void {
-    let left = thresholds.watchFanOut;
-    while (left > 0) {
+    const { clock } = this.options;
+    const scale = 1 + Math.floor(this.queue.length / batchesPerExtraSlice);
+    const endAt = clock.now() + scale * sliceMs;
+    for (let left = scale * thresholds.watchFanOut; left > 0 && clock.now() < endAt;) {
       if (this.delivery !== null) {
-        left = this.deliver(this.delivery, left);
+        if (this.deliverNext(this.delivery)) left -= 1;
         continue;
       }
       const batch = this.queue.shift();
@@ -242,25 +252,18 @@ export class WatchHub implements SharedChangeFeed {
     this.scheduleDelivery();
   }
 
-  /**
-   * Sends one batch of changes to the watchers that have not received it yet.
-   *
-   * @param budget - The amount of work allowed, in the units of `costOf`. Sending stops early when it is used
-   *   up.
-   * @returns The unused budget, which is zero or negative if it was used up.
-   */
-  private deliver({ partition, through, pending }: Delivery, budget: number): number {
-    let left = budget;
-    for (const [subscription, changes] of pending) {
-      pending.delete(subscription);
-      subscription.deliver(partition, changes);
-      left -= costOf(changes);
-      if (left <= 0) return left;
+  /** Sends a batch of changes to its next watcher. If there is none, completes the delivery and returns false. */
+  private deliverNext({ partition, through, pending, remaining }: Delivery): boolean {
+    const next = remaining.next();
+    if (next.done === true) {
+      this.delivery = null;
+      this.freshness.delivered(partition, through);
+      return false;
     }
-    if (this.delivery?.pending !== pending) return left;
-    this.delivery = null;
-    this.freshness.delivered(partition, through);
-    return left;
+    const [subscription, changes] = next.value;
+    pending.delete(subscription);
+    subscription.deliver(partition, changes);
+    return true;
   }
 
   private startDelivery({ partition, entries, through }: QueuedBatch): void {
@@ -280,17 +283,11 @@ export class WatchHub implements SharedChangeFeed {
       }
     }
     if (from !== undefined) {
-      this.delivery = { partition, from, through, pending: found };
+      this.delivery = { partition, from, through, pending: found, remaining: found.entries() };
       return;
     }
     this.freshness.delivered(partition, through);
     for (const subscription of [...this.subscriptions])
       if (subscription.request.partitions.includes(partition)) subscription.feedStarted(partition);
   }
-}
-
-function costOf(changes: readonly Change[]): number {
-  let cost = 1;
-  for (const { value } of changes) cost += value.length / bytesPerCostUnit;
-  return cost;
 }

@@ -18,6 +18,8 @@ const tickMs = 1_000;
 const keepaliveTicks = 10;
 const idleCursorTicks = 60;
 const startTimeoutTicks = 6;
+/** Number of streams that are sent cursors and keepalives before other work may run. */
+const streamsPerSlice = 32;
 
 export class WatchEndpoint implements Endpoint<WatchCommand> {
   readonly bodyBytesMax = 0;
@@ -68,14 +70,25 @@ export class WatchEndpoint implements Endpoint<WatchCommand> {
 
   private tick(): void {
     this.ticks += 1;
-    for (const [stream, startedAt] of [...this.streams]) {
-      const age = this.ticks - startedAt;
+    this.tickStreams(this.streams.entries(), this.ticks);
+  }
+
+  /** Visits the streams in slices, because writing to thousands of them at once would block other requests. */
+  private tickStreams(streams: Iterator<[WatchStream, number]>, tick: number): void {
+    for (let visited = 0; visited < streamsPerSlice; visited += 1) {
+      const next = streams.next();
+      if (next.done === true) return;
+      const [stream, startedAt] = next.value;
+      const age = tick - startedAt;
+      // The remaining streams were opened after the tick.
+      if (age <= 0) return;
       if (age === startTimeoutTicks) stream.timeOutStart();
       // Each write would restart the write timeout of a client that has stopped reading.
       if (!stream.isWritable) continue;
       stream.sendCursor(age % idleCursorTicks === 0);
       if (age % keepaliveTicks === 0) stream.sendKeepalive();
     }
+    setImmediate(() => this.tickStreams(streams, tick));
   }
 }
 

@@ -130,7 +130,7 @@ export class WatchStream implements ChangeSink, ResponseBodySource {
   }
 
   sendKeepalive(): void {
-    this.output?.write(keepalive);
+    this.writeUnsolicited(keepalive);
   }
 
   /**
@@ -142,7 +142,12 @@ export class WatchStream implements ChangeSink, ResponseBodySource {
     const cursor = isForced || this.hasChangesSinceCursor ? this.watch.cursor() : null;
     if (cursor === null) return;
     this.hasChangesSinceCursor = false;
-    this.output?.write(idLine(cursor));
+    this.writeUnsolicited(idLine(cursor));
+  }
+
+  /** Writes bytes that do not come from the watch, which therefore keeps running if the client is slow. */
+  private writeUnsolicited(bytes: Buffer): void {
+    if (this.output !== null) this.isWritable = this.output.write(bytes);
   }
 
   private write(events: readonly Buffer[]): boolean {

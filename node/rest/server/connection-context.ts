@@ -7,6 +7,7 @@ import type { KvService } from '../../service/kv-service.js';
 import type { DataRouteTable } from '../data-routes.js';
 import type { FailedRequest } from '../request-id.js';
 import type { BodyMemoryBudget } from './body.js';
+import type { BulkScheduler } from './bulk-scheduler.js';
 import type { ClientTls } from './client-tls.js';
 import type { HttpLimits } from './limits.js';
 import type { UnsentResponseLimiter, ResponseWriter } from './response-writer.js';
@@ -41,6 +42,7 @@ export interface ConnectionContext<Connection> extends ConnectionOptions {
   writer: ResponseWriter;
   backlog: UnsentResponseLimiter;
   streams: StreamLimiter;
+  bulk: BulkScheduler;
   now(): number;
   isLeaving(): boolean;
   /** Hands the socket to the fallback HTTP server, which must process `unread` first. */

@@ -28,6 +28,7 @@ import {
 import { BodyReader } from './body.js';
 import { tlsHandshakeByte } from './client-tls.js';
 import type { ConnectionContext } from './connection-context.js';
+import { ConnectionTraffic } from './connection-traffic.js';
 import { CurrentRequest } from './current-request.js';
 import {
   headTooLargeError,
@@ -56,11 +57,14 @@ export class Connection {
   private state: State = 'head';
   private unread: Buffer = nothing;
   private deadline: number;
+  /** Whether the client has sent a request on this connection. */
+  isUsed = false;
   private readonly request: CurrentRequest;
   private keepAlive = true;
   private isVersion11 = true;
   private stream: ResponseStream | null = null;
   private readonly body: BodyReader;
+  private readonly traffic: ConnectionTraffic;
   private discarded = 0;
   /** Whether the client has closed its sending side. */
   private isHalfClosed = false;
@@ -75,6 +79,7 @@ export class Connection {
     private readonly isOverLimit: boolean,
   ) {
     this.deadline = context.now() + context.httpLimits.idleMs;
+    this.traffic = new ConnectionTraffic(context.bulk);
     this.body = new BodyReader(context.bodyMemory);
     this.request = new CurrentRequest(context, socket, this);
     this.bytes = subscribeToSocketData(socket, this.onData);
@@ -239,6 +244,7 @@ export class Connection {
 
   private route(head: RequestHead, keepAlive: boolean, headLength: number): boolean {
     if (head.method === 'CONNECT') throw new KvorumError('method-not-allowed', 'CONNECT is not supported.');
+    this.isUsed = true;
     this.request.enter(head);
     const target = splitRequestTarget(head.target);
     const route = this.context.routes.find(target.path);
@@ -310,8 +316,17 @@ export class Connection {
     this.state = 'performing';
     // The service enforces its own deadline and always responds.
     this.deadline = Infinity;
-    this.request.perform(route, body, (response) => this.send(response));
+    if (!this.traffic.isBulk(body.length)) return this.request.perform(route, body, this.respond);
+    this.traffic.schedule(this.request.clientName, () => {
+      if (this.state === 'closed') this.traffic.completed(0);
+      else this.request.performQueued(route, body, this.respond);
+    });
   }
+
+  private readonly respond = (response: HttpResponse): void => {
+    this.traffic.completed(response.body.length);
+    this.send(response);
+  };
 
   /**
    * Sends an error response and closes the connection. Used when no further request can be read from it, for

@@ -10,6 +10,7 @@ import { randomId } from '../../../platform/random.js';
 import { errorResponse, requestIdHeader, type HttpResponse } from '../../../platform/http/response.js';
 import type { TypeTaggedValue } from '../../service/operation.js';
 import {
+  anonymousIdentity,
   VerificationPendingError,
   type AuthenticationCache,
   type AuthenticatedClient,
@@ -81,6 +82,12 @@ export class CurrentRequest implements AuthContext, HttpCaller {
 
   get isGone(): boolean {
     return this.connection.isGone;
+  }
+
+  /** Identity to which bulk work is charged: the authenticated subject, or else the remote address. */
+  get clientName(): string {
+    const subject = this.client?.subject ?? anonymousIdentity.subject;
+    return subject === anonymousIdentity.subject ? this.address : subject;
   }
 
   onRevoked(end: () => void): void {
@@ -194,6 +201,18 @@ export class CurrentRequest implements AuthContext, HttpCaller {
       return send(request.rejectionResponse(request.containError(error)));
     }
     request.perform(route, body, send);
+  }
+
+  /** Executes a request that may have waited in a queue, unless its permissions were revoked meanwhile. */
+  performQueued(route: Route, body: Uint8Array, respond: RespondCallback): void {
+    try {
+      const rejection = this.reauthorize();
+      if (rejection === null) return this.perform(route, body, respond);
+      this.apiRequest = null;
+      respond(this.rejectionResponse(rejection));
+    } catch (error) {
+      this.abort(error);
+    }
   }
 
   /** Authorizes and executes a request that had to wait until the signature of its token was verified. */

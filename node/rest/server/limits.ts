@@ -14,6 +14,11 @@ export interface HttpLimits {
   bufferedBytesMax: number;
   /** Maximum total size of responses that clients have not read yet, across all connections. */
   waitingBytesMax: number;
+  /**
+   * Total size of the kernel send queues of streaming responses above which the streams with the most unsent
+   * data are paused.
+   */
+  sendQueueBytesMax: number;
   /** Timeout from the first byte of a request to the end of its headers. */
   headMs: number;
   /**
@@ -41,6 +46,7 @@ export const defaultHttpLimits: HttpLimits = {
   streamsMax: 16_384,
   bufferedBytesMax: 256 * 1024 * 1024,
   waitingBytesMax: 256 * 1024 * 1024,
+  sendQueueBytesMax: 32 * 1024 * 1024,
   headMs: 10_000,
   bodyMs: 30_000,
   bodyBytesPerSecondMin: 1_024,

@@ -5,6 +5,9 @@
 import { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
 import type { ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
+import type { Timers } from '../../ports.js';
+import type { HttpLimits } from './limits.js';
+import { SendQueueLimiter, type LimitedStream } from './send-queue-limiter.js';
 
 const lastChunk = '0\r\n\r\n';
 const lineEnd = Buffer.from('\r\n');
@@ -29,8 +32,10 @@ function chunkOf(bytes: Uint8Array): Buffer {
   return cached.chunk;
 }
 
-export class ResponseStream implements ResponseBodySink {
+export class ResponseStream implements ResponseBodySink, LimitedStream {
   private isOpen = true;
+  /** Whether the stream applies backpressure because it has too much unsent data in the kernel. */
+  private isHeld = false;
 
   /**
    * Creates a streamed HTTP response, which counts toward the limit on open streams ({@link StreamLimiter}).
@@ -38,7 +43,7 @@ export class ResponseStream implements ResponseBodySink {
    * @param ended - Called when the response has ended normally.
    */
   constructor(
-    private readonly socket: Socket,
+    readonly socket: Socket,
     private readonly source: ResponseBodySource,
     private readonly isChunked: boolean,
     private readonly context: { httpLimits: { writeMs: number }; streams: StreamLimiter },
@@ -50,9 +55,22 @@ export class ResponseStream implements ResponseBodySink {
   write(bytes: Uint8Array): boolean {
     if (!this.isOpen) return false;
     if (bytes.length === 0) return true;
-    const isFlushed = this.send(bytes);
+    // `Socket.write` returns false for any large chunk, even if the kernel has accepted all of it. Pausing and
+    // resuming a watch costs more than the write.
+    const isFlushed = (this.send(bytes) || this.socket.writableLength === 0) && !this.isHeld;
+    this.context.streams.sendQueues.recordWrite(bytes.length);
     if (!isFlushed) this.socket.setTimeout(this.context.httpLimits.writeMs);
     return isFlushed;
+  }
+
+  hold(): void {
+    this.isHeld = true;
+    this.socket.setTimeout(this.context.httpLimits.writeMs);
+  }
+
+  release(): void {
+    this.isHeld = false;
+    if (this.isOpen && !this.socket.writableNeedDrain) this.drained();
   }
 
   private send(bytes: Uint8Array): boolean {
@@ -71,6 +89,7 @@ export class ResponseStream implements ResponseBodySink {
     if (!this.isOpen) return;
     this.isOpen = false;
     this.context.streams.remove(this);
+    if (this.isHeld) this.socket.setTimeout(0);
     if (this.isChunked) this.socket.write(lastChunk, 'latin1');
     this.ended();
   }
@@ -87,6 +106,7 @@ export class ResponseStream implements ResponseBodySink {
 
   /** Called when the socket's write buffer has drained. */
   drained(): void {
+    if (this.isHeld) return;
     this.socket.setTimeout(0);
     if (this.isOpen) this.source.drained();
   }
@@ -117,28 +137,33 @@ export class ResponseStream implements ResponseBodySink {
  * are never closed to make room for other connections.
  */
 export class StreamLimiter {
-  private readonly open = new Set<object>();
+  private readonly open = new Set<LimitedStream>();
+  readonly sendQueues: SendQueueLimiter;
 
   constructor(
-    private readonly streamsMax: number,
+    private readonly limits: Pick<HttpLimits, 'streamsMax' | 'sendQueueBytesMax'>,
+    timers: Timers,
     private readonly changed: (count: number) => void,
-  ) {}
+  ) {
+    this.sendQueues = new SendQueueLimiter(this.open, limits.sendQueueBytesMax, timers);
+  }
 
   get count(): number {
     return this.open.size;
   }
 
   get isFull(): boolean {
-    return this.open.size >= this.streamsMax;
+    return this.open.size >= this.limits.streamsMax;
   }
 
-  add(stream: object): void {
+  add(stream: LimitedStream): void {
     this.open.add(stream);
     this.changed(this.count);
   }
 
   /** Unregisters a stream. Idempotent. */
-  remove(stream: object): void {
+  remove(stream: LimitedStream): void {
+    this.sendQueues.remove(stream);
     if (this.open.delete(stream)) this.changed(this.count);
   }
 }

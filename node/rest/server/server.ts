@@ -10,7 +10,9 @@ import { startAlignedTimer } from '../../../platform/time/aligned-timer.js';
 import { SocketWriter } from '../../../platform/socket-write.js';
 import type { Clock } from '../../../platform/time/clock.js';
 import { errorResponse } from '../../../platform/http/response.js';
+import type { Timers } from '../../ports.js';
 import type { BodyMemoryBudget } from './body.js';
+import { BulkScheduler } from './bulk-scheduler.js';
 import { Connection } from './connection.js';
 import type { ConnectionContext, ConnectionOptions } from './connection-context.js';
 import { HandshakeQueue } from './pending-handshakes.js';
@@ -22,11 +24,14 @@ export interface HttpServerOptions extends ConnectionOptions {
   /** Handler for all requests that match none of `routes`. */
   fallbackHandler: RequestListener;
   clock: Clock;
+  timers: Timers;
   /** Reports that the connection limit caused an idle connection to be evicted or a new one to be dropped. */
   onConnectionDropped(action: 'evicted' | 'rejected'): void;
 }
 
 const sweepMs = 250;
+/** Time that a new connection has for its first request before it is preferred for eviction, in milliseconds. */
+const firstRequestGraceMs = 1_000;
 /**
  * Number of extra connections that the server accepts above its connection limit. On these connections, data
  * requests receive an `overloaded` error, while other routes still work.
@@ -167,31 +172,45 @@ export class HttpServer {
 
   private accept(socket: Socket): void {
     const { connectionsMax } = this.options.httpLimits;
-    if (this.servedCount >= connectionsMax) this.evictLongestIdle();
+    if (this.servedCount >= connectionsMax) this.evictIdle();
     this.connections.add(new Connection(socket, this.context, this.servedCount >= connectionsMax));
     this.stopSweeping ??= startAlignedTimer(() => this.sweep(), sweepMs);
   }
 
-  /** Evicts the connection that has been idle the longest. Its client can reconnect. */
-  private evictLongestIdle(): void {
-    let longest: Connection | null = null;
-    for (const connection of this.connections) {
-      if (connection.isIdle && connection.idleUntil < (longest?.idleUntil ?? Infinity)) longest = connection;
-    }
-    if (longest === null) return;
-    longest.destroy();
-    this.connections.delete(longest);
+  /** Evicts an idle connection, if there is one. Its client can reconnect. */
+  private evictIdle(): void {
+    const victim = this.chooseVictim();
+    if (victim === null) return;
+    victim.destroy();
+    this.connections.delete(victim);
     this.options.onConnectionDropped('evicted');
   }
 
+  /**
+   * Returns the oldest connection that has never been used, or else the one that has been idle the longest. A
+   * client that leaks connections thus does not force other clients to reconnect.
+   */
+  private chooseVictim(): Connection | null {
+    const { clock, httpLimits } = this.options;
+    const unusedUntil = clock.now() + httpLimits.idleMs - firstRequestGraceMs;
+    let longest: Connection | null = null;
+    for (const connection of this.connections) {
+      if (!connection.isIdle) continue;
+      if (!connection.isUsed && connection.idleUntil <= unusedUntil) return connection;
+      if (connection.idleUntil < (longest?.idleUntil ?? Infinity)) longest = connection;
+    }
+    return longest;
+  }
+
   private createContext(): ConnectionContext<Connection> {
-    const { httpLimits, clock } = this.options;
+    const { httpLimits, clock, timers } = this.options;
     return {
       ...this.options,
       backlog: new UnsentResponseLimiter(httpLimits.waitingBytesMax),
-      streams: new StreamLimiter(httpLimits.streamsMax, (count) => {
+      streams: new StreamLimiter(httpLimits, timers, (count) => {
         this.server.maxConnections = httpLimits.connectionsMax + count + spareConnections;
       }),
+      bulk: new BulkScheduler(clock, timers),
       writer: new ResponseWriter(clock, httpLimits.idleMs),
       now: () => clock.now(),
       isLeaving: () => this.leaving && !this.isStoppingListener,

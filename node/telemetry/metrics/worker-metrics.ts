@@ -41,8 +41,8 @@ export const requestMetrics = {
   connections: gauge('kvorum_connections', 'Open client connections.'),
   droppedConnections: counter(
     'kvorum_connections_dropped_total',
-    'Client connections dropped at the connection limit. evicted: the connection that had been idle ' +
-      'longest was closed; rejected: a new connection was not accepted because none was idle.',
+    'Client connections dropped at the connection limit. evicted: an idle connection ' +
+      'was closed; rejected: a new connection was not accepted because none was idle.',
     { action: ['evicted', 'rejected'] },
   ),
   plaintextRequests: counter(

@@ -82,7 +82,10 @@ it('a worker reuses one subscription to a partition’s changes for successive l
 it('the watch hub stops reading the log while a backlog is waiting for delivery', () => {
   const worker = new WatchHarness();
   let delivered = 0;
-  const changes = (batch: readonly unknown[]) => (delivered += batch.length) > 0;
+  const changes = (batch: readonly unknown[]) => {
+    worker.now += 0.25;
+    return (delivered += batch.length) > 0;
+  };
   const sink = { changes, live: () => true, ended: () => undefined, gone: () => undefined };
   const [watchers, writes] = [100, 20];
   for (let count = 0; count < watchers; count += 1) worker.hub.watch(request, sink).start();
@@ -92,23 +95,26 @@ it('the watch hub stops reading the log while a backlog is waiting for delivery'
     worker.turns(2);
   }
   expect(worker.entriesRead).toBeLessThan(8);
-  worker.turns(1_000);
+  worker.turns(2_000);
   expect(delivered).toBe(watchers * writes);
 });
 
 it.each([
-  [100, 100],
-  [1024 * 1024, 2],
+  [0, 100],
+  [0.25, 2],
 ])(
-  'with values of %i bytes, the watch hub notifies %i watchers per event loop iteration',
-  (valueBytes, perTurn) => {
+  'if a notification takes %d ms, the watch hub notifies %i watchers per event loop iteration',
+  (ms, perTurn) => {
     const worker = new WatchHarness();
     let reported = 0;
-    const changes = () => (reported += 1) > 0;
+    const changes = () => {
+      worker.now += ms;
+      return (reported += 1) > 0;
+    };
     const sink = { changes, live: () => true, ended: () => undefined, gone: () => undefined };
     for (let watchers = 0; watchers < 250; watchers += 1) worker.hub.watch(request, sink).start();
     worker.turns(5);
-    worker.write('a', valueBytes);
+    worker.write('a', 100);
     for (let turns = 0; reported === 0; turns += 1) {
       expect(turns).toBeLessThan(10);
       worker.turns(1);
@@ -118,3 +124,33 @@ it.each([
     expect(reported).toBe(250);
   },
 );
+
+it('the watch hub shares one slice among the partitions whose changes arrive together', () => {
+  const worker = new WatchHarness(3);
+  let reported = 0;
+  const changes = () => (reported += 1) > 0;
+  const sink = { changes, live: () => true, ended: () => undefined, gone: () => undefined };
+  const partitions = [0, 1, 2];
+  for (let count = 0; count < 90; count += 1) worker.hub.watch({ ...request, partitions }, sink).start();
+  worker.turns(10);
+  for (const partition of partitions) worker.write('a', 1, partition);
+  const perTurn = Array.from({ length: 10 }, () => {
+    reported = 0;
+    worker.turns(1);
+    return reported;
+  });
+  expect(perTurn.filter((count) => count > 0)).toEqual([100, 100, 70]);
+});
+
+it('the watch hub delivers more per iteration while it has a long backlog', () => {
+  const partitions = Array.from({ length: 600 }, (_, partition) => partition);
+  const worker = new WatchHarness(partitions.length);
+  let reported = 0;
+  const changes = () => (reported += 1) > 0;
+  const sink = { changes, live: () => true, ended: () => undefined, gone: () => undefined };
+  worker.hub.watch({ ...request, partitions }, sink).start();
+  worker.turns(10);
+  for (const partition of partitions) worker.write('a', 1, partition);
+  worker.turns(2);
+  expect(reported).toBe(300);
+});

@@ -64,7 +64,8 @@ export const compare = defineScenario({
     const peers = needsEtcd ? `, ${etcdName} with 3 members, etcd3 ${packageVersion('etcd3')}` : '';
     const summary =
       `Kvorum revision ${describeRevision()} with ${values.workers} workers${peers}. Medians of ` +
-      `${values.rounds} × ${values.duration} s after a warm-up of ${values.warmUp} s, with the range in parentheses.`;
+      `${values.rounds} × ${values.duration} s after a warm-up of ${values.warmUp} s, with the range in ` +
+      `parentheses. Each p99 is from one run of ${values.isolationDuration} s.`;
     return { ...report, summary, tables: [...report.tables, { title: 'Worker memory', rows: memory }] };
   },
 });

@@ -1,6 +1,16 @@
 /** Locates the compiled code of the working tree, and builds other revisions for comparison. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 
 /** Directory of the compiled code. */
@@ -9,8 +19,7 @@ export const distDirectory = path.resolve(import.meta.dirname, '../../..');
 const root = path.dirname(distDirectory);
 /** Paths of the launcher in a build, in the current layout and in that of release 0.2.0 and earlier. */
 const launchers = ['cli/local/main.js', 'launcher/main.js'];
-const serverSource =
-  /^(backup|cli|client\/src|core|launcher|node|operator|page|platform|ui)\/.*(?<!\.d)\.tsx?$/;
+const serverSource = /^(backup|cli|client|core|launcher|node|operator|page|platform|ui)\/.*(?<!\.d)\.tsx?$/;
 
 /** Returns the path of a compiled program in `tools/bench/programs`. */
 export function programPath(name: string): string {
@@ -57,12 +66,19 @@ export async function buildRevision(revision: string, log: (line: string) => voi
     await build({ absWorkingDir: directory, entryPoints, outdir: 'dist', outbase: '.', target: 'es2023' });
     writeFileSync(stamp, '');
   }
-  // Checked on every run, because the packages of the working tree may have been updated since the build.
-  if (!existsSync(path.join(directory, 'node_modules/.package-lock.json')) && !canSharePackages(directory)) {
-    log(`installing the packages of ${revision}`);
-    execFileSync('npm', ['ci', '--omit=dev'], { cwd: directory, stdio: 'inherit' });
-  }
+  providePackages(directory, log);
   return dist;
+}
+
+/** Links or installs the packages. Decides on every run, because those of the working tree may have changed. */
+function providePackages(directory: string, log: (line: string) => void): void {
+  const packages = path.join(directory, 'node_modules');
+  if (lstatSync(packages, { throwIfNoEntry: false })?.isSymbolicLink() === true) unlinkSync(packages);
+  if (existsSync(path.join(packages, '.package-lock.json'))) return;
+  rmSync(packages, { recursive: true, force: true });
+  if (canSharePackages(directory)) return symlinkSync(path.join(root, 'node_modules'), packages);
+  log('installing the packages of the baseline');
+  execFileSync('npm', ['ci', '--omit=dev'], { cwd: directory, stdio: 'inherit' });
 }
 
 function resolveCommit(revision: string): string {

@@ -1,0 +1,127 @@
+/**
+ * Schedules the bulk work of one worker, so that it does not delay small requests.
+ *
+ * Large values share the event loop, the peer connections and the replication log with small requests, and all
+ * three serve in FIFO order. A backlog must therefore wait in front of them. While the worker serves small
+ * requests, this scheduler limits the bytes of bulk requests in progress, and admits the clients in turn.
+ * Without small requests, nothing waits.
+ */
+import { thresholds } from '../../../core/performance-thresholds.js';
+import type { Clock, Timers } from '../../ports.js';
+
+/** Time after the last small request for which bulk work stays limited, in milliseconds. */
+const contentionMs = 1_000;
+/**
+ * Time after which a request in progress no longer counts toward the limit, in milliseconds. It is then
+ * probably waiting, for example for an unavailable partition, and must not hold up other requests.
+ */
+const holdMsMax = 250;
+/** Time after which a queued request starts regardless of the limit, in milliseconds. */
+const waitMsMax = 2_000;
+
+export interface BulkRequest {
+  /** Identity to which the request is charged, such as a token subject or an IP address. */
+  client: string;
+  /** Expected size of the request and its response. */
+  bytes: number;
+  /** Executes the request. It must call `done` when the request has completed. */
+  start(done: () => void): void;
+}
+
+interface ClientQueue {
+  /** Bytes charged to the client. The client with the lowest charge is served next. */
+  charged: number;
+  requests: Set<BulkRequest>;
+}
+
+export class BulkScheduler {
+  private readonly queues = new Map<string, ClientQueue>();
+  /** Charge of the client that was served last. A client that starts waiting begins there. */
+  private currentCharge = 0;
+  private bytesInProgress = 0;
+  private hasSmallRequest = false;
+  private contendedUntil = -Infinity;
+  private isDispatchScheduled = false;
+  private readonly cancelTimeouts = new Map<BulkRequest, () => void>();
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly timers: Timers,
+  ) {}
+
+  /** Records that a small request was served. Does not read the clock, because every request calls it. */
+  recordSmallRequest(): void {
+    this.hasSmallRequest = true;
+  }
+
+  /** Starts `request` immediately, or when it is its turn. */
+  submit(request: BulkRequest): void {
+    if (this.queues.size === 0 && this.hasCapacity()) return this.start(request);
+    const queue = this.queues.get(request.client) ?? { charged: this.currentCharge, requests: new Set() };
+    this.queues.set(request.client, queue);
+    queue.requests.add(request);
+    this.cancelTimeouts.set(
+      request,
+      this.timers.after(waitMsMax, () => this.startQueued(queue, request)),
+    );
+    this.scheduleDispatch();
+  }
+
+  private get isContended(): boolean {
+    const now = this.clock.now();
+    if (this.hasSmallRequest) this.contendedUntil = now + contentionMs;
+    this.hasSmallRequest = false;
+    return now < this.contendedUntil;
+  }
+
+  private hasCapacity(): boolean {
+    return !this.isContended || this.bytesInProgress < thresholds.bulkBytesInProgress;
+  }
+
+  /** Starts queued requests from a timer, so that the event loop first reads the requests that have arrived. */
+  private scheduleDispatch(): void {
+    if (this.isDispatchScheduled || this.queues.size === 0) return;
+    this.isDispatchScheduled = true;
+    this.timers.after(0, () => {
+      this.isDispatchScheduled = false;
+      this.dispatch();
+    });
+  }
+
+  private dispatch(): void {
+    // A request can complete synchronously, so the bytes in progress do not limit this loop.
+    for (let started = 0; this.hasCapacity();) {
+      if (started >= thresholds.bulkBytesInProgress && this.isContended) return this.scheduleDispatch();
+      let next: ClientQueue | undefined;
+      for (const queue of this.queues.values()) if (queue.charged < (next?.charged ?? Infinity)) next = queue;
+      const [request] = next?.requests ?? [];
+      if (next === undefined || request === undefined) return;
+      this.currentCharge = next.charged;
+      started += request.bytes;
+      this.startQueued(next, request);
+    }
+  }
+
+  private startQueued(queue: ClientQueue, request: BulkRequest): void {
+    this.cancelTimeouts.get(request)?.();
+    this.cancelTimeouts.delete(request);
+    queue.requests.delete(request);
+    queue.charged += request.bytes;
+    if (queue.requests.size === 0) this.queues.delete(request.client);
+    this.start(request);
+  }
+
+  private start(request: BulkRequest): void {
+    let isHeld = true;
+    const release = () => {
+      if (!isHeld) return;
+      isHeld = false;
+      cancelTimeout();
+      this.bytesInProgress -= request.bytes;
+      this.scheduleDispatch();
+    };
+    const cancelTimeout = this.timers.after(holdMsMax, release);
+    this.bytesInProgress += request.bytes;
+    request.start(release);
+  }
+}

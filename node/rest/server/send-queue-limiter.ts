@@ -1,0 +1,82 @@
+/**
+ * Limits the memory that streamed responses occupy in the kernel.
+ *
+ * A socket accepts about 4 MiB for a client that has stopped reading before it applies backpressure. A few
+ * hundred stalled watchers can thus exhaust the TCP memory of the host, which stalls all other connections,
+ * including replication. Node.js cannot limit a socket's send buffer. Instead, this module measures the send
+ * queues whenever enough data has been written, and applies backpressure to the streams that exceed their share.
+ */
+import { readSendQueues, type SocketAddresses } from '../../../platform/socket-send-queues.js';
+import type { Timers } from '../../ports.js';
+
+export interface LimitedStream {
+  readonly socket: SocketAddresses;
+  /** Applies backpressure until `release` is called. Called again whenever the client has made progress. */
+  hold(): void;
+  release(): void;
+}
+
+/** Default maximum size of a send buffer on Linux. */
+const socketBytesMax = 4 * 1024 * 1024;
+/** Smallest share of a stream. A client that keeps up can have this much data in transit. */
+const shareBytesMin = 16 * 1024;
+/** Interval between measurements while streams are held, in milliseconds. */
+const recheckMs = 1_000;
+
+export class SendQueueLimiter {
+  /** The held streams, with the size of their send queue at the last measurement. */
+  private held = new Map<LimitedStream, number>();
+  private writtenBytes = 0;
+  private isMeasuring = false;
+  private cancelRecheck: (() => void) | null = null;
+
+  /**
+   * @param streams - The live set of open streams.
+   * @param bytesMax - Total size of the send queues above which streams are held.
+   */
+  constructor(
+    private readonly streams: ReadonlySet<LimitedStream>,
+    private readonly bytesMax: number,
+    private readonly timers: Timers,
+  ) {}
+
+  /** Records bytes written to a stream, and starts a measurement if they may have exceeded the limit. */
+  recordWrite(bytes: number): void {
+    this.writtenBytes += bytes;
+    if (this.writtenBytes >= this.bytesMax && this.streams.size * socketBytesMax > this.bytesMax)
+      this.measure();
+  }
+
+  /** Forgets a stream that has ended. */
+  remove(stream: LimitedStream): void {
+    if (this.held.delete(stream) && this.held.size === 0) this.cancelRecheck?.();
+  }
+
+  private measure(): void {
+    if (this.isMeasuring) return;
+    this.isMeasuring = true;
+    this.writtenBytes = 0;
+    this.cancelRecheck?.();
+    void readSendQueues([...this.streams].map(({ socket }) => socket)).then((queues) => {
+      this.isMeasuring = false;
+      this.apply(queues);
+    });
+  }
+
+  private apply(queues: ReadonlyMap<SocketAddresses, number>): void {
+    let total = 0;
+    for (const bytes of queues.values()) total += bytes;
+    const share =
+      total > this.bytesMax ? Math.max(shareBytesMin, this.bytesMax / this.streams.size) : Infinity;
+    const previous = this.held;
+    this.held = new Map();
+    for (const stream of this.streams) {
+      const bytes = queues.get(stream.socket) ?? 0;
+      if (bytes <= share) continue;
+      this.held.set(stream, bytes);
+      if (bytes < (previous.get(stream) ?? Infinity)) stream.hold();
+    }
+    if (this.held.size > 0) this.cancelRecheck = this.timers.after(recheckMs, () => this.measure());
+    for (const stream of previous.keys()) if (!this.held.has(stream)) stream.release();
+  }
+}

@@ -1,0 +1,166 @@
+/** Tests over real sockets that large requests and stalled streams cannot crowd out other clients. */
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { setImmediate as nextIteration } from 'node:timers/promises';
+import { afterEach, describe, expect, it, jest } from '@jest/globals';
+import { Change } from '../../../node/cluster/watch/change.js';
+import type { ApiOptions } from '../../../node/rest/api.js';
+import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
+import { compileAccessFilePolicy } from '../../../platform/access/compiled-policy.js';
+import { generateToken, hashToken } from '../../../platform/access/static-token.js';
+import { readSendQueues } from '../../../platform/socket-send-queues.js';
+import { itIf } from '../../support/conditional-tests.js';
+import { ManualTimers } from '../../support/manual-timers.js';
+import { until } from '../../support/until.js';
+import { RunningApi } from './running-api.js';
+
+jest.setTimeout(60_000);
+
+const mebibyte = 1024 * 1024;
+const itOnLinux = itIf(existsSync('/proc/net/tcp'));
+let running: RunningApi | undefined;
+afterEach(async () => {
+  await running?.stop();
+  running = undefined;
+});
+
+async function start(options: Partial<ApiOptions>) {
+  const timers = new ManualTimers();
+  // The clock is separate, so that running the timers does not make the worker forget a small request.
+  const clock = new ManualTimers();
+  running = await new RunningApi({}, { timers, clock, ...options }).start();
+  return { api: running, timers, clock };
+}
+
+describe('next to small requests, a second large write', () => {
+  async function queueLargeWrite() {
+    const token = generateToken();
+    const authorizer = new PolicyAuthorizer({
+      isInternal: () => false,
+      audit: { level: 'none', append: () => undefined },
+    });
+    const allow = (keys: string) => {
+      const subjects = [{ tokenSha256: hashToken(token) }];
+      const rules = [{ keys: [keys], verbs: ['write' as const] }];
+      authorizer.adopt(compileAccessFilePolicy([{ name: 'app', subjects, rules, limits: null }]));
+    };
+    allow('*');
+    const { api, timers } = await start({ authorizer });
+    const put = (key: string, bytes: number) =>
+      api.put(key, Buffer.alloc(bytes), { Authorization: `Bearer ${token}` });
+    await put('small', 1);
+    api.store.held = [];
+    const first = put('first', mebibyte);
+    await until(() => api.store.writes.length === 2);
+    const pendingTimers = timers.count;
+    const second = put('second', mebibyte);
+    await until(() => timers.count > pendingTimers);
+    const finishFirst = async () => {
+      api.store.release();
+      await first;
+      timers.advance(1);
+    };
+    return { store: api.store, put, allow, second, finishFirst };
+  }
+
+  it('waits for the first, while a small write does not', async () => {
+    const { store, put, second, finishFirst } = await queueLargeWrite();
+    const small = put('overtaking', 1);
+    await until(() => store.writes.length === 3);
+    await finishFirst();
+    expect([(await small).status, (await second).status]).toEqual([201, 201]);
+    const keys = store.writes.map(({ key }) => Buffer.from(key).toString());
+    expect(keys).toEqual(['small', 'first', 'overtaking', 'second']);
+  });
+
+  it('is not applied if its permission is revoked while it waits', async () => {
+    const { store, allow, second, finishFirst } = await queueLargeWrite();
+    allow('first');
+    await finishFirst();
+    expect((await second).status).toBe(403);
+    expect(store.writes).toHaveLength(2);
+  });
+});
+
+it('at the connection limit, a connection that was never used is evicted before an older one in use', async () => {
+  const { api, clock } = await start({ httpLimits: { connectionsMax: 2 } });
+  const used = await api.accept();
+  used.connection.send('GET /v1/kv/a HTTP/1.1\r\nHost: a\r\n\r\n');
+  await used.connection.untilReceived('404');
+  clock.advance(1);
+  const leaked = await api.accept();
+  clock.advance(1_000);
+  const newest = await api.accept();
+  const sockets = [used, leaked, newest].map(({ serverSocket }) => serverSocket);
+  expect(sockets.map(({ destroyed }) => destroyed)).toEqual([false, true, false]);
+  for (const socket of sockets) socket.destroy();
+});
+
+// Without a host, the server uses an IPv6 socket if the system supports it.
+itOnLinux.each(['127.0.0.1', undefined])(
+  'the send queue is measured for a server on host %s',
+  async (host) => {
+    const server = createServer().listen(0, host);
+    await once(server, 'listening');
+    const accept = async () => {
+      const client = connect((server.address() as AddressInfo).port, '127.0.0.1').pause();
+      const [socket] = (await once(server, 'connection')) as [Socket];
+      return { client, socket: socket.on('error', () => undefined) };
+    };
+    const [stalled, idle] = [await accept(), await accept()];
+    stalled.socket.write(Buffer.alloc(8 * mebibyte));
+    const queues = await readSendQueues([stalled.socket, idle.socket]);
+    for (const { client, socket } of [stalled, idle]) for (const end of [socket, client]) end.destroy();
+    server.close();
+    expect(queues.get(stalled.socket)).toBeGreaterThan(0);
+    expect(queues.has(idle.socket)).toBe(false);
+  },
+);
+
+describe('a watcher that stops reading', () => {
+  const value = Buffer.alloc(16 * 1024, 'v');
+  const content = { kind: 'put', version: { epoch: 3, seq: 8 }, created: false, contentType: '' } as const;
+  const change = new Change({ ...content, key: Buffer.from('key'), value });
+
+  /** Sends events to a client that does not read them, until the watch is paused. */
+  async function stall(writeMs: number) {
+    const { api, timers } = await start({ httpLimits: { sendQueueBytesMax: 64 * 1024, writeMs } });
+    const { connection, serverSocket } = await api.accept();
+    connection.socket.pause();
+    connection.send('GET /v1/watch?key=key&values=true HTTP/1.1\r\nHost: a\r\n\r\n');
+    await until(() => api.store.watches.length === 1);
+    const [watch] = api.store.watches;
+    if (watch === undefined) throw new Error('no watch is registered');
+    watch.sink.live();
+    let events = 1;
+    for (; watch.sink.changes([change]); events += 1) {
+      // Keeps pace with the worker's measurements, which read the same table.
+      await readSendQueues([serverSocket]);
+      await nextIteration();
+    }
+    return { timers, connection, serverSocket, watch, events };
+  }
+
+  itOnLinux('is paused before its socket is full, and resumed without loss when it reads again', async () => {
+    const { timers, connection, serverSocket, watch, events } = await stall(60_000);
+    expect(serverSocket.writableLength).toBe(0);
+    watch.resumed = 0;
+    connection.socket.resume();
+    await until(() => {
+      timers.advance(1_000);
+      return watch.resumed > 0;
+    });
+    await until(() => connection.received.split('event: put').length - 1 === events);
+    expect(watch.sink.changes([change])).toBe(true);
+  });
+
+  itOnLinux('is disconnected after the write timeout', async () => {
+    const { timers, serverSocket, watch } = await stall(200);
+    await until(() => {
+      timers.advance(1_000);
+      return watch.isStopped;
+    });
+    expect(serverSocket.destroyed).toBe(true);
+  });
+});

@@ -1,0 +1,95 @@
+/** Tests when and in which order a worker starts bulk requests. */
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
+import { BulkScheduler } from '../../../node/rest/server/bulk-scheduler.js';
+import { ConnectionTraffic } from '../../../node/rest/server/connection-traffic.js';
+import { systemTimers } from '../../../platform/time/clock.js';
+
+const mebibyte = 1024 * 1024;
+let scheduler: BulkScheduler;
+let started: { client: string; done: () => void }[];
+
+beforeEach(() => {
+  jest.useFakeTimers();
+  scheduler = new BulkScheduler({ now: () => Date.now(), wall: () => 0 }, systemTimers);
+  started = [];
+});
+afterEach(() => void jest.useRealTimers());
+
+function submit(client: string, count: number, bytes = mebibyte): void {
+  for (let index = 0; index < count; index += 1)
+    scheduler.submit({ client, bytes, start: (done) => started.push({ client, done }) });
+}
+
+/** Completes the started requests one at a time, and returns their clients in start order. */
+function completeAll(): string {
+  for (const { done } of started) {
+    done();
+    jest.advanceTimersByTime(1);
+  }
+  return started.map(({ client }) => client).join('');
+}
+
+describe('the bulk scheduler', () => {
+  it('starts all requests immediately if there are no small requests', () => {
+    submit('a', 10);
+    expect(started).toHaveLength(10);
+  });
+
+  it('limits the bytes in progress next to small requests, and lets clients take turns', () => {
+    scheduler.recordSmallRequest();
+    submit('a', 6);
+    submit('b', 2);
+    jest.advanceTimersByTime(10);
+    expect(started).toHaveLength(1);
+    expect(completeAll()).toBe('aababaaa');
+  });
+
+  it('charges clients by bytes, not by requests', () => {
+    scheduler.recordSmallRequest();
+    submit('a', 3, 3 * mebibyte);
+    submit('b', 4);
+    expect(completeAll()).toBe('aabbbab');
+  });
+
+  it('does not let a request that is waiting for a partition block the others', () => {
+    scheduler.recordSmallRequest();
+    submit('a', 3);
+    jest.advanceTimersByTime(260);
+    expect(started).toHaveLength(2);
+    // The late completion of the first request must not make room a second time.
+    started[0]?.done();
+    jest.advanceTimersByTime(10);
+    expect(started).toHaveLength(2);
+  });
+
+  it('starts every request exactly once within two seconds', () => {
+    scheduler.recordSmallRequest();
+    submit('a', 100);
+    for (let step = 0; step < 20; step += 1) {
+      expect(started.length).toBeLessThan(100);
+      scheduler.recordSmallRequest();
+      jest.advanceTimersByTime(100);
+    }
+    expect(started).toHaveLength(100);
+    jest.runAllTimers();
+    expect(started).toHaveLength(100);
+  });
+
+  it('lifts the limit once the small requests have stopped', () => {
+    scheduler.recordSmallRequest();
+    submit('a', 100);
+    jest.advanceTimersByTime(1_300);
+    expect(started).toHaveLength(100);
+  });
+});
+
+it('a request without a body counts as bulk work only after two large responses on its connection', () => {
+  const traffic = new ConnectionTraffic(scheduler);
+  const verdicts = [mebibyte, 10, mebibyte, mebibyte, 10, 10].map((responseBytes) => {
+    const isBulk = traffic.isBulk(0);
+    traffic.completed(responseBytes);
+    return isBulk;
+  });
+  expect(verdicts).toEqual([false, false, false, false, true, false]);
+  expect(traffic.isBulk(mebibyte)).toBe(true);
+});
