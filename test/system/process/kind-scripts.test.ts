@@ -81,7 +81,9 @@ describe('kind:up', () => {
       const { failed, stdout, calls } = await run('up', engine === 'docker' ? docker : {});
       expect(failed).toBe(false);
       const tag = new RegExp(`${engine} build --tag localhost/kvorum:(\\S+)`).exec(calls)?.[1] ?? 'no build';
-      expect(calls).toContain(`--set image.repository=localhost/kvorum --set image.tag=${tag} `);
+      expect(calls).toContain(
+        `--set image.repository=localhost/kvorum --set image.tag=${tag} --set image.digest= `,
+      );
       expect(calls).toMatch(
         /kind create [^]*manifests\/monitoring[^]*kind-node-ports[^]* build [^]*kind load[^]*helm upgrade/,
       );

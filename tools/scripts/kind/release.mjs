@@ -11,7 +11,12 @@ import { step, waitFor } from './steps.mjs';
  *   it without updating the Helm values.
  */
 export function helmArguments({ repository, tag }, cluster) {
-  const values = [`image.repository=${repository}`, `image.tag=${tag}`, 'image.pullPolicy=IfNotPresent'];
+  const values = [
+    `image.repository=${repository}`,
+    `image.tag=${tag}`,
+    'image.digest=',
+    'image.pullPolicy=IfNotPresent',
+  ];
   if (cluster !== undefined) values.push(`cluster.workers=${cluster.spec.workers}`);
   return [
     ...['upgrade', '--install', release, 'charts/kvorum', '--reset-then-reuse-values'],
