@@ -145,7 +145,7 @@ cluster:
     serviceAccountName: ''
     # Security context of all pods, including the operator. runAsGroup and fsGroup default to runAsUser.
     securityContext:
-      # User ID of all pods. With null, the platform assigns the user and group IDs, as OpenShift requires.
+      # User ID of all pods. With auto, the platform assigns the user and group IDs, as OpenShift requires.
       runAsUser: 1000
     # Overrides for the security context of all containers.
     containerSecurityContext: {}

@@ -1,12 +1,19 @@
 {{/* Settings shared by the pods that the chart creates: the operator and the `helm test` pod. */}}
 
-{{/* Returns cluster.pod.securityContext as JSON, without null values. It is absent from the values of chart 0.2.0. */}}
+{{/*
+Returns cluster.pod.securityContext as JSON, without the values null and auto. Helm usually represents null by removing the
+default, so an absent runAsUser selects the platform's. The exception is --reuse-values on a release of chart 0.2.0, whose
+values have neither this default nor nameOverride.
+*/}}
 {{- define "kvorum.workerSecurityContext" -}}
 {{- $given := dig "securityContext" nil (.Values.cluster.pod | default dict) -}}
 {{- if kindIs "invalid" $given }}{{ $given = dict "runAsUser" 1000 }}{{ end -}}
+{{- if and $given (not (hasKey $given "runAsUser")) (not (hasKey .Values "nameOverride")) -}}
+  {{- $given = set (deepCopy $given) "runAsUser" 1000 -}}
+{{- end -}}
 {{- $context := dict -}}
 {{- range $field, $value := $given -}}
-  {{- if not (kindIs "invalid" $value) }}{{ $_ := set $context $field $value }}{{ end -}}
+  {{- if not (or (kindIs "invalid" $value) (eq (toString $value) "auto")) }}{{ $_ := set $context $field $value }}{{ end -}}
 {{- end -}}
 {{- toJson $context -}}
 {{- end -}}

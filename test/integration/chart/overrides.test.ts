@@ -1,9 +1,10 @@
 /** Tests the chart's overrides, its backup objects, its aggregated roles and its use as a subchart. */
 import { spawnSync } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it } from '@jest/globals';
-import { parseAllDocuments } from 'yaml';
+import { parseAllDocuments, parseDocument } from 'yaml';
 import type { Metadata, PodSpec } from '../../../operator/kubernetes/api/api-objects.js';
 import { desiredPod } from '../../../operator/kubernetes/objects/desired-pod.js';
 import { manifestErrors } from '../../support/chart-schemas.js';
@@ -79,11 +80,31 @@ describeWith('helm')('the overrides of the chart', () => {
   it.each([
     [1_000_600_001, 1_000_600_001],
     [null, undefined],
+    ['auto', undefined],
   ])('apply runAsUser=%s to every pod', (runAsUser, id) => {
     const pods = podsOf(render({ cluster: { pod: { securityContext: { runAsUser } } } }));
     for (const { securityContext = {} } of pods) {
       const { runAsUser: user, runAsGroup, fsGroup, runAsNonRoot } = securityContext;
       expect([user, runAsGroup, fsGroup, runAsNonRoot]).toEqual([id, id, id, true]);
+    }
+  });
+
+  it.each([
+    [{ supplementalGroups: [5] }, 1_000],
+    [{ runAsUser: null }, undefined],
+    [{ runAsUser: 'auto', supplementalGroups: [5] }, undefined],
+  ])('apply %j to the reused values of release 0.2.0', (securityContext, id) => {
+    const chart = mkdtempSync(path.join(tmpdir(), 'kvorum-chart-'));
+    try {
+      cpSync(ownChart, chart, { recursive: true });
+      const file = path.join(chart, 'values.yaml');
+      const defaults = parseDocument(readFileSync(file, 'utf8'));
+      for (const added of [['nameOverride'], ['cluster', 'pod', 'securityContext']]) defaults.deleteIn(added);
+      writeFileSync(file, defaults.toString());
+      const pods = podsOf(render({ cluster: { pod: { securityContext } } }, { chart }));
+      expect(pods.map((pod) => pod.securityContext?.fsGroup)).toEqual([id, id, id]);
+    } finally {
+      rmSync(chart, { recursive: true });
     }
   });
 

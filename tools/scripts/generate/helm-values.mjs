@@ -200,6 +200,9 @@ export function helmValuesFiles() {
   );
   const ids = ['runAsUser', 'runAsGroup', 'fsGroup'].map((id) => `cluster.pod.securityContext.${id}`);
   for (const path of [...nullPaths(defaults), ...ids]) allowNull(schema, path);
+  // Helm ignores a null in the values.yaml of a parent chart, so there is also a keyword for it.
+  const { runAsUser } = schema.properties.cluster.properties.pod.properties.securityContext.properties;
+  Object.assign(runAsUser, { type: [...runAsUser.type, 'string'], pattern: '^auto$' });
   for (const { parent, name, previous } of table) {
     if (renames.some(({ path }) => path === ['cluster', ...parent].join('.'))) continue;
     for (const one of [name, previous]) allowNull(schema, ['cluster', ...parent, one].join('.'));
