@@ -32,7 +32,13 @@ import type { ScalePlan } from './plans/plan-scale.js';
 import type { VolumeExpansion } from './plans/plan-volume-expansion.js';
 import { isVolumeBoundToNode, type LostVolume } from './plans/plan-lost-volumes.js';
 import type { PodNotReadyUpdate } from './plans/plan-pod-readiness.js';
-import { nodePath, objectPath, persistentVolumePath, type Resource } from './api/resource-paths.js';
+import {
+  collectionPath,
+  nodePath,
+  objectPath,
+  persistentVolumePath,
+  type Resource,
+} from './api/resource-paths.js';
 import { getObject } from './object-requests.js';
 
 /**
@@ -100,8 +106,22 @@ export class ClusterObjectWriter {
     return this.apply({ ...desired, body });
   }
 
-  /** Deletes the workers' StatefulSet. Its pods keep running, and the next StatefulSet adopts them. */
-  async deleteStatefulSetOnly(observation: ObservedState): Promise<ApiWriteOutcome> {
+  /**
+   * Deletes the workers' StatefulSet. Its pods keep running, and the next StatefulSet adopts them. Nothing is
+   * deleted if the API server would reject `replacement`, because failed pods would then not be recreated.
+   */
+  async deleteStatefulSetOnly(
+    observation: ObservedState,
+    replacement: DesiredObject,
+  ): Promise<ApiWriteOutcome> {
+    const path = collectionPath('statefulsets', this.options.namespace);
+    const query = { dryRun: 'All', fieldValidation: 'Strict' };
+    const response = await this.send({ method: 'POST', path, query, body: replacement.body });
+    const trial = toApiWriteOutcome(response);
+    // The name is checked after validation and admission. The deletion frees both the name and the quota.
+    const isAcceptable = hasErrorStatus(response, 409) || trial.reason.includes('exceeded quota');
+    if (trial.type !== 'done' && !isAcceptable)
+      return hasErrorStatus(response, 500) ? { ...trial, type: 'refused' } : trial;
     const problem = await this.recheckCluster(observation);
     if (problem !== '') return retry(problem);
     const { name = '', uid = '' } = observation.statefulSet?.metadata ?? {};

@@ -102,8 +102,8 @@ export class PlanExecutor {
     const before = observation.statefulSet;
     if (desired === null || (before !== null && isTerminating(before))) return true;
     const subject = `StatefulSet ${desired.name}`;
-    if (plan.recreatesStatefulSet) {
-      const outcome = await this.actions.deleteStatefulSetOnly(observation);
+    if (plan.replacementStatefulSet !== null) {
+      const outcome = await this.actions.deleteStatefulSetOnly(observation, plan.replacementStatefulSet);
       const note = `Recreating ${subject} to apply spec.storage; its pods and volumes are kept`;
       if (outcome.type === 'done') events.emit('Normal', 'StorageChanged', note);
       return this.check(outcome, subject);

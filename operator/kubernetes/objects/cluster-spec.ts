@@ -222,8 +222,10 @@ const binarySuffixes = ['', 'Ki', 'Mi', 'Gi', 'Ti', 'Pi', 'Ei'];
 export function parseQuantity(text: string): number | null {
   const [, amount, suffix = ''] = /^(\d+(?:\.\d+)?)([kMGTPE]|[KMGTPE]i)?$/.exec(text) ?? [];
   if (amount === undefined) return null;
-  const [base, suffixes] = suffix.endsWith('i') ? [1_024, binarySuffixes] : [1_000, decimalSuffixes];
-  return Number(amount) * base ** suffixes.indexOf(suffix);
+  const suffixes = suffix.endsWith('i') ? binarySuffixes : decimalSuffixes;
+  const exponent = suffixes.indexOf(suffix);
+  // Multiplying by a power of ten is inexact: 16.1G must equal 16100M, which the API server returns for it.
+  return suffix.endsWith('i') ? Number(amount) * 1_024 ** exponent : Number(`${amount}e${3 * exponent}`);
 }
 
 export function ownerReference({ name, uid }: Pick<KvorumCluster, 'name' | 'uid'>): OwnerReference {

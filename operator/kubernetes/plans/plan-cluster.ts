@@ -48,8 +48,8 @@ export interface ClusterPlan {
   supportingObjects: DesiredObject[];
   /** The StatefulSet to apply; null to leave it unchanged. */
   statefulSet: DesiredObject | null;
-  /** Whether to delete the StatefulSet, but not its pods, so that it is recreated with a new claim template. */
-  recreatesStatefulSet: boolean;
+  /** If set, the StatefulSet is deleted, but not its pods, so that this one can take its place. */
+  replacementStatefulSet: DesiredObject | null;
   /** Kinds and names of the objects that do not reflect the spec yet. */
   unapplied: string[];
 }
@@ -100,7 +100,8 @@ export function planCluster(observation: ObservedState): ClusterPlan {
       ...planDisruptionBudget(observation, frozen).map(annotated),
     ],
     statefulSet: frozen ? null : workers,
-    recreatesStatefulSet: !frozen && isTemplateOutdated,
+    replacementStatefulSet:
+      !frozen && isTemplateOutdated ? planStatefulSet({ ...observation, statefulSet: null }, scale) : null,
     unapplied: isSetReplaced ? [`StatefulSet ${view.names.workers}`] : unapplied,
   };
 }
@@ -138,7 +139,7 @@ function podCount({ pods }: ObservedState, { names }: ObservedCluster): number {
 }
 
 function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredObject {
-  const { cluster, statefulSet } = observation;
+  const { cluster, statefulSet, pods } = observation;
   const template = statefulSet?.spec?.volumeClaimTemplates?.[0];
   const { size, className } = cluster.spec.storage;
   return desiredStatefulSet(cluster, {
@@ -146,6 +147,7 @@ function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredO
     volumeSize: template?.spec?.resources?.requests?.storage ?? size,
     volumeClass: statefulSet === null ? className : (template?.spec?.storageClassName ?? ''),
     claimMetadata: template?.metadata,
+    adoptsPods: pods.length > 0,
     restore: planRestoreSourceAccess(observation),
   });
 }

@@ -139,6 +139,19 @@ describe('spec.storage', () => {
   const classes = (cluster: ModelCluster) =>
     cluster.api.all(pvcs).map((claim: VolumeClaim) => claim.spec?.storageClassName);
 
+  it('keeps the StatefulSet while a policy rejects its replacement', async () => {
+    const cluster = await running();
+    const before = uids(cluster, statefulSets);
+    cluster.api.admit = (resource, body) =>
+      resource === 'statefulsets' && JSON.stringify(body).includes('"fast"') ? 'class not allowed' : '';
+    cluster.patchSpec({ storage: { className: 'fast' } });
+    await reports(cluster, 'class not allowed');
+    expect(uids(cluster, statefulSets)).toEqual(before);
+    cluster.api.admit = () => '';
+    await converges(cluster);
+    expect(uids(cluster, statefulSets)).not.toEqual(before);
+  });
+
   it.each([
     ['fast', 'fast'],
     [null, 'standard'],

@@ -47,6 +47,18 @@ it('after an upgrade from 0.2.0, the operator labels new PVCs for exclusion from
   await until(cluster, () => claim().metadata.labels?.['velero.io/exclude-from-backup'] === 'true');
 });
 
+it('after an upgrade from 0.2.0, a recreated StatefulSet has a claim template that the operator of 0.2.0 can apply', async () => {
+  const cluster = await withoutOperator();
+  const template = () => statefulSetOf(cluster).spec?.volumeClaimTemplates?.[0];
+  cluster.patchSpec({ workers: 4, storage: { size: '20Gi' } });
+  cluster.startOperator();
+  await until(cluster, () => cluster.status.ready === '4/4');
+  expect(template()?.spec?.resources?.requests?.storage).toBe('20Gi');
+  expect(template()?.metadata).toEqual({ name: 'data', labels: workerLabels });
+  const claim = () => stored(cluster, 'api/v1/persistentvolumeclaims', 'data-kv-worker-3');
+  await until(cluster, () => claim().metadata.labels?.['velero.io/exclude-from-backup'] === 'true');
+});
+
 it('after an upgrade from 0.2.0, the operator enables authentication and TLS if the spec does not configure them', async () => {
   const cluster = await withoutOperator({ clients: { auth: 'open', tls: 'none' } });
   const ring = () => stored(cluster, 'api/v1/configmaps', 'kv-ring');

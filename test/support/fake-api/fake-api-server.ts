@@ -192,12 +192,12 @@ export class FakeApiServer {
     if (!isObject(body)) return failure(400, 'BadRequest', 'the body is not an object');
     const { name } = body.metadata as { name?: string };
     if (name === undefined) return failure(422, 'Invalid', 'name is required');
+    const rejection = this.admit(path.resource, body);
+    if (rejection !== '') return failure(403, 'Forbidden', rejection, name);
     const key = this.key(path, name);
     if (this.objects.has(key)) {
       return failure(409, 'AlreadyExists', `${path.resource} "${name}" already exists`, name);
     }
-    const rejection = this.admit(path.resource, body);
-    if (rejection !== '') return failure(403, 'Forbidden', rejection, name);
     return { status: 201, body: query.dryRun === 'All' ? body : shown(this.insert(path, key, body)) };
   }
 
