@@ -117,7 +117,7 @@ cluster:
   access: {}
   # Log level of the workers and backup pods: debug, info (default), warn, error or silent.
   logLevel: null
-  # Additional environment variables of the workers, such as [{name: KVORUM_MAX_VALUE_BYTES, value: 4MiB}].
+  # Additional environment variables of the workers, such as [{name: KVORUM_HANDOVER_TIMEOUT, value: 10s}].
   # See docs/reference/configuration.md. Variables that the operator sets are rejected.
   extraEnv: []
   # Additional sources of environment variables, such as [{secretRef: {name: proxy}}].

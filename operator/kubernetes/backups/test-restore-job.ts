@@ -61,7 +61,7 @@ export function testRestoreJob(cluster: KvorumCluster, tested: TestedBackup): Jo
   const parts = [
     { volumes: [scratchVolume(cluster)], mounts: [{ name: 'scratch', mountPath: scratch }] },
     temporaryDirectory,
-    // The source cluster is passed as a variable, because the 0.2.0 image rejects flags that it does not know.
+    // This is a variable, because the 0.2.0 image rejects flags that it does not know.
     { variables: { KVORUM_SOURCE_CLUSTER: clusterIdOf(cluster) } },
     backupCredentialMounts(spec.backup.secret),
     decryptionKeyMounts(decryptionSecret),

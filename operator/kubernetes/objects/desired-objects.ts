@@ -116,8 +116,8 @@ export interface StatefulSetInput {
   volumeSize: string;
   volumeClass: string;
   /**
-   * The metadata in the volume claim template of the existing StatefulSet, which cannot be changed. Omit it for
-   * a new StatefulSet.
+   * The metadata in the volume claim template of the existing StatefulSet, which cannot be changed. Omit it
+   * for a new StatefulSet.
    */
   claimMetadata?: Metadata | undefined;
   /**

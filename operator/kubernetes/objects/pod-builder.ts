@@ -83,6 +83,8 @@ function buildContainer({ spec }: KvorumCluster, definition: PodDefinition): Jso
     env: [...(container.env ?? []), ...own, ...extra],
     ...omitEmpty({ envFrom: pod.envFrom }),
     securityContext: pod.containerSecurityContext,
+    // Lets the status quote the error if a variable in the spec has an invalid value.
+    terminationMessagePolicy: 'FallbackToLogsOnError',
     volumeMounts: [...parts.flatMap((part) => part.mounts ?? []), ...pod.volumeMounts],
   };
 }
@@ -106,8 +108,8 @@ export function omitEmpty<T extends Record<string, string | object>>(fields: T):
  * Returns the resources of a backup pod.
  *
  * A ResourceQuota rejects a pod that omits a request or limit that the quota covers. Resources that neither
- * `given` nor `defaults` specifies are therefore copied from the workers, which satisfy the quota. A default is
- * adjusted if it would put a request above its limit.
+ * `given` nor `defaults` specifies are therefore copied from the workers, which satisfy the quota. A
+ * default is adjusted if it would put a request above its limit.
  *
  * @param given - The values in the spec, which take precedence.
  */

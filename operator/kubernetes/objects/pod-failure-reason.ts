@@ -32,6 +32,8 @@ const graceMs = 120_000;
 /** How long after its last exit a restarted container still counts as crashing, in milliseconds. */
 const crashMs = 30_000;
 const maxMessageLength = 500;
+/** A process that exits with this code has printed only the problems with its settings. */
+const invalidSettingExitCode = 2;
 
 /**
  * Returns why a pod is broken, or '' if it is ready or may still become ready.
@@ -80,7 +82,10 @@ function schedulingFailure(pod: Pod): string {
 function containerFailure(status: ContainerStatus, wallMs: number): string {
   const { state, lastState, restartCount = 0, ready } = status;
   const { reason = '', message = '' } = state?.waiting ?? {};
-  const { exitCode, reason: cause = 'Error', finishedAt } = state?.terminated ?? lastState?.terminated ?? {};
+  const terminated = state?.terminated ?? lastState?.terminated ?? {};
+  const { exitCode, reason: cause = 'Error', finishedAt, message: output = '' } = terminated;
+  if (exitCode === invalidSettingExitCode && output !== '' && state?.running === undefined)
+    return `a setting is invalid: ${toStatusLine(output)}`;
   const exit = exitCode === undefined ? '' : `, exit code ${exitCode} (${cause})`;
   if (reason !== '' && !startupReasons.has(reason))
     return `${reason}${message === '' ? '' : `: ${toStatusLine(message)}`}${exit}`;

@@ -57,8 +57,8 @@ function resolvePlacement(pod: PodFields) {
 /**
  * Returns the security context of the pods, whose defaults meet the restricted Pod Security Standard.
  *
- * The group IDs follow `runAsUser`. Changing the user therefore changes `fsGroup`, which makes Kubernetes give
- * the new user access to the existing files.
+ * The group IDs follow `runAsUser`. Changing the user therefore changes `fsGroup`, which makes Kubernetes
+ * give the new user access to the existing files.
  */
 function resolveSecurityContext(given: PodFields['securityContext'] = { runAsUser: defaultUserId }) {
   const { runAsUser } = given;

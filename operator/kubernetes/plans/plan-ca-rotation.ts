@@ -65,8 +65,8 @@ export function planCaRotation(input: CaRotationInput): CaRotationStep | null {
 }
 
 /**
- * Returns the next change towards a certificate that the administrator provides, or null if none is due. If its
- * CA is new, the steps are those of a rotation.
+ * Returns the next change towards a certificate that the administrator provides, or null if none is due. If
+ * its CA is new, the steps are those of a rotation.
  */
 export function planProvidedCertificate(
   provided: ProvidedCertificate,

@@ -93,7 +93,7 @@ async function installAndBackUp(trial: Trial, row: Row): Promise<void> {
     'put',
     'key',
     'value',
-    '--url=http://localhost:8080',
+    '--endpoint=http://localhost:8080',
   ]);
   await checkPolicyIsEnforced(trial, row);
 

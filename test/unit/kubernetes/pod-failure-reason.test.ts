@@ -54,3 +54,11 @@ it('a pod that the kubelet has rejected is described by the reason for the rejec
   const status = { phase: 'Failed', reason: 'SysctlForbidden', message: 'forbidden sysctl' };
   expect(podFailureReason({ status }, wallMs)).toBe('SysctlForbidden: forbidden sysctl');
 });
+
+it('the failure reason of a pod quotes the error about an invalid setting', () => {
+  const terminated = { exitCode: 2, message: 'kvorum-worker: KVORUM_ROW_CACHE_SIZE must be a size\n' };
+  const container = { state: { waiting: { reason: 'CrashLoopBackOff' } }, lastState: { terminated } };
+  expect(podFailureReason({ status: { containerStatuses: [container] } }, 0)).toBe(
+    'a setting is invalid: kvorum-worker: KVORUM_ROW_CACHE_SIZE must be a size',
+  );
+});
