@@ -1,4 +1,5 @@
 /** Diagnoses why a pod is not ready, based on its Kubernetes status. */
+import { configurationExitCode } from '../../../platform/configuration/configuration.js';
 import {
   findPodCondition,
   isPodReady,
@@ -32,8 +33,6 @@ const graceMs = 120_000;
 /** How long after its last exit a restarted container still counts as crashing, in milliseconds. */
 const crashMs = 30_000;
 const maxMessageLength = 500;
-/** A process that exits with this code has printed only the problems with its settings. */
-const invalidSettingExitCode = 2;
 
 /**
  * Returns why a pod is broken, or '' if it is ready or may still become ready.
@@ -84,7 +83,8 @@ function containerFailure(status: ContainerStatus, wallMs: number): string {
   const { reason = '', message = '' } = state?.waiting ?? {};
   const terminated = state?.terminated ?? lastState?.terminated ?? {};
   const { exitCode, reason: cause = 'Error', finishedAt, message: output = '' } = terminated;
-  if (exitCode === invalidSettingExitCode && output !== '' && state?.running === undefined)
+  // With this exit code, the process has printed only the problems with its settings.
+  if (exitCode === configurationExitCode && output !== '' && state?.running === undefined)
     return `a setting is invalid: ${toStatusLine(output)}`;
   const exit = exitCode === undefined ? '' : `, exit code ${exitCode} (${cause})`;
   if (reason !== '' && !startupReasons.has(reason))
