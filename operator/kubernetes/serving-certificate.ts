@@ -16,6 +16,7 @@ import {
   createCa,
   type CertificateWithKey,
 } from '../../platform/tls/built-in-ca.js';
+import { servingCertificateProblem } from '../../platform/tls/server-certificate.js';
 import { caBundleField } from '../../platform/kubernetes-conventions.js';
 import type { ClusterEventSink } from '../events/event-batcher.js';
 import type { ApiObject, ConfigMap, Metadata, Secret } from './api/api-objects.js';
@@ -32,7 +33,7 @@ import { CaCopies, requestedCaCopies } from './ca-copies.js';
 import { certificateHosts, certificateRequest } from './objects/certificate-request.js';
 import { clusterIdOf, metadataOwnedByCluster, type KvorumCluster } from './objects/cluster-spec.js';
 import { clusterObjectNames, commonLabels } from './objects/object-names.js';
-import { chainRoot, keyPairProblem } from './objects/provided-certificate.js';
+import { chainRoot } from './objects/provided-certificate.js';
 import { getObject, saveObject } from './object-requests.js';
 import {
   isRotating,
@@ -151,8 +152,10 @@ export class ServingCertificate {
     const now = this.options.timers.wall();
     const stored = await this.read('secrets', name);
     const { cert, key, bundle } = parseServingState(stored);
-    const problem = stored === null ? 'does not exist' : keyPairProblem({ cert, key }, now);
-    if (problem !== '') throw new PermanentError(`Secret ${name} (spec.clients.tlsSecretName) ${problem}`);
+    const secret = `Secret ${name} (spec.clients.tlsSecretName)`;
+    if (stored === null) throw new PermanentError(`${secret} does not exist`);
+    const problem = servingCertificateProblem({ cert, key }, now);
+    if (problem !== '') throw new PermanentError(`${secret} has no usable tls.crt and tls.key: ${problem}`);
     const provided = { cert, key, bundle: bundle === '' ? chainRoot(cert) : bundle };
     if (name !== clusterObjectNames(cluster.name).tls) {
       const plan = (serving: ServingState) => planProvidedCertificate(provided, { serving, overlapMs, now });

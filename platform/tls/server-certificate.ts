@@ -143,6 +143,21 @@ export function validateCertificateFiles(files: CertificateFiles): string {
 }
 
 /**
+ * Returns why a worker would reject a certificate chain and key in PEM format, or '' if it would use them.
+ *
+ * @param now - The current time, in Unix milliseconds.
+ */
+export function servingCertificateProblem({ cert, key }: { cert: string; key: string }, now: number): string {
+  try {
+    const { startsAt, expiresAt } = validate(cert, key);
+    createSecureContext({ cert, key, ...settings });
+    return validityProblem(startsAt, expiresAt, now);
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+/**
  * Checks that the private key matches the certificate and that the certificate may be used by a TLS server,
  * and throws if not. Returns the start and end of the validity period, in Unix milliseconds.
  */

@@ -17,7 +17,8 @@ import {
   splitCertificates,
   type CertificateWithKey,
 } from '../../../platform/tls/built-in-ca.js';
-import { keyPairProblem, type ProvidedCertificate } from '../objects/provided-certificate.js';
+import { servingCertificateProblem } from '../../../platform/tls/server-certificate.js';
+import type { ProvidedCertificate } from '../objects/provided-certificate.js';
 
 /** The contents of the Secret with the serving certificate. Missing fields are ''. */
 export interface ServingState extends CertificateWithKey {
@@ -78,7 +79,8 @@ export function planProvidedCertificate(
   const isCurrent = serving.cert === provided.cert && serving.key === provided.key;
   const hasNewCa = wanted.some((certificate) => !trusted.includes(certificate));
   const isSameCa = !hasNewCa && previous.length === 0;
-  const cannotOverlap = wanted.length === 0 || trusted.length === 0 || keyPairProblem(serving, now) !== '';
+  const cannotOverlap =
+    wanted.length === 0 || trusted.length === 0 || servingCertificateProblem(serving, now) !== '';
   if (!isCurrent && (isSameCa || cannotOverlap)) return { type: 'renew', bundle };
   if (hasNewCa) return { type: 'add', bundle };
   if (serving.publishedAt === null || now - serving.publishedAt < overlapMs) return null;

@@ -212,7 +212,9 @@ describe('a serving certificate that the administrator provides', () => {
     expect(certificateIn(cluster, 'kv-tls')).toBe(first);
 
     provide(cluster, 'company', ca, ca.key);
-    await reached(cluster, () => JSON.stringify(cluster.status).includes('does not match tls.crt'));
+    await reached(cluster, () =>
+      JSON.stringify(cluster.status).includes('has no usable tls.crt and tls.key'),
+    );
     expect(certificateIn(cluster, 'kv-tls')).toBe(first);
     const renewed = provide(cluster, 'company', ca);
     await reached(cluster, () => certificateIn(cluster, 'kv-tls') === renewed);
