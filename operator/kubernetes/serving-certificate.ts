@@ -231,7 +231,7 @@ export class ServingCertificate {
   ): Promise<StoredObject> {
     const { publishedAt, bundle } = state;
     const time = publishedAt === null ? undefined : new Date(publishedAt).toISOString();
-    const annotations = { ...before?.metadata.annotations, [publishedAnnotation]: time };
+    const annotations = { [publishedAnnotation]: time };
     const metadata = metadataOwnedByCluster(cluster, clusterObjectNames(cluster.name).tls);
     return this.write('secrets', before, { ...metadata, annotations }, tlsSecret(state, bundle));
   }
@@ -269,7 +269,7 @@ export class ServingCertificate {
     return isNotFound(response, name) ? null : toStoredObject(requireSuccess(response, name));
   }
 
-  /** Creates an object, or replaces `before` if it is unchanged. Labels that others have added are kept. */
+  /** Creates an object, or replaces `before` if it is unchanged. Others' labels and annotations are kept. */
   private async write(
     resource: Resource,
     before: StoredObject | null,
@@ -277,7 +277,12 @@ export class ServingCertificate {
     body: object,
   ): Promise<StoredObject> {
     const { annotations, labels, resourceVersion } = before?.metadata ?? {};
-    const metadata = { annotations, ...desired, labels: { ...labels, ...desired.labels }, resourceVersion };
+    const metadata = {
+      ...desired,
+      annotations: { ...annotations, ...desired.annotations },
+      labels: { ...labels, ...desired.labels },
+      resourceVersion,
+    };
     const response = await saveObject(this.options, resource, { ...body, metadata });
     return toStoredObject(requireSuccess(response, desired.name ?? ''));
   }
@@ -290,7 +295,12 @@ function toStoredObject(body: unknown): StoredObject {
 
 /** Returns the metadata of an object that is not garbage-collected with `cluster`. */
 function retainedMetadata({ name: cluster, namespace }: KvorumCluster, name: string): Metadata {
-  return { name, namespace, labels: commonLabels(cluster, 'operator') };
+  // Argo CD can regard an object with the instance label and no owner as a leftover of the release, and prune it.
+  const annotations = {
+    'argocd.argoproj.io/sync-options': 'Prune=false,Delete=false',
+    'argocd.argoproj.io/compare-options': 'IgnoreExtraneous',
+  };
+  return { name, namespace, labels: commonLabels(cluster, 'operator'), annotations };
 }
 
 /** Whether a KvorumCluster owns the object, as it does if release 0.2.0 has written it. */

@@ -104,6 +104,14 @@ describe('the CA of a cluster', () => {
     expect(isSignedBy(cluster, before)).toBe(true);
   });
 
+  it('is exempt from pruning by Argo CD, although it has no owner', async () => {
+    const cluster = await started();
+    for (const name of ['secrets/kv-tls-authority', 'configmaps/kv-ca'])
+      expect(read(cluster, pathOf(name))?.metadata.annotations).toMatchObject({
+        'argocd.argoproj.io/sync-options': 'Prune=false,Delete=false',
+      });
+  });
+
   it('is rotated in three steps when its Secret is deleted', async () => {
     const cluster = await started();
     await reached(cluster, () => bundle(cluster, 'shop').length === 1);
