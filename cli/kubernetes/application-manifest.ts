@@ -16,6 +16,8 @@ export interface ApplicationManifestInput {
     deployment: string;
     /** Whether to include the Namespace. An existing one is omitted, so that `kubectl delete` spares it. */
     createsNamespace: boolean;
+    /** Whether to include the ServiceAccount. Applying it would remove the settings of an existing one. */
+    createsServiceAccount: boolean;
   };
   /** The key prefixes to grant. There is at least one. */
   prefixes: readonly string[];
@@ -27,6 +29,9 @@ export interface ApplicationManifestInput {
 /** The label that identifies the objects of this manifest. */
 export const generatedLabel = { name: 'app.kubernetes.io/managed-by', value: 'kubectl-kvorum' };
 
+/** The command of the placeholder container. A Deployment with another command runs a real application. */
+export const placeholderCommand = ['sh', '-c', 'trap exit TERM; sleep infinity & wait'];
+
 const credentialsDirectory = '/etc/kvorum';
 const rbacGroup = 'rbac.authorization.k8s.io';
 
@@ -35,12 +40,17 @@ export function applicationManifest(input: ApplicationManifestInput): object[] {
   const { cluster, application } = input;
   const { namespace, serviceAccount } = application;
   const needsCopy = cluster.hasCa && namespace !== cluster.namespace;
-  // Each application has its own copy, so that deleting one application does not affect another.
-  const ca = needsCopy ? `${serviceAccount}-${cluster.name}-ca` : `${cluster.name}-ca`;
+  // Each pair of application and cluster has its own copy. Clusters in different namespaces can share a name.
+  const ca = `${cluster.name}-ca${needsCopy ? `.${cluster.namespace}.${serviceAccount}` : ''}`;
+  const account = {
+    apiVersion: 'v1',
+    kind: 'ServiceAccount',
+    metadata: metadataOf(namespace, serviceAccount),
+  };
   const namespaceObject = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } };
   return [
     ...(application.createsNamespace ? [namespaceObject] : []),
-    { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: serviceAccount, namespace } },
+    ...(application.createsServiceAccount ? [account] : []),
     ...(needsCopy ? caCopy(input, ca) : []),
     access(input, needsCopy ? { annotations: { [caCopyAnnotation]: `${namespace}/${ca}` } } : {}),
     deployment(input, ca),
@@ -96,7 +106,8 @@ function access(input: ApplicationManifestInput, extraMetadata: object): object 
 
 function deployment(input: ApplicationManifestInput, ca: string): object {
   const { cluster, application, image } = input;
-  const labels = { app: application.deployment };
+  // With a common label such as `app`, an existing Service could send requests to the placeholder.
+  const labels = { 'kvorum.dev/application': application.deployment };
   const token = { serviceAccountToken: { audience: 'kvorum', expirationSeconds: 600, path: 'token' } };
   // With `items`, the pod does not start before the operator has filled the ConfigMap.
   const bundle = { configMap: { name: ca, items: [{ key: caBundleField, path: caBundleField }] } };
@@ -122,7 +133,7 @@ function container({ cluster, image, prefixes }: ApplicationManifestInput): obje
     name: 'app',
     image: image.name,
     imagePullPolicy: image.pullPolicy,
-    command: ['sh', '-c', 'trap exit TERM; sleep infinity & wait'],
+    command: placeholderCommand,
     env: [
       { name: 'KVORUM_URL', value: url },
       { name: 'KVORUM_TOKEN_FILE', value: `${credentialsDirectory}/token` },

@@ -1,4 +1,5 @@
 /** Implements `kubectl kvorum connect`, which prints the manifest of an application. It changes nothing. */
+import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
 import { AccessError } from '../../client/src/index.js';
 import { resourcePath, type NamedObject } from '../connection/kubernetes/api-client.js';
@@ -8,6 +9,7 @@ import { printNotice, writeResult } from '../output.js';
 import {
   applicationManifest,
   generatedLabel,
+  placeholderCommand,
   type ApplicationManifestInput,
 } from './application-manifest.js';
 
@@ -22,8 +24,17 @@ export interface ConnectOptions {
   output: 'text' | 'json';
 }
 
-const maxLabelLength = 63;
-const exampleSuffix = '-example';
+interface Deployment extends NamedObject {
+  spec?: { template?: { spec?: { containers?: { command?: string[] }[] } } };
+}
+
+interface ServiceAccount extends NamedObject {
+  imagePullSecrets?: unknown;
+  automountServiceAccountToken?: boolean;
+}
+
+/** Leaves room for a suffix within the 63 characters of a label value. */
+const maxNameLength = 50;
 
 export async function printApplicationManifest(
   cluster: SelectedCluster,
@@ -50,6 +61,11 @@ export async function printApplicationManifest(
   });
   if (usesTls && !hasCa)
     printNotice(`ConfigMap ${name}-ca does not exist, so the application will use its system trust store`);
+  if (application.namespace === namespace)
+    printNotice(
+      `ServiceAccounts in namespace ${namespace} can read and write all keys, regardless of --prefix and ` +
+        '--read-only, unless the Helm value cluster.clients.grantNamespaceAccess is false',
+    );
   if (pullSecrets.length > 0 && application.namespace !== namespace)
     printNotice(`the Kvorum image needs its pull Secrets in namespace ${application.namespace} too`);
   const documents = items.map((item) => stringify(item, { aliasDuplicateObjects: false, version: '1.1' }));
@@ -59,22 +75,61 @@ export async function printApplicationManifest(
   return 'done';
 }
 
-/** Chooses the objects and names so that the manifest does not replace a workload of the user. */
+/** Chooses the objects and names so that the manifest replaces nothing that the user has created or adapted. */
 async function inspectApplication(
   { api }: SelectedCluster,
   application: Application,
 ): Promise<ApplicationManifestInput['application']> {
   const { namespace, serviceAccount } = application;
+  const name = serviceAccount.slice(0, maxNameLength).replace(/[-.]+$/, '');
   // An object that the user cannot read is assumed to exist.
-  const find = (path: string) =>
-    api.find<NamedObject>(path).catch((error: unknown): NamedObject => {
-      if (error instanceof AccessError) return { metadata: { name: '' } };
-      throw error;
-    });
-  const name = serviceAccount.slice(0, maxLabelLength - exampleSuffix.length).replace(/[-.]+$/, '');
-  const existing = await find(resourcePath('deployments', namespace, name));
-  const isTaken =
-    existing !== null && existing.metadata.labels?.[generatedLabel.name] !== generatedLabel.value;
-  const createsNamespace = (await find(`/api/v1/namespaces/${namespace}`)) === null;
-  return { ...application, deployment: isTaken ? name + exampleSuffix : name, createsNamespace };
+  const unreadable = { metadata: { name } };
+  const [namespaceObject, account, deployments] = await Promise.all([
+    ifForbidden(api.find(`/api/v1/namespaces/${namespace}`), unreadable),
+    ifForbidden(
+      api.find<ServiceAccount>(resourcePath('serviceaccounts', namespace, serviceAccount)),
+      unreadable,
+    ),
+    ifForbidden(api.list<Deployment>(resourcePath('deployments', namespace)), [unreadable]),
+  ]);
+  if (account === unreadable)
+    printNotice(`cannot read ServiceAccount ${namespace}/${serviceAccount}; create it if it does not exist`);
+  const taken = deployments.filter((one) => !isPlaceholder(one)).map(({ metadata }) => metadata.name);
+  let deployment = name;
+  for (let count = 1; taken.includes(deployment); count++)
+    deployment = `${name}-example${count === 1 ? '' : `-${count}`}`;
+  return {
+    ...application,
+    deployment,
+    createsNamespace: namespaceObject === null,
+    createsServiceAccount: account === null || isUnmodified(account),
+  };
+}
+
+function ifForbidden<Result>(request: Promise<Result>, fallback: NoInfer<Result>): Promise<Result> {
+  return request.catch((error: unknown) => {
+    if (error instanceof AccessError) return fallback;
+    throw error;
+  });
+}
+
+function isGenerated({ metadata }: NamedObject): boolean {
+  return metadata.labels?.[generatedLabel.name] === generatedLabel.value;
+}
+
+/** Whether the Deployment is a generated one in which the user has not put an application. */
+function isPlaceholder(deployment: Deployment): boolean {
+  const commands = deployment.spec?.template?.spec?.containers?.map(({ command }) => command);
+  return isGenerated(deployment) && isDeepStrictEqual(commands, [placeholderCommand]);
+}
+
+/** Whether the ServiceAccount is a generated one to which the user has added no settings. */
+function isUnmodified(account: ServiceAccount): boolean {
+  const annotations = Object.keys(account.metadata.annotations ?? {});
+  return (
+    isGenerated(account) &&
+    annotations.every((name) => name.startsWith('kubectl.kubernetes.io/')) &&
+    account.imagePullSecrets === undefined &&
+    account.automountServiceAccountToken === undefined
+  );
 }

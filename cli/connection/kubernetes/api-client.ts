@@ -33,6 +33,7 @@ const groups = {
   persistentvolumeclaims: coreGroup,
   pods: coreGroup,
   resourcequotas: coreGroup,
+  serviceaccounts: coreGroup,
   services: coreGroup,
   deployments: '/apis/apps/v1',
   statefulsets: '/apis/apps/v1',

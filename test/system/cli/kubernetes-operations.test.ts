@@ -105,9 +105,11 @@ describe('connect', () => {
       subjects: [{ serviceAccount: { namespace: 'shop', name: 'no' } }],
       rules: [{ keys: ['carts/*', '{7}*'], verbs: ['read'] }],
     });
-    expect(requestedCaCopies(parseKvorumCluster(clusterObject(), null), [access])).toEqual(['shop/no-kv-ca']);
-    expect(copy?.metadata).toMatchObject({ namespace: 'shop', name: 'no-kv-ca' });
-    expect(role?.rules).toMatchObject([{ resourceNames: ['no-kv-ca'], verbs: ['get', 'update'] }]);
+    expect(requestedCaCopies(parseKvorumCluster(clusterObject(), null), [access])).toEqual([
+      'shop/kv-ca.default.no',
+    ]);
+    expect(copy?.metadata).toMatchObject({ namespace: 'shop', name: 'kv-ca.default.no' });
+    expect(role?.rules).toMatchObject([{ resourceNames: ['kv-ca.default.no'], verbs: ['get', 'update'] }]);
     expect(binding?.subjects).toEqual([{ kind: 'ServiceAccount', name: 'custom', namespace: 'default' }]);
     expect(api.version).toBe(version);
   });
@@ -124,6 +126,39 @@ describe('connect', () => {
     expect(Object.keys(objects)).toEqual(['ServiceAccount', 'KvorumAccess', 'Deployment']);
     expect(objects.Deployment?.metadata.name).toBe('cart-example');
     expect(JSON.stringify(objects.Deployment)).toContain('"configMap":{"name":"kv-ca"');
+  });
+
+  it('prints the same objects again until the user adapts them, and then spares them', async () => {
+    const again = () => manifest('shop/cart', '--prefix', 'carts/');
+    const first = await again();
+    const adapt = (object: object = {}) =>
+      JSON.parse(JSON.stringify(object).replace('sleep infinity', 'serve')) as object;
+    const account = create('api/v1/serviceaccounts', first.ServiceAccount ?? {}, 'shop');
+    const deployment = create('apis/apps/v1/deployments', first.Deployment ?? {}, 'shop');
+    expect(await again()).toMatchObject({
+      ServiceAccount: { metadata: { name: 'cart' } },
+      Deployment: { metadata: { name: 'cart' } },
+    });
+
+    api.update(account, ({ metadata }) => (metadata.annotations = { 'eks.amazonaws.com/role-arn': 'a' }));
+    api.update(deployment, (copy) => Object.assign(copy, adapt({ spec: copy.spec })));
+    const second = await again();
+    expect([second.ServiceAccount, second.Deployment?.metadata.name]).toEqual([undefined, 'cart-example']);
+
+    create('apis/apps/v1/deployments', adapt(second.Deployment), 'shop');
+    expect((await again()).Deployment?.metadata.name).toBe('cart-example-2');
+  });
+
+  it("omits the user's ServiceAccount, and gives the pod no label that a Service may select", async () => {
+    create('api/v1/serviceaccounts', { metadata: { name: 'cart' } }, 'shop');
+    const { ServiceAccount: account, Deployment: deployment } = await manifest('shop/cart', '--prefix', 'a');
+    expect(account).toBeUndefined();
+    expect(deployment?.spec).toHaveProperty('template.metadata.labels', { 'kvorum.dev/application': 'cart' });
+  });
+
+  it("warns that the prefix does not restrict an application in the cluster's namespace", async () => {
+    const { stderr } = await run('connect', 'default/cart', '--prefix', 'a', '--read-only');
+    expect(stderr).toContain('can read and write all keys');
   });
 
   it('exits with 2 for invalid arguments', async () => {
