@@ -5,11 +5,12 @@ import { ModelCluster, namespace } from './model-cluster.js';
 
 export const kvorumApi = 'apis/kvorum.dev/v1alpha1';
 
-/** Returns an empty model whose API server publishes its token signing keys. */
+/** Returns a model without a cluster. It has the PVC `backups`, and publishes its token signing keys. */
 export function newModel(): ModelCluster {
   const cluster = new ModelCluster();
   cluster.api.documents.set('/.well-known/openid-configuration', { issuer: 'https://kubernetes.example' });
   cluster.api.documents.set('/openid/v1/jwks', { keys: [{ kty: 'EC', kid: 'a' }] });
+  create(cluster, 'api/v1/persistentvolumeclaims', { metadata: { name: 'backups' } });
   return cluster;
 }
 
