@@ -31,6 +31,8 @@ const sendMsPerByte = 1_000 / 2 ** 16;
  * The same value is used as the timeout of the probe.
  */
 const probeAfterMs = 1_000;
+/** Delay of a probe's timeout from which the client itself counts as stalled, in milliseconds. */
+const stalledClientMs = 250;
 const probe: HttpRequest = { method: 'GET', target: '/livez', headers: {}, isOpaque: true };
 
 export class Exchanges {
@@ -60,10 +62,13 @@ export class Exchanges {
   isAlive(endpoint: string): Promise<boolean> {
     let result = this.probes.get(endpoint);
     if (result === undefined) {
+      const sentAt = performance.now();
       // The probe times out before it would be probed itself.
       result = this.fetch(endpoint, probe, { timeLeftMs: probeAfterMs, waitMs: 0 }).then(({ type }) => {
         this.probes.delete(endpoint);
-        return type === 'answer';
+        // After a blocked event loop, timers run before the responses that have arrived in the meantime.
+        const wasStalled = performance.now() - sentAt > probeAfterMs + stalledClientMs;
+        return type === 'answer' || (type === 'silent' && wasStalled);
       });
       this.probes.set(endpoint, result);
     }
@@ -105,6 +110,8 @@ export class Exchange implements ResponseHandler {
   private timer: ReturnType<typeof setTimeout> | undefined;
   private readonly isStreamed: boolean;
   private isOpen = true;
+  /** Whether a part of the response has arrived since the last probe started. */
+  private hasProgressed = false;
 
   constructor(
     private readonly exchanges: Exchanges,
@@ -154,6 +161,7 @@ export class Exchange implements ResponseHandler {
 
   private recordProgress(): void {
     const { deadline, isStreamed } = this;
+    this.hasProgressed = true;
     this.progressDeadline = isStreamed ? Math.min(deadline, performance.now() + responseTimeoutMs) : deadline;
   }
 
@@ -185,8 +193,9 @@ export class Exchange implements ResponseHandler {
   private probe(): void {
     // The timeout stays in force while the probe is in flight.
     this.waitUntil(performance.now() + 10 * probeAfterMs);
+    this.hasProgressed = false;
     void this.exchanges.isAlive(this.endpoint).then((isAlive) => {
-      if (!isAlive) this.onFailure({ type: 'dead' });
+      if (!isAlive && !this.hasProgressed) this.onFailure({ type: 'dead' });
       else if (this.isOpen) this.waitUntil(performance.now() + this.probeIntervalMs);
     });
   }

@@ -8,6 +8,7 @@ beforeEach(() => {
 });
 
 afterEach(() => {
+  jest.restoreAllMocks();
   jest.useRealTimers();
 });
 
@@ -58,6 +59,27 @@ describe('a client library call', () => {
     expect(await outcomeOf(kv.get('key'))).toBe('done');
     expect(await outcomeOf(kv.get('key', { timeoutMs: 13_000 }))).toMatchObject({ code: 'no-response' });
     expect(requests).toEqual(['GET', 'GET']);
+  });
+
+  it('continues after a failed liveness probe if its response is arriving', async () => {
+    const { fetch, requests } = slowStore({ beginMs: 1_500, endMs: 1_000 });
+    const congested: Fetch = (url, init) =>
+      url.endsWith('/livez') ? new Promise(() => undefined) : fetch(url, init);
+    expect(await outcomeOf(connect('http://store', { fetch: congested }).put('key', 'value'))).toBe('done');
+    expect(requests).toEqual(['PUT']);
+  });
+
+  it('continues if a liveness probe timed out while the event loop was blocked', async () => {
+    const { fetch, requests } = slowStore({ beginMs: 2_500 });
+    const now = performance.now.bind(performance);
+    const blocking: Fetch = (url, init) => {
+      if (!url.endsWith('/livez')) return fetch(url, init);
+      // The clock advances, but no timer runs.
+      void later(500).then(() => jest.spyOn(performance, 'now').mockImplementation(() => now() + 1_000));
+      return new Promise(() => undefined);
+    };
+    expect(await outcomeOf(connect('http://store', { fetch: blocking }).put('key', 'value'))).toBe('done');
+    expect(requests).toEqual(['PUT']);
   });
 
   it('is retried after a 503 that took five seconds', async () => {
