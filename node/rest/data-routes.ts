@@ -40,9 +40,10 @@ export interface DataRoute {
 
 const keys = ({ service, limits }: EndpointDependencies) => new KvEndpoint(service, limits);
 const keyInQuery = buildKeyPathItem(keyQueryParameter, '');
-const multiplex = ({ service, limits }: EndpointDependencies) =>
+const multiplex = ({ service, limits, clock }: EndpointDependencies) =>
   new MultiplexEndpoint(
     new BoundDataRoute({ pathItem: keyInQuery }, new NonBlockingKvEndpoint(service, limits)),
+    clock,
   );
 
 export const dataRoutes: readonly DataRoute[] = [

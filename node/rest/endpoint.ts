@@ -44,6 +44,8 @@ export interface EnclosedRequest {
 
 /** The client of an HTTP request. */
 export interface HttpCaller extends Caller {
+  /** Identity to which the client's work is charged, such as a token subject or an IP address. */
+  readonly clientName: string;
   /** Serves a request as if this client had sent it separately. Calls `respond` once, and does not throw. */
   dispatch(route: Route, request: EnclosedRequest, respond: RespondCallback): void;
 }

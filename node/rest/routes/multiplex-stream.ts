@@ -125,8 +125,9 @@ export class MultiplexStream implements ResponseBodySource {
   };
 }
 
-function omittedValueResponse(): HttpResponse {
-  return problemResponse('body-too-large', 'Other values fill the response: send this request alone.');
+/** Returns the response that asks the client to repeat a read as a separate request. */
+export function omittedValueResponse(): HttpResponse {
+  return problemResponse('body-too-large', 'Values are too large to multiplex: send this request alone.');
 }
 
 /** Returns the headers as JSON members, without the preformatted ones that only concern browsers. */
