@@ -1,5 +1,5 @@
 /** Builds the Kubernetes objects that connect an application to a cluster. */
-import { caBundleField, caCopyAnnotation } from '../../platform/kubernetes-conventions.js';
+import { caBundleField, caCopyAnnotation } from '../../platform/ca-conventions.js';
 
 export interface ApplicationManifestInput {
   cluster: {

@@ -5,7 +5,7 @@
  * The operator never creates a copy. The chart or `kubectl kvorum connect` creates it, with a Role that lets
  * the operator update that one ConfigMap.
  */
-import { caBundleField, caCopyAnnotation } from '../../platform/kubernetes-conventions.js';
+import { caBundleField, caCopyAnnotation } from '../../platform/ca-conventions.js';
 import type { ClusterEventSink } from '../events/event-batcher.js';
 import type { ApiObject, ConfigMap } from './api/api-objects.js';
 import { describeApiFailure, isPermanentFailure, type ClusterContext } from './api/api-transport.js';

@@ -17,7 +17,7 @@ import {
   type CertificateWithKey,
 } from '../../platform/tls/built-in-ca.js';
 import { servingCertificateProblem } from '../../platform/tls/server-certificate.js';
-import { caBundleField } from '../../platform/kubernetes-conventions.js';
+import { caBundleField } from '../../platform/ca-conventions.js';
 import type { ClusterEventSink } from '../events/event-batcher.js';
 import type { ApiObject, ConfigMap, Metadata, Secret } from './api/api-objects.js';
 import {

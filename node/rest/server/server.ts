@@ -3,7 +3,7 @@
  * connections for all other routes to the Node.js HTTP server.
  */
 import { createServer as createHttpServer, type RequestListener } from 'node:http';
-import { createServer, type Server, type Socket } from 'node:net';
+import { createServer, Socket, type Server } from 'node:net';
 import { setImmediate as nextPoll, setTimeout as sleep } from 'node:timers/promises';
 import { KvorumError } from '../../../core/errors.js';
 import { startAlignedTimer } from '../../../platform/time/aligned-timer.js';
@@ -77,8 +77,8 @@ export class HttpServer {
     });
     this.fallback.on('clientError', (_error, socket) => {
       const response = errorResponse(new KvorumError('malformed-request', 'The request is not valid HTTP.'));
-      if (!socket.writable) return;
-      this.context.writer.write(new SocketWriter(socket as Socket), response, true, true);
+      if (!(socket instanceof Socket) || !socket.writable) return;
+      this.context.writer.write(new SocketWriter(socket), response, true, true);
       socket.end();
     });
     this.server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => this.accept(socket));

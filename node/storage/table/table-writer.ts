@@ -225,8 +225,8 @@ class TableWriter {
 
   private scheduleVacuum(delayMs: number): void {
     const step = () => {
-      if (this.waiting.length > 0) return this.scheduleVacuum(retryMs);
-      this.scheduleVacuum(this.vacuum.step(performance.now(), () => this.diskCapacity()));
+      if (this.waiting.length > 0) this.scheduleVacuum(retryMs);
+      else this.scheduleVacuum(this.vacuum.step(performance.now(), () => this.diskCapacity()));
     };
     this.vacuumTimer = setTimeout(() => this.guard(step), delayMs);
   }

@@ -6,7 +6,7 @@ import type { ClusterSpecFields } from '../schemas/cluster.js';
 export type Resources = Json<V1ResourceRequirements>;
 export type PodSettings = ReturnType<typeof resolvePodSettings>;
 /** The metadata and scheduling constraints of one kind of pod. */
-export type PodPlacement = ReturnType<typeof resolvePlacement>;
+type PodPlacement = ReturnType<typeof resolvePlacement>;
 
 type PodFields = NonNullable<ClusterSpecFields['pod']>;
 

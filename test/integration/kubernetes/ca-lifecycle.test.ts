@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, it, jest } from '@jest/globals';
 import type { ConfigMap, Secret } from '../../../operator/kubernetes/api/api-objects.js';
-import { caCopyAnnotation } from '../../../platform/kubernetes-conventions.js';
+import { caCopyAnnotation } from '../../../platform/ca-conventions.js';
 import {
   createCa,
   issueCertificate,

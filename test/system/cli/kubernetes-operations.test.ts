@@ -86,7 +86,7 @@ describe('connect', () => {
     const { code, stdout, stderr } = await run('connect', ...args);
     expect([code, stderr]).toEqual([0, expect.any(String)]);
     const objects = parseAllDocuments(stdout, { version: '1.1' }).map((one) => one.toJS() as StoredObject);
-    return Object.fromEntries(objects.map((object) => [String(object.kind), object]));
+    return Object.fromEntries(objects.map((object) => [object.kind, object]));
   }
 
   it('prints a valid policy and a ConfigMap that the operator will keep current', async () => {

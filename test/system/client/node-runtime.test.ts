@@ -125,7 +125,7 @@ describe('token files', () => {
         };
         const call = connect(url, { fetch, ...options }).get('key');
         await expect(call).rejects.toThrow(AccessError);
-        const isExplained = String(await call.catch(String)).includes('not sent over plain HTTP');
+        const isExplained = (await call.then(() => '', String)).includes('not sent over plain HTTP');
         expect(isExplained).toBe(!isSent);
         return isSent;
       };

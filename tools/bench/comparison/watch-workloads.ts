@@ -37,8 +37,11 @@ export async function measureEventCpu(system: Api, seconds: number): Promise<Rea
   for (const start = performance.now(); secondsSince(start) < seconds;) {
     await writer.put(target.key, value);
     expected += watcherCount;
-    for (const writtenAt = performance.now(); received < expected; await sleep(0.001))
+    const writtenAt = performance.now();
+    while (received < expected) {
       if (secondsSince(writtenAt) > 60) throw new Error(`${expected - received} events did not arrive`);
+      await sleep(0.001);
+    }
   }
   const cpuMicros = system.processes.cpuMicros() - cpuBefore;
   for (const client of [...watchers, writer]) client.close();

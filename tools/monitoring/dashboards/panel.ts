@@ -123,7 +123,8 @@ export function timeSeriesPanel(input: PanelInput & { stacked?: boolean; max?: n
     },
     {
       legend: {
-        displayMode: grafana.LegendDisplayMode.Table,
+        // The package declares this enum twice, and exports only the copy that the panel options do not use.
+        displayMode: grafana.LegendDisplayMode.Table as timeSeries.Options['legend']['displayMode'],
         placement: 'bottom',
         showLegend: true,
         calcs: ['lastNotNull', 'max'],
