@@ -21,9 +21,10 @@ scrape_configs:
         regex: Succeeded|Failed
         action: drop
       # Discovery creates one target per container port. Keep only the metrics port.
-      - source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_port]
-        target_label: __meta_kubernetes_pod_container_port_number
-        action: keepequal
+      - source_labels:
+          [__meta_kubernetes_pod_label_app_kubernetes_io_component, __meta_kubernetes_pod_container_port_name]
+        regex: worker;ops|operator;http
+        action: keep
       - source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_path]
         regex: (.+)
         target_label: __metrics_path__
