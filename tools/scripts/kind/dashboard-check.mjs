@@ -18,7 +18,7 @@ const failoverSigns = {
   'Failover duration': {
     holds: (values) => values.length > 0,
     describe: (values) =>
-      values.length === 0 ? 'no failover' : `p50 of ${Math.max(...values).toFixed(2)} s`,
+      values.length === 0 ? 'no failover' : `highest p50 ${Math.max(...values).toFixed(2)} s`,
   },
   'Replication health': {
     holds: (values) => Math.min(...values) < 1 && values.at(-1) === 1,

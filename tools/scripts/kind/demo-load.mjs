@@ -3,8 +3,8 @@ import { randomUUID } from 'node:crypto';
 
 const tickMs = 20;
 const requestTimeoutMs = 15_000;
-/** Requests that are due while this many are in flight are not sent. */
-const maxInFlight = 200;
+/** Requests that are due while this many are in flight are not sent, so that a slow host is not overloaded. */
+const maxInFlight = 64;
 const maxWrites = 100_000;
 const ttlSeconds = 3_600;
 const batchSize = 500;

@@ -3,7 +3,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runQuietly } from '../bootstrap/run-quietly.mjs';
 
-const pollIntervalMs = 1_000;
+const pollIntervalMs = 2_000;
 
 /**
  * Runs a command with a progress indicator and returns its output. On failure, throws with the output's tail.
