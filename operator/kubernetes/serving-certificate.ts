@@ -33,7 +33,7 @@ import { CaCopies, requestedCaCopies } from './ca-copies.js';
 import { certificateHosts, certificateRequest } from './objects/certificate-request.js';
 import { clusterIdOf, metadataOwnedByCluster, type KvorumCluster } from './objects/cluster-spec.js';
 import { clusterObjectNames, commonLabels } from './objects/object-names.js';
-import { chainRoot } from './objects/provided-certificate.js';
+import { chainRoot, isSignedByBundle } from './objects/provided-certificate.js';
 import { getObject, saveObject } from './object-requests.js';
 import {
   isRotating,
@@ -81,6 +81,8 @@ export class ServingCertificate {
   private checkedAt = -Infinity;
   private checkedInputs = '';
   private loggedSerial = '';
+  /** The last certificate for which `CAMismatch` was reported. */
+  private mismatchedCert = '';
   private readonly copies: CaCopies;
 
   constructor(private readonly options: ServingCertificateOptions) {
@@ -157,6 +159,7 @@ export class ServingCertificate {
     const problem = servingCertificateProblem({ cert, key }, now);
     if (problem !== '') throw new PermanentError(`${secret} has no usable tls.crt and tls.key: ${problem}`);
     const provided = { cert, key, bundle: bundle === '' ? chainRoot(cert) : bundle };
+    if (provided.bundle === '') await this.checkPublishedCa(cluster, cert);
     if (name !== clusterObjectNames(cluster.name).tls) {
       const plan = (serving: ServingState) => planProvidedCertificate(provided, { serving, overlapMs, now });
       return this.advance(cluster, plan, () => provided);
@@ -249,8 +252,19 @@ export class ServingCertificate {
     if (!isCertificate(cert))
       throw new PermanentError(`${fields.cert} of Secret ${tls} is not a PEM certificate`);
     // A publicly trusted issuer provides no CA certificate.
-    if (secretField(stored, fields.ca) !== '') await this.publish(cluster, secretField(stored, fields.ca));
+    const bundle = secretField(stored, fields.ca);
+    await (bundle === '' ? this.checkPublishedCa(cluster, cert) : this.publish(cluster, bundle));
     return cert;
+  }
+
+  /** Warns if `cert` comes without a CA, and clients that mount the ConfigMap of an earlier CA reject it. */
+  private async checkPublishedCa(cluster: KvorumCluster, cert: string): Promise<void> {
+    const { ca: name } = clusterObjectNames(cluster.name);
+    const bundle = (await this.read('configmaps', name))?.data[fields.ca] ?? '';
+    if (bundle === '' || cert === this.mismatchedCert || isSignedByBundle(cert, bundle)) return;
+    this.mismatchedCert = cert;
+    const problem = `No CA in ConfigMap ${name} has signed the serving certificate, so clients that mount it fail`;
+    this.options.emit('Warning', 'CAMismatch', `${problem}. Add ${fields.ca} to the certificate's Secret`);
   }
 
   /** Writes the CA certificates to their ConfigMap and its copies. Returns false if a copy needs a retry. */

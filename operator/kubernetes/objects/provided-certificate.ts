@@ -14,3 +14,10 @@ export function chainRoot(chain: string): string {
   const certificate = new X509Certificate(last);
   return certificate.verify(certificate.publicKey) ? last : '';
 }
+
+/** Whether a CA in `bundle` has signed a certificate of the PEM chain `chain`. */
+export function isSignedByBundle(chain: string, bundle: string): boolean {
+  const parse = (pem: string) => splitCertificates(pem).map((text) => new X509Certificate(text));
+  const keys = parse(bundle).map(({ publicKey }) => publicKey);
+  return parse(chain).some((certificate) => keys.some((key) => certificate.verify(key)));
+}

@@ -229,6 +229,22 @@ describe('a serving certificate that the administrator provides', () => {
     expect(bundle(cluster)).toEqual(splitCertificates(ca.cert));
   });
 
+  it.each([
+    ['another CA', ['CAMismatch']],
+    ['the published CA', []],
+  ])('without ca.crt and from %s causes the events %j', async (issuer, expected) => {
+    const cluster = await started();
+    const ca = createCa('Company', cluster.api.wall());
+    const own = (read(cluster, pathOf('secrets/kv-tls-authority')) as Secret).data ?? {};
+    const published = { cert: atob(own['tls.crt'] ?? ''), key: atob(own['tls.key'] ?? '') };
+    const pair = issueCertificate(issuer === 'another CA' ? ca : published, ['kv'], cluster.api.wall());
+    createCaSecret(cluster, 'company', pair);
+    cluster.patchSpec({ clients: { tlsSecretName: 'company' } });
+    await reached(cluster, () => certificateIn(cluster, 'kv-tls') === pair.cert);
+    await cluster.time.run(30_000);
+    expect(eventReasons(cluster)).toEqual(expected);
+  });
+
   it.each(['company', 'kv-tls'])(
     'is served from the start, and its Secret %s gets no owner',
     async (name) => {
