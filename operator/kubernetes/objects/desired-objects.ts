@@ -120,6 +120,8 @@ export interface StatefulSetInput {
    * for a new StatefulSet.
    */
   claimMetadata?: Metadata | undefined;
+  /** The annotations of the StatefulSet itself. */
+  annotations?: Record<string, string>;
   /**
    * Whether a new StatefulSet takes over existing pods. The cluster may then have been created by release
    * 0.2.0, whose operator cannot update a StatefulSet with additional labels in its claim template.
@@ -140,7 +142,11 @@ export function desiredStatefulSet(cluster: KvorumCluster, input: StatefulSetInp
   };
   const claimMetadata = { name: dataVolumeName, labels, ...omitEmpty({ annotations }) };
   const claimSpec = volumeClaimSpec(input.volumeSize, input.volumeClass);
-  return buildDesiredObject('statefulsets', workerMetadata(cluster, names.workers, veleroExcludeLabels), {
+  const metadata = {
+    ...workerMetadata(cluster, names.workers, veleroExcludeLabels),
+    ...omitEmpty({ annotations: input.annotations ?? {} }),
+  };
+  return buildDesiredObject('statefulsets', metadata, {
     replicas: input.replicas,
     serviceName: names.workers,
     podManagementPolicy: 'Parallel',

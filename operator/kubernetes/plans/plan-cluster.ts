@@ -32,6 +32,7 @@ import { planNotReadyPods, type PodNotReadyUpdate } from './plan-pod-readiness.j
 import { planVolumeExpansion, type VolumeExpansion } from './plan-volume-expansion.js';
 import { listExpectedWorkers, type DesiredWorkerState } from '../objects/worker-discovery.js';
 import { mountsRestoreSecrets, type RestoreSource } from '../objects/restore-source.js';
+import { storageRequestAnnotations } from '../objects/storage-request.js';
 
 export interface ClusterPlan {
   view: ObservedCluster;
@@ -147,6 +148,7 @@ function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredO
     volumeSize: template?.spec?.resources?.requests?.storage ?? size,
     volumeClass: statefulSet === null ? className : (template?.spec?.storageClassName ?? ''),
     claimMetadata: template?.metadata,
+    annotations: storageRequestAnnotations(cluster, statefulSet),
     adoptsPods: pods.length > 0,
     restore: planRestoreSourceAccess(observation),
   });

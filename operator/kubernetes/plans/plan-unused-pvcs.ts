@@ -8,6 +8,7 @@ import { parseQuantity } from '../objects/cluster-spec.js';
 import { parsePvcOrdinal, workerName } from '../objects/object-names.js';
 import type { ObservedCluster, ObservedState } from '../objects/observed-state.js';
 import { desiredPvcAnnotations } from '../objects/pvc-annotations.js';
+import { isCreatedFromCurrentStorage } from '../objects/storage-request.js';
 import type { ScalePlan } from './plan-scale.js';
 
 /** A PVC to delete. The deletion fails if the PVC has changed since it was observed. */
@@ -25,7 +26,7 @@ const bindingMs = 10_000;
 /**
  * Returns whether the workers' StatefulSet must be recreated, because it would create PVCs that differ from
  * `spec.storage`. The size and the annotations matter only while a worker lacks a volume, because existing
- * PVCs are updated in place.
+ * PVCs are updated in place. Differences that an admission webhook has introduced are accepted.
  */
 export function isClaimTemplateOutdated(
   { cluster, statefulSet }: ObservedState,
@@ -33,7 +34,8 @@ export function isClaimTemplateOutdated(
   scale: ScalePlan,
 ): boolean {
   const template = statefulSet?.spec?.volumeClaimTemplates?.[0];
-  if (template === undefined) return false;
+  if (statefulSet === null || template === undefined) return false;
+  if (isCreatedFromCurrentStorage(cluster, statefulSet)) return false;
   const { size, className } = cluster.spec.storage;
   if ((template.spec?.storageClassName ?? '') !== className) return true;
   const bound = view.workers.slice(0, scale.replicas).filter(({ claim }) => claim?.status?.phase === 'Bound');

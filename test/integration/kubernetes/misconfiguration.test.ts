@@ -1,6 +1,6 @@
 /** Tests that the status names the cause of a misconfiguration, and that correcting it is enough to recover. */
 import { describe, expect, it, jest } from '@jest/globals';
-import type { Pod, VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
+import type { Pod, StatefulSet, VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
 import { ModelCluster } from './model-cluster.js';
 import { SafetyChecker } from './safety-checker.js';
 
@@ -148,6 +148,23 @@ describe('spec.storage', () => {
     await reports(cluster, 'class not allowed');
     expect(uids(cluster, statefulSets)).toEqual(before);
     cluster.api.admit = () => '';
+    await converges(cluster);
+    expect(uids(cluster, statefulSets)).not.toEqual(before);
+  });
+
+  it('accepts a class that an admission webhook sets in the claim template', async () => {
+    const cluster = installed({}, (resource, { spec }: StatefulSet) => {
+      const claim = resource === 'statefulsets' ? spec?.volumeClaimTemplates?.[0]?.spec : undefined;
+      if (claim !== undefined) claim.storageClassName ??= 'fast';
+      return '';
+    });
+    await converges(cluster);
+    const before = uids(cluster, statefulSets);
+    cluster.patchSpec({ workers: 5, ...memory('2Gi') });
+    await converges(cluster);
+    expect(classes(cluster)).toEqual(Array(5).fill('fast'));
+    expect(uids(cluster, statefulSets)).toEqual(before);
+    cluster.patchSpec({ storage: { className: 'standard' } });
     await converges(cluster);
     expect(uids(cluster, statefulSets)).not.toEqual(before);
   });
