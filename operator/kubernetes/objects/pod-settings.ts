@@ -5,8 +5,6 @@ import type { ClusterSpecFields } from '../schemas/cluster.js';
 
 export type Resources = Json<V1ResourceRequirements>;
 export type PodSettings = ReturnType<typeof resolvePodSettings>;
-/** The metadata and scheduling constraints of one kind of pod. */
-type PodPlacement = ReturnType<typeof resolvePlacement>;
 
 type PodFields = NonNullable<ClusterSpecFields['pod']>;
 
