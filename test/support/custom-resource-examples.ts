@@ -15,16 +15,21 @@ interface Schema {
 }
 
 const definitions = readCrds();
+const resources = { requests: { key: '1' }, limits: { key: 1 } };
 
 /** Values for the fields whose generated example would be invalid or would skip code. */
 const overrides: Record<CustomResource, object> = {
   kvorumclusters: {
     spec: {
       ...{ workers: 3, replicationFactor: 3, partitions: 1, image: 'kvorum:1', acceptDataLoss: '' },
-      resources: { requests: { key: '1' }, limits: { key: 1 } },
+      resources,
+      extraVolumes: [{ name: 'x', emptyDir: {} }],
+      extraVolumeMounts: [{ name: 'x', mountPath: '/x' }],
       allowedOrigins: ['*'],
-      clients: { auth: 'enforce', tls: 'required' },
+      clients: { auth: 'enforce', tls: 'required', caOverlapSeconds: 300 },
       backup: {
+        resources,
+        testRestoreResources: resources,
         target: { s3: { bucket: 'acme', endpoint: 'https://s3.example' } },
         encryption: { recipients: [`age1${'q'.repeat(58)}`] },
         logArchive: { interval: '60s', retention: '7d' },
