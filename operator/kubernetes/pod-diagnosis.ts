@@ -29,6 +29,8 @@ const podEventReasons = [
   'FailedToRetrieveImagePullSecret',
 ];
 const claimEventReasons = ['ProvisioningFailed', 'FailedBinding', 'VolumeMismatch'];
+/** Matches the mount errors that occur while the kubelet or its authorizer has not yet seen a new pod. */
+const cacheLagPattern = /no relationship found between node|failed to sync \w+ cache/;
 /** Time after which a PVC that waits for its provisioner is reported, in milliseconds. */
 const provisioningMs = 20_000;
 
@@ -67,9 +69,9 @@ async function latestEvent(
   if (response.type !== 'done') return '';
   const timeOf = ({ series, deprecatedLastTimestamp, eventTime }: KubernetesEvent) =>
     Date.parse(series?.lastObservedTime ?? deprecatedLastTimestamp ?? eventTime ?? '');
-  const events = (apiListItems(response.body as ApiList) as KubernetesEvent[]).sort(
-    (a, b) => timeOf(b) - timeOf(a),
-  );
+  const events = (apiListItems(response.body as ApiList) as KubernetesEvent[])
+    .filter(({ note = '' }) => !cacheLagPattern.test(note))
+    .sort((a, b) => timeOf(b) - timeOf(a));
   const event =
     events.find(({ reason = '' }) => reasons.includes(reason)) ??
     events.find(({ reason }) => reason === fallback);

@@ -184,6 +184,28 @@ describe('spec.storage', () => {
     expect(classes(cluster)).toEqual(Array(4).fill(expected));
   });
 
+  it('does not report mount errors that are caused by outdated caches', async () => {
+    const cluster = installed({ storage: { className: 'missing' } });
+    await reports(cluster, 'unbound immediate PersistentVolumeClaims');
+    const regarding = { uid: cluster.pods()[0]?.metadata?.uid };
+    const notes = [
+      'secret "extra" not found',
+      "secrets is forbidden: no relationship found between node 'a' and this object",
+      'failed to sync configmap cache: timed out waiting for the condition',
+    ];
+    for (const [index, note] of notes.entries()) {
+      const event = {
+        regarding,
+        reason: 'FailedMount',
+        note,
+        eventTime: new Date(index * 1_000).toISOString(),
+      };
+      create(cluster, 'apis/events.k8s.io/v1/events', `e${index}`, event);
+    }
+    await reports(cluster, 'secret "extra" not found');
+    expect(cluster.status.message).not.toMatch(/no relationship|failed to sync/);
+  });
+
   it('recovers from a size that exceeds the quota', async () => {
     const cluster = installed({ storage: { size: '9Ti' } }, (_, { spec }: VolumeClaim) =>
       spec?.resources?.requests?.storage === '9Ti' ? 'exceeded quota: storage' : '',
