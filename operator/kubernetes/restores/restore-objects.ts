@@ -131,7 +131,7 @@ export function restoreEventMessage({ isDryRun }: KvorumRestore, { counts }: Key
 }
 
 function describeNoMatch(prefix: string): string {
-  return `The backup has no keys with the prefix ${JSON.stringify(prefix)}. Select an earlier recovery point with spec.targetTime.`;
+  return `The backup has no keys with the prefix ${JSON.stringify(prefix)}. Select an earlier recovery point with spec.targetTime (--at in kubectl kvorum restore).`;
 }
 
 /**

@@ -215,6 +215,7 @@ describe('KvorumRestore', () => {
     operator.report({ state: 'done', done: 8 });
     await reached(() => statusOf('b')?.phase === 'Done');
     expect(statusOf('b')?.message).toContain('no keys with the prefix "users/"');
+    expect(statusOf('b')?.message).toContain('--at');
   });
 
   it('is not run again when Velero restores the object without its status', async () => {
