@@ -3,7 +3,7 @@
 import { parseOptions } from './kind/arguments.mjs';
 import { clusterExists } from './kind/cluster.mjs';
 import { runDemo } from './kind/demo.mjs';
-import { clusterName, context, forwardPort, kubectl, namespace } from './kind/kubectl.mjs';
+import { clusterName, context, forwardPort, kubectl, listObjects, namespace } from './kind/kubectl.mjs';
 import { findGrafanaUrl, forwardPrometheus } from './kind/monitoring.mjs';
 import { selectWorkers } from './kind/pod-status.mjs';
 import { checkPrerequisites } from './kind/prerequisites.mjs';
@@ -25,7 +25,7 @@ await main(async () => {
   if (!(await clusterExists()))
     throw new Error(`there is no kind cluster '${clusterName}'. Run npm run kind:up first.`);
   const { cluster, pods } = await waitForRelease(options.timeout);
-  const { target, others } = selectWorkers(cluster, pods);
+  const { target, others } = selectWorkers(cluster, pods, await listObjects('nodes', namespace));
   const cleanups = [];
   const cleanUp = () => {
     for (const cleanup of cleanups.splice(0)) cleanup();

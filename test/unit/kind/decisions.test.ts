@@ -21,7 +21,7 @@ const { grafana, prometheus, selectHostPorts, addPortMappings } = loadScript('ki
 const { assessRelease, findErrors, selectWorkers } = loadScript('kind/pod-status.mjs') as {
   assessRelease: (objects: object[], release: string) => { result?: object; warnings?: string[] };
   findErrors: (object: object) => string[];
-  selectWorkers: (cluster: object, pods: object[]) => object;
+  selectWorkers: (cluster: object, pods: object[], nodes: object[]) => object;
 };
 const { assessResults } = loadScript('kind/dashboard-check.mjs') as {
   assessResults: (results: object[], labels: object, killedAt: number) => { problems: string[] };
@@ -129,9 +129,23 @@ describe('a release', () => {
 });
 
 it('the demo rejects a cluster that would not survive the loss of a worker', () => {
-  expect(() => selectWorkers(clusterObject({ workers: 2 }), workerPods(2))).toThrow(
+  expect(() => selectWorkers(clusterObject({ workers: 2 }), workerPods(2), [])).toThrow(
     'at least 3, but it is 2',
   );
+});
+
+it('the demo does not kill a worker on a cordoned node', () => {
+  const cluster = clusterObject({ workers: 3 });
+  const pods = workerPods(3).map((pod, index) => ({ ...pod, spec: { nodeName: `node-${index}` } }));
+  const nodes = pods.map(({ spec }) => ({
+    metadata: { name: spec.nodeName },
+    spec: { unschedulable: true },
+  }));
+  expect(selectWorkers(cluster, pods, nodes.slice(0, 1))).toEqual({
+    target: pods[1],
+    others: [pods[0], pods[2]],
+  });
+  expect(() => selectWorkers(cluster, pods, nodes)).toThrow('all workers are on cordoned nodes');
 });
 
 describe('the dashboard check', () => {

@@ -87,12 +87,18 @@ function isWorker({ metadata }) {
 /**
  * Selects the worker that the demo kills, and up to three others that receive its load.
  *
- * @throws Error if the cluster would not survive the loss of a worker.
+ * The demo cordons and then uncordons the node of that worker, so nodes that are already cordoned are avoided.
+ *
+ * @throws Error if the cluster would not survive the loss of a worker, or if all its nodes are cordoned.
  */
-export function selectWorkers({ spec }, pods) {
+export function selectWorkers({ spec }, pods, nodes) {
   const replicationFactor = spec.replicationFactor ?? Math.min(3, spec.workers);
   if (replicationFactor < 3)
     throw new Error(`a failover requires a replication factor of at least 3, but it is ${replicationFactor}`);
-  const [target, ...others] = pods.filter(isWorker);
-  return { target, others: others.slice(0, 3) };
+  const cordoned = nodes.filter((node) => node.spec.unschedulable).map((node) => node.metadata.name);
+  const workers = pods.filter(isWorker);
+  const target = workers.find((pod) => !cordoned.includes(pod.spec.nodeName));
+  if (target === undefined)
+    throw new Error('all workers are on cordoned nodes, where a killed worker could not restart');
+  return { target, others: workers.filter((pod) => pod !== target).slice(0, 3) };
 }
