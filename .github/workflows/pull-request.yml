@@ -70,7 +70,11 @@ jobs:
       - run: npm run kind:up
       - run: npm run kind:demo
       - name: Render the dashboards in Grafana
-        run: node tools/scripts/bootstrap.mjs dist/test/cluster/grafana/main.js http://127.0.0.1:3000 "$RUNNER_TEMP/dashboards"
+        run: |
+          # The latency panels have a value only while a client is writing.
+          kubectl port-forward svc/kv 18080:80 > /dev/null &
+          while sleep 1; do curl -s -X PUT -d value localhost:18080/v1/kv/rendering-check || true; done > /dev/null &
+          node tools/scripts/bootstrap.mjs dist/test/cluster/grafana/main.js http://127.0.0.1:3000 "$RUNNER_TEMP/dashboards"
       - uses: actions/upload-artifact@v4
         if: always()
         with: { name: dashboards, path: '${{ runner.temp }}/dashboards' }

@@ -1,8 +1,9 @@
 /**
  * Renders the dashboards in a real Grafana and saves screenshots: main.js GRAFANA_URL DIRECTORY
  *
- * Run it within a few minutes of `npm run kind:demo`, so that every graph has data. It fails if a panel is
- * missing, reports an error, or has no data.
+ * Run it within a few minutes of `npm run kind:demo`, so that every graph has data, and while a client is
+ * writing, because the first row shows current values. It fails if a panel is missing, reports an error, or
+ * has no data.
  */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -58,7 +59,7 @@ async function checkPanel(
   const text = (await content.innerText()).trim();
   const hasData =
     type === 'stat'
-      ? !['', 'No data', 'Unknown', 'NaN'].includes(text)
+      ? !['', 'No data', 'No writes', 'Unknown', 'NaN'].includes(text)
       : (await content.locator('canvas').count()) > 0;
   return hasData ? [] : [`${title}: no data (${text})`];
 }
