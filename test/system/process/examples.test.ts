@@ -200,7 +200,6 @@ it('example job-queue: no job is lost when a worker and a consumer are killed', 
 
 interface Container {
   command: string[];
-  args?: string[];
   startupProbe?: { exec: { command: string[] } };
 }
 
@@ -213,7 +212,7 @@ it('example config-reload: the files of a pod stay in sync with the keys', async
       .replaceAll(/(?<= )\/config/g, `${directory}/config`);
     const { spec } = parse(here) as { spec: { initContainers: Container[]; containers: Container[] } };
     const [sidecar] = spec.initContainers;
-    const args = sidecar?.args ?? [];
+    const args = sidecar?.command.slice(1) ?? [];
     const configs = connect(urls).collection('config/');
     await configs.put('greeting', 'hello');
     const watching = new Program([process.execPath, kvorum, ...args]);
