@@ -145,6 +145,7 @@ export class FakeWorkloads {
     for (const pod of own) {
       const ordinal = Number(pod.metadata.name.slice(set.metadata.name.length + 1));
       if (ordinal >= replicas) this.server.terminate(pod, null);
+      else if ((pod as Pod).spec?.nodeName === undefined) this.recreateMissingClaim(set, pod);
     }
     const ready = own.filter((pod) => isReady(pod)).length;
     this.server.update(set, (copy) => {
@@ -189,6 +190,13 @@ export class FakeWorkloads {
     });
     if (status !== 201) return;
     this.time.after(startMs, () => this.schedule(body as StoredObject));
+  }
+
+  /** Recreates the PVC of a pending pod if it was deleted, as the StatefulSet controller does. */
+  private recreateMissingClaim(set: StoredObject, pod: StoredObject): void {
+    const claim = this.claimOf(set, pod.metadata.name);
+    if (claim === null || claim === 'rejected' || claim.metadata.uid === pod.volume) return;
+    this.server.update(pod, (copy) => (copy.volume = claim.metadata.uid));
   }
 
   private claimOf(set: StoredObject, pod: string): StoredObject | 'rejected' | null {
