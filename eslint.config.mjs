@@ -131,4 +131,9 @@ export default defineConfig(
       },
     },
   },
+  {
+    // @grafana/schema declares LegendDisplayMode twice, and exports the copy that its panel options do not use.
+    files: ['tools/monitoring/dashboards/panel.ts'],
+    rules: { '@typescript-eslint/no-unsafe-enum-assignment': 'off' },
+  },
 );

@@ -217,7 +217,7 @@ export class ClusterReconciler {
     const effective = source.current();
     if (effective === null || effective.isSuspended || isTerminating(effective.object)) return;
     const observation = this.observe(deploymentId, effective);
-    // The plan of an earlier spec says nothing about this one. The change triggers another reconciliation.
+    // The plan of an earlier spec does not apply to this one. The change triggers another reconciliation.
     if (observation.cluster.generation !== planned.cluster.generation) return;
     const rejections = [source.recordProblem, host.ringProblem].filter((problem) => problem !== '');
     const status = planStatus({

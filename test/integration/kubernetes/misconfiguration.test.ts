@@ -187,7 +187,7 @@ describe('spec.storage', () => {
   it('does not report mount errors that are caused by outdated caches', async () => {
     const cluster = installed({ storage: { className: 'missing' } });
     await reports(cluster, 'unbound immediate PersistentVolumeClaims');
-    const regarding = { uid: cluster.pods()[0]?.metadata?.uid };
+    const regarding = { uid: cluster.pods()[0]?.metadata.uid };
     const notes = [
       'secret "extra" not found',
       "secrets is forbidden: no relationship found between node 'a' and this object",
@@ -299,7 +299,7 @@ describe('backups', () => {
 });
 
 describe('Ready', () => {
-  it('is false while a paused cluster has an unapplied change, also after an operator restart', async () => {
+  it('is False if a paused cluster has an unapplied change, also after an operator restart', async () => {
     const cluster = await running();
     cluster.patchSpec({ paused: true });
     await converges(cluster);
@@ -312,7 +312,7 @@ describe('Ready', () => {
     await converges(cluster);
   });
 
-  it('is false while the spec is invalid', async () => {
+  it('is False if the spec is invalid', async () => {
     const cluster = await running();
     cluster.patchSpec({ storage: { size: 'large' } });
     await reach(cluster, () => cluster.status.phase === 'InvalidSpec');

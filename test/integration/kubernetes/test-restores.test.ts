@@ -173,12 +173,12 @@ describe('the scheduled test restore that verifies backups', () => {
     api.admit = () => '';
     const status = {
       phase: 'Pending',
-      conditions: [{ type: 'PodScheduled', status: 'False', message: 'no room' }],
+      conditions: [{ type: 'PodScheduled', status: 'False', message: 'Insufficient memory' }],
     };
     const metadata = { labels: { 'job-name': 'nightly-test-restore' } };
     create('api/v1/namespaces/default/pods', 'pending', { metadata, status });
     await keep(tests, 60_000);
-    expect(problem()).toBe('The test restore cannot start: it cannot be scheduled: no room');
+    expect(problem()).toBe('The test restore cannot start: it cannot be scheduled: Insufficient memory');
     useDecryptionKey('corrected');
     await keep(tests, 120_000);
     expect(JSON.stringify(api.all(jobs))).toContain('"secretName":"corrected"');

@@ -123,8 +123,7 @@ export function timeSeriesPanel(input: PanelInput & { stacked?: boolean; max?: n
     },
     {
       legend: {
-        // The package declares this enum twice, and exports only the copy that the panel options do not use.
-        displayMode: grafana.LegendDisplayMode.Table as timeSeries.Options['legend']['displayMode'],
+        displayMode: grafana.LegendDisplayMode.Table,
         placement: 'bottom',
         showLegend: true,
         calcs: ['lastNotNull', 'max'],
