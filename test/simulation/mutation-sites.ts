@@ -16,6 +16,7 @@ export interface MutationSite {
 }
 
 const compiled = fileURLToPath(new URL('../../', import.meta.url));
+const serverDirectories = ['backup', 'core', 'node', 'operator', 'platform'];
 /**
  * Matches a comment line (which the compiler keeps), the start of a function or method, or a `isRuleEnabled` call.
  */
@@ -31,13 +32,21 @@ const landmark = new RegExp(
   'gm',
 );
 
-export function findSites(): MutationSite[] {
-  const files = readdirSync(compiled, { recursive: true, encoding: 'utf8' });
-  return files
-    .map((file) => file.split(path.sep).join('/'))
-    .filter((file) => file.endsWith('.js') && !/^(test|client)\//.test(file))
+/**
+ * Returns the mutation sites of the server code. Other content of the build directory, such as release artifacts and
+ * benchmark baselines, is ignored.
+ */
+export function findSites(buildDirectory = compiled): MutationSite[] {
+  return readdirSync(buildDirectory)
+    .filter((directory) => serverDirectories.includes(directory))
+    .flatMap((directory) =>
+      readdirSync(path.join(buildDirectory, directory), { recursive: true, encoding: 'utf8' }).map((file) =>
+        [directory, ...file.split(path.sep)].join('/'),
+      ),
+    )
+    .filter((file) => file.endsWith('.js'))
     .sort()
-    .flatMap((file) => parseSites(file, readFileSync(path.join(compiled, file), 'utf8')));
+    .flatMap((file) => parseSites(file, readFileSync(path.join(buildDirectory, file), 'utf8')));
 }
 
 /** Exported for its test. */

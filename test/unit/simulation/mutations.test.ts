@@ -1,8 +1,11 @@
 import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import { describe, expect, it } from '@jest/globals';
 import { safetyRules } from '../../../core/safety-rules.js';
 import { clientMutations } from '../../simulation/applications/client-mutations.js';
-import { parseSites } from '../../simulation/mutation-sites.js';
+import { findSites, parseSites } from '../../simulation/mutation-sites.js';
 import { findMutations, mutationName } from '../../simulation/mutations.js';
 import { disablesEverywhere, seedOrder } from '../../simulation/mutation-search.js';
 
@@ -31,6 +34,20 @@ describe('the mutations that disable safety rules for mutation testing', () => {
       ['ack-after-durable', 'core/any first 2', 'core/any.js:5:45'],
       ['voters-only', 'core/any second', 'core/any.js:10:12'],
     ]);
+  });
+
+  it('are not taken from a benchmark baseline in the build directory', () => {
+    const build = mkdtempSync(path.join(tmpdir(), 'kvorum-build-'));
+    try {
+      mkdirSync(path.join(build, '.baselines/node_modules/ipaddr.js'), { recursive: true });
+      for (const directory of ['core', '.baselines/core']) {
+        mkdirSync(path.join(build, directory));
+        writeFileSync(path.join(build, directory, 'any.js'), text);
+      }
+      expect(findSites(build)).toEqual(parseSites('core/any.js', text));
+    } finally {
+      rmSync(build, { recursive: true });
+    }
   });
 
   it('exist for every safety rule and have unique names', () => {
