@@ -280,8 +280,12 @@ export class Nemesis {
     this.later(afterMs + this.offline(), () => (disk.low = disk.full = false));
   }
 
+  /**
+   * Corrupts a table row, which stays undetected until it is read or scrubbed. With a replication factor of 1, a move
+   * can delete the only intact copy before then, so the fault is not tolerated even while a second replica exists.
+   */
   private damage(node: WorkerNode): void {
-    if (!this.mayLose(node)) return;
+    if (this.world.profile.replicationFactor === 1 || !this.mayLose(node)) return;
     if (node.disk.engine.corruptRow(this.random)) this.count('row corrupted');
   }
 
