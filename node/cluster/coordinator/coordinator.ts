@@ -51,11 +51,17 @@ import { notAppliedOutcome } from '../../../core/replication/primary/request-adm
 
 const defaultMaxRequests = 8_192;
 const defaultMaxRequestBytes = 32 * 1024 * 1024;
+/**
+ * A partition counts as stalled while one of its requests has waited for `afterMs`. Its new requests may use only
+ * `share` of the in-flight limits, so that the rest remains available to the other partitions.
+ */
+const stalled = { afterMs: 1_000, share: 3 / 4 };
 
 /** Routes and retries single-key reads and writes. */
 export class Coordinator {
   readonly counts = new CoordinatorRequestStats();
   private readonly requests = new InFlightRequests();
+  private readonly stalledPartitions = new Set<number>();
   private readonly retryQueue: RetryQueue;
   private readonly outbound: RequestForwarder;
   /** Serves the requests that other workers forward to this worker. */
@@ -167,6 +173,19 @@ export class Coordinator {
       this.expire(next);
     for (const request of this.retryQueue.due(now)) this.retry(request);
     for (const request of this.outbound.overdueReads(now)) this.resendRead(request);
+    this.findStalledPartitions();
+  }
+
+  private findStalledPartitions(): void {
+    if (this.stalledPartitions.size > 0) this.stalledPartitions.clear();
+    const latestDeadline = this.deadline() - stalled.afterMs;
+    for (let next = this.requests.first; next !== null && next.deadline <= latestDeadline; next = next.next)
+      this.stalledPartitions.add(next.partition);
+  }
+
+  private isStalled({ operation }: Request): boolean {
+    const ring = this.stalledPartitions.size === 0 ? null : this.options.local.ring();
+    return ring !== null && this.stalledPartitions.has(partitionOf(operation.key, ring.partitionCount));
   }
 
   private deadline(): number {
@@ -179,8 +198,9 @@ export class Coordinator {
 
   private begin(request: Request): void {
     const bytes = requestValueSizeBytes(request);
-    const bytesMax = inFlightByteLimit(bytes, this.maxRequestBytes);
-    if (this.requests.size >= this.maxRequests || this.requests.bytes + bytes > bytesMax) {
+    const share = this.isStalled(request) ? stalled.share : 1;
+    const bytesMax = Math.min(inFlightByteLimit(bytes, this.maxRequestBytes), share * this.maxRequestBytes);
+    if (this.requests.size >= share * this.maxRequests || this.requests.bytes + bytes > bytesMax) {
       this.counts.overloaded += 1;
       return request.done(notAppliedOutcome('overloaded', 'this worker has too many requests in flight'));
     }

@@ -4,6 +4,7 @@
  */
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { NotAppliedReason, ReadOutcome, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import { partitionOf } from '../../../core/ring/hash.js';
 import { applied, found, get, CoordinatorHarness, put } from './coordinator-harness.js';
 import { buildRing } from '../../support/ring-builder.js';
 
@@ -367,6 +368,28 @@ describe('admission control', () => {
     expect(workers.a.replicas.writes).toHaveLength(1);
     expect(workers.a.coordinator.counts.overloaded).toBe(2);
   });
+
+  it.each([{ maxRequests: 8 }, { maxRequestBytes: 24 }])(
+    'reserves part of the limit %j for the partitions that are not stalled',
+    (limit) => {
+      workers = new CoordinatorHarness(limit);
+      const ring = buildRing(1, 4, 'a');
+      workers.publish({ ...ring, partitionCount: 2, partitions: [...ring.partitions, ...ring.partitions] });
+      const keys = [...'abcdefgh'].map((text) => Buffer.from(text));
+      const [stalled, healthy] = [0, 1].map((at) => keys.find((key) => partitionOf(key, 2) === at));
+      write({ key: stalled });
+      workers.pass(1_000);
+      for (let count = 1; count < 8; count += 1) write({ key: stalled });
+      expect(written.splice(0)).toMatchObject([{ reason: 'overloaded' }, { reason: 'overloaded' }]);
+      write({ key: healthy });
+      expect(workers.a.replicas.writes.map(({ partition }) => partition)).toEqual([0, 0, 0, 0, 0, 0, 1]);
+
+      for (const { done } of workers.a.replicas.writes.splice(0)) done(applied);
+      workers.pass(workers.limits.tickIntervalMs);
+      for (let count = 0; count < 8; count += 1) write({ key: stalled });
+      expect(workers.a.replicas.writes).toHaveLength(8);
+    },
+  );
 
   it('also limits requests forwarded by peers', () => {
     workers = new CoordinatorHarness({ maxRequests: 1 });
