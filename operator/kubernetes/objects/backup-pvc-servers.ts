@@ -20,6 +20,11 @@ export interface BackupPvcServer {
 
 const directory = '/backups';
 const volume = 'backups';
+/**
+ * The server exits 8 seconds after SIGTERM. As PID 1 it ignores a SIGTERM that arrives while it is still starting, and
+ * its replacement then waits for the whole grace period.
+ */
+const terminationGracePeriodSeconds = 10;
 const defaultResources = { requests: { cpu: '10m', memory: '64Mi' }, limits: { memory: '256Mi' } };
 
 /** Returns the name of the backup PVC that a StatefulSet mounts, or null if it mounts none. */
@@ -71,6 +76,7 @@ function serverPod(
   return buildPod(cluster, {
     component: 'backups',
     labels,
+    spec: { terminationGracePeriodSeconds },
     container: {
       name: 'volume',
       command: ['node', 'dist/node/backup/claim-program.js'],

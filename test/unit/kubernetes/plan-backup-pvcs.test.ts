@@ -55,4 +55,11 @@ describe('a backup PVC', () => {
     expect(set?.body).toMatchObject({ spec: { template: { metadata: { labels: selector } } } });
     expect(selector).toMatchObject({ 'app.kubernetes.io/component': 'backups' });
   });
+
+  it('has a short grace period, which bounds the replacement of a pod that misses SIGTERM', () => {
+    const [, set] = planBackupPvcServers(
+      buildObservedState({ workers, spec: { backup: claimed('nightly') } }),
+    );
+    expect(set?.body).toMatchObject({ spec: { template: { spec: { terminationGracePeriodSeconds: 10 } } } });
+  });
 });
