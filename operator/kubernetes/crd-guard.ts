@@ -26,7 +26,8 @@ export interface CrdGuardOptions extends ClusterContext {
 }
 
 /** The command that messages suggest for upgrading the CRDs manually. */
-export const crdUpgradeCommand = 'kubectl apply --server-side --force-conflicts -f charts/kvorum/crds';
+export const crdUpgradeCommand =
+  'kubectl apply --server-side --force-conflicts --field-manager=helm -f charts/kvorum/crds';
 
 /** Interval at which the CRD is polled in addition to being watched, in milliseconds. */
 const pollMs = 60_000;

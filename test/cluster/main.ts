@@ -8,6 +8,7 @@ import { parseArgs } from 'node:util';
 import { canInjectFault, faultDescriptions, run, type Fault } from './commands.js';
 import { Kubernetes } from './kubernetes.js';
 import { scenarios, type Scenario } from './scenarios/catalog.js';
+import { recordScenario } from './scenarios/installation.js';
 import { withOperatorsKilled } from './scenarios/operator-loss.js';
 import { formatResultsTable } from './results-table.js';
 import { Trial } from './trial.js';
@@ -97,9 +98,7 @@ async function main(): Promise<number> {
   for (const scenario of chosen) {
     const missing = missingFor(scenario);
     if (missing.length > 0) leftOut.push(`${scenario.name} (needs ${missing.join(', ')})`);
-    else if (options['kill-operator'] && scenario.isRepeated === true)
-      await withOperatorsKilled(trial, scenario.run);
-    else await scenario.run(trial);
+    else await runScenario(trial, scenario);
   }
   if (!options.keep) await removeNamespace();
   log(`\n${formatResultsTable(trial.rows)}\n`);
@@ -109,6 +108,19 @@ async function main(): Promise<number> {
     `${trial.rows.length - failed} passed, ${failed} failed${leftOut.length > 0 ? `, ${leftOut.length} skipped` : ''}`,
   );
   return failed === 0 && trial.rows.length > 0 ? 0 : 1;
+}
+
+/** Runs a scenario. An error in its setup is recorded as a failure, so that the remaining scenarios still run. */
+async function runScenario(trial: Trial, scenario: Scenario): Promise<void> {
+  try {
+    if (options['kill-operator'] && scenario.isRepeated === true)
+      await withOperatorsKilled(trial, scenario.run);
+    else await scenario.run(trial);
+  } catch (error) {
+    await recordScenario(trial, `${scenario.name} (setup)`, '', () => {
+      throw error;
+    });
+  }
 }
 
 function missingFor({ name, needs }: Scenario): string[] {

@@ -105,7 +105,7 @@ export async function earlierRelease(trial: Trial): Promise<void> {
     timeoutMs: 240_000,
   });
   trial.resetLoad();
-  await trial.helmUpgrade(['--wait', '--timeout', '3m'], earlier.image, earlier.chart);
+  await trial.helmUpgrade(['--wait', '--timeout', '3m', '--force-conflicts'], earlier.image, earlier.chart);
   const steps = [
     { image, chart, to: 'upgrade' },
     { ...earlier, to: 'rollback' },
