@@ -84,4 +84,4 @@ EXPOSE 8080
 # and /startupz over HTTP.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["image-entrypoint.sh"]
-CMD ["node", "--max-semi-space-size=32", "--heap-growing-percent=200", "dist/node/main.js"]
+CMD ["node", "--max-semi-space-size=32", "--heap-growing-percent=100", "dist/node/main.js"]

@@ -5,7 +5,7 @@
  * for about four seconds. With V8's defaults, the entries survive long enough to be promoted to the old
  * generation, which then has to be collected every three seconds.
  *
- * These options enlarge the young generation, and let the old generation grow to three times the live heap.
- * Under full load, they save about 7% of a worker's CPU time and cost about 60 MB of memory.
+ * These options enlarge the young generation, and let the old generation grow to twice the live heap. A higher
+ * factor would mean fewer collections, but a worker must stay below 500 MiB of memory.
  */
-export const workerNodeOptions = ['--max-semi-space-size=32', '--heap-growing-percent=200'] as const;
+export const workerNodeOptions = ['--max-semi-space-size=32', '--heap-growing-percent=100'] as const;

@@ -2,6 +2,7 @@
  * Wraps a storage thread: starts it, exchanges messages with it, and reports any failure or unexpected exit
  * as fatal. Errors cross the thread boundary by name and message.
  */
+import { setFlagsFromString } from 'node:v8';
 import { parentPort, Worker, type Transferable } from 'node:worker_threads';
 import {
   DataLossError,
@@ -13,6 +14,9 @@ import {
 import type { Limits } from '../../core/limits.js';
 import type { FileLockReason } from './lock-holders.js';
 import type { StorageStats } from './storage-stats.js';
+
+/** Size of each half of a storage thread's young generation. */
+const semiSpaceMebibytes = 4;
 
 /** The options that the stores of the log file and the table file have in common. */
 export interface StoreFileOptions {
@@ -73,6 +77,9 @@ export class StorageThread<Request, Reply extends { type: string }> {
     onReply: (reply: Reply) => void,
     onFailure: (error: Error) => void,
   ) {
+    // A thread would inherit the large young generation of the main thread, because command-line flags override
+    // `resourceLimits`. Changing the flag does not affect a heap that already exists.
+    setFlagsFromString(`--max-semi-space-size=${semiSpaceMebibytes}`);
     this.thread = new Worker(new URL(file, import.meta.url), data);
     const fail = (error: Error) => {
       if (this.ended) return;

@@ -9,6 +9,7 @@ import { parentPort, workerData, type MessagePort } from 'node:worker_threads';
 import { assert } from '../../../core/assert.js';
 import { diskReserveBytes } from '../../../core/replication/state/disk-pressure.js';
 import { unpackEntryGroups } from '../entry-batch.js';
+import { freeBuffer } from '../free-buffer.js';
 import { StorageStats } from '../storage-stats.js';
 import { FileLockedError } from '../storage-error.js';
 import { toThreadFailure } from '../storage-thread.js';
@@ -131,6 +132,7 @@ class TableWriter {
       case 'apply': {
         const startedAt = performance.now();
         const outcome = this.table.apply(unpackEntryGroups(request.packed), request.dataFormat);
+        freeBuffer(request.packed);
         this.stats.applySeconds.record((performance.now() - startedAt) / 1_000);
         this.reply({ type: 'applied', id: request.id, outcome });
         this.keepWalSmall();
