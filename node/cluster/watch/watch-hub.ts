@@ -69,6 +69,8 @@ export class WatchHub implements SharedChangeFeed {
    * received all committed changes.
    */
   private readonly unconfirmed = new Set<Subscription>();
+  /** The watches that include a stale partition and have yet to be closed. */
+  private readonly closing = new Set<Subscription>();
   private readonly index = new WatchIndex<Subscription>();
   private readonly subscriptions = new Set<Subscription>();
   /** Number of watchers of each partition. */
@@ -165,6 +167,7 @@ export class WatchHub implements SharedChangeFeed {
     if (!this.subscriptions.delete(subscription)) return;
     this.cancelDelivery(subscription);
     this.unconfirmed.delete(subscription);
+    this.closing.delete(subscription);
     for (const watched of subscription.request.watched) this.index.delete(watched, subscription);
     for (const partition of subscription.request.partitions) {
       const watchers = (this.watchers.get(partition) ?? 1) - 1;
@@ -209,8 +212,10 @@ export class WatchHub implements SharedChangeFeed {
     const stale = this.freshness.stalePartitions();
     if (stale.length === 0) return;
     // Close the watches that include a stale partition, so that their clients reconnect to another worker.
-    for (const subscription of [...this.subscriptions])
-      if (stale.some((partition) => subscription.request.partitions.includes(partition))) subscription.end();
+    for (const subscription of this.subscriptions)
+      if (stale.some((partition) => subscription.request.partitions.includes(partition)))
+        this.closing.add(subscription);
+    if (this.closing.size > 0) this.scheduleDelivery();
   }
 
   /**
@@ -234,12 +239,18 @@ export class WatchHub implements SharedChangeFeed {
     this.scheduleDelivery();
   }
 
-  /** Delivers queued changes to watchers in order, for one slice. Schedules another slice if work remains. */
+  /** Closes stale watches and delivers queued changes, for one slice. Schedules another slice if work remains. */
   private deliverQueued(): void {
     const { clock } = this.options;
     const scale = 1 + Math.floor(this.queue.length / batchesPerExtraSlice);
     const endAt = clock.now() + scale * sliceMs;
     for (let left = scale * thresholds.watchFanOut; left > 0 && clock.now() < endAt;) {
+      const [stale] = this.closing;
+      if (stale !== undefined) {
+        stale.end();
+        left -= 1;
+        continue;
+      }
       if (this.delivery !== null) {
         if (this.deliverNext(this.delivery)) left -= 1;
         continue;

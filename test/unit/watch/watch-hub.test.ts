@@ -62,6 +62,23 @@ it('the watch hub terminates only the watches that include an unreachable partit
   expect(ended).toEqual(['second', 'both']);
 });
 
+it('the watch hub terminates a large number of stale watches over several event loop iterations', () => {
+  const worker = new WatchHarness();
+  let ended = 0;
+  const sink = { changes: () => true, live: () => true, gone: () => undefined, ended: () => (ended += 1) };
+  for (let index = 0; index < 250; index += 1)
+    worker.hub.watch({ ...request, partitions: [1] }, sink).start();
+  worker.turns(3);
+  worker.now = 11_000;
+  worker.hub.tick();
+  const progress = [1, 2, 3].map(() => {
+    worker.turns(1);
+    return ended;
+  });
+  expect(progress).toEqual([100, 200, 250]);
+  expect(worker.hub.size).toBe(0);
+});
+
 it('a worker reuses one subscription to a partition’s changes for successive long polls, and closes it when polling stops', () => {
   const worker = new WatchHarness();
   const sink = { changes: () => true, live: () => true, ended: () => undefined, gone: () => undefined };
