@@ -17,6 +17,7 @@ import { dataRoutes, DataRouteTable, type DataRoute } from './data-routes.js';
 import { withFailStop } from './fail-stop-backend.js';
 import { requestMetrics } from '../telemetry/metrics/worker-metrics.js';
 import { defaultHttpLimits, type HttpLimits } from './server/limits.js';
+import { BulkScheduler } from './server/bulk-scheduler.js';
 import { ClientTls } from './server/client-tls.js';
 import { HttpServer } from './server/server.js';
 import type { KvBackend, Timers } from '../ports.js';
@@ -89,9 +90,16 @@ export function createApi(options: ApiOptions): Api {
   const failures = new FailedRequestLog(logger, clock);
   const requests = new ApiMetrics(metrics);
   const service = new KvService({ store, limits, clock, timers, latency, authorizer, metrics: requests });
-  const shared = { faults, guard, authorizer, loopbackBypass };
+  const bulk = new BulkScheduler(clock, timers);
+  const shared = { faults, guard, authorizer, loopbackBypass, bulk };
   const http = new HttpServer({
-    routes: new DataRouteTable(options.routes ?? dataRoutes, { service, limits, clock, metrics: requests }),
+    routes: new DataRouteTable(options.routes ?? dataRoutes, {
+      service,
+      limits,
+      clock,
+      metrics: requests,
+      bulk,
+    }),
     service,
     onRejected: (method, status) => requests.count(method, status),
     fallbackHandler: createStatusApp({

@@ -3,6 +3,7 @@ import { KvorumError } from '../../core/errors.js';
 import type { HttpResponse } from '../../platform/http/response.js';
 import type { Caller } from '../service/operation.js';
 import type { ApiRequest } from './request-types.js';
+import type { BulkScheduler } from './server/bulk-scheduler.js';
 import type { RequestHead } from './server/request-head.js';
 import type { PathAndQuery } from './key-path.js';
 import type { Limits } from '../../core/limits.js';
@@ -20,6 +21,7 @@ export interface EndpointDependencies {
   limits: Limits;
   clock: Clock;
   metrics: ApiMetrics;
+  bulk: BulkScheduler;
 }
 
 export type RespondCallback = (response: HttpResponse) => void;
@@ -90,14 +92,24 @@ export interface Endpoint<Request extends ApiRequest = ApiRequest> {
  */
 export function defineCommandEndpoint<C extends Command>(
   accept: Endpoint<C>['accept'],
-  format: (command: C, result: CommandResultOf<C>, services: EndpointDependencies) => HttpResponse,
+  format: (
+    command: C,
+    result: CommandResultOf<C>,
+    services: EndpointDependencies,
+    caller: HttpCaller,
+  ) => HttpResponse,
 ) {
   return (services: EndpointDependencies): Endpoint<C> => ({
     executesCommands: true,
     bodyBytesMax: 0,
     accept,
     perform: (command, caller, respond) =>
-      services.service.execute(caller, command, (_, result) => format(command, result, services), respond),
+      services.service.execute(
+        caller,
+        command,
+        (_, result) => format(command, result, services, caller),
+        respond,
+      ),
   });
 }
 

@@ -19,6 +19,8 @@ export interface HttpResponse {
   body: Uint8Array | string;
   /** For a HEAD response, the size of the body that a GET would return. */
   bodyBytes?: number;
+  /** Number of keys that a range request has listed, counted or deleted. It determines the request's cost. */
+  keyCount?: number;
   /** Produces a streamed body, which is sent instead of `body`. */
   source?: ResponseBodySource;
   /** The error code, if this is an error response. */

@@ -8,9 +8,9 @@
  */
 import { Buffer } from 'node:buffer';
 import type { HttpResponse, ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
-import type { Clock } from '../../ports.js';
 import type { ExportCommand, ExportPage, ExportResult } from '../../service/operations/export.js';
-import { defineCommandEndpoint, type EndpointDependencies } from '../endpoint.js';
+import { defineCommandEndpoint, type EndpointDependencies, type HttpCaller } from '../endpoint.js';
+import { costOf } from '../server/bulk-scheduler.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type PathAndQuery } from '../key-path.js';
 import { parseListQuery, rangeParameters } from './range-request.js';
@@ -44,14 +44,15 @@ function parseExportRequest(_head: RequestHead, target: PathAndQuery): ExportReq
 function exportResponse(
   { isPaged }: ExportRequest,
   page: ExportResult,
-  { clock }: EndpointDependencies,
+  services: EndpointDependencies,
+  { clientName }: HttpCaller,
 ): HttpResponse {
   if (page.type !== 'found') return formatRangeFailure(page);
   const { rows, omitted, after } = page;
   const nextAfter = after === null ? undefined : decodeKey(after);
-  if (isPaged) return rangeJsonResponse({ keys: rows, omitted, nextAfter });
+  if (isPaged) return rangeJsonResponse({ keys: rows, omitted, nextAfter }, rows.length);
   const headers = ['Content-Type', 'application/x-ndjson', 'Cache-Control', 'no-store'];
-  return { status: 200, headers, body: '', source: new ExportStream(clock, page) };
+  return { status: 200, headers, body: '', source: new ExportStream(services, clientName, page) };
 }
 
 class ExportStream implements ResponseBodySource {
@@ -61,6 +62,8 @@ class ExportStream implements ResponseBodySource {
   private omitted = 0;
   private failingSince = Infinity;
   private isWritable = true;
+  /** Cost of the last page, which predicts that of the next one. */
+  private pageCost = 0;
 
   /**
    * Creates the response body of an export, which streams keys to the client page by page.
@@ -69,7 +72,8 @@ class ExportStream implements ResponseBodySource {
    *   ready.
    */
   constructor(
-    private readonly clock: Clock,
+    private readonly services: Pick<EndpointDependencies, 'clock' | 'bulk'>,
+    private readonly clientName: string,
     private page: ExportPage | null,
   ) {}
 
@@ -95,13 +99,15 @@ class ExportStream implements ResponseBodySource {
     this.omitted += page.omitted;
     const trailer = { end: true, rows: this.rows, omitted: this.omitted > 0 ? this.omitted : undefined };
     const lines = page.after === null ? [...page.rows, trailer] : page.rows;
-    this.isWritable = output.write(Buffer.from(lines.map((line) => `${JSON.stringify(line)}\n`).join('')));
+    const bytes = Buffer.from(lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
+    this.pageCost = costOf(bytes.length, page.rows.length);
+    this.isWritable = output.write(bytes);
     if (page.after === null) output.end();
     else void this.read(page.readAfter, page.after);
   }
 
   private async read(readAfter: ExportPage['readAfter'], after: Uint8Array): Promise<void> {
-    const page = await readAfter(after);
+    const page = await this.services.bulk.run(this.clientName, this.pageCost, () => readAfter(after));
     if (this.output === null) return;
     if (page.type === 'found') {
       this.failingSince = Infinity;
@@ -109,7 +115,7 @@ class ExportStream implements ResponseBodySource {
       this.writePage();
       return;
     }
-    const now = this.clock.now();
+    const now = this.services.clock.now();
     this.failingSince = Math.min(this.failingSince, now);
     if (now - this.failingSince > retryForMs) this.output.abort();
     else setTimeout(() => void this.read(readAfter, after), retryPauseMs);

@@ -11,6 +11,7 @@ import type { AuthContext, RequestAuthorizer } from '../auth/authorizer.js';
 import { authorizeRequest } from '../auth/auth-middleware.js';
 import { parseQuery, splitRequestTarget } from '../key-path.js';
 import { checkIdempotencyKey, parseBooleanParameter, rejectConditionalHeaders } from '../request-fields.js';
+import { clientNameOf, costOf, type BulkScheduler } from '../server/bulk-scheduler.js';
 import { ImportEvictedError, ImportLimiter } from './import-limiter.js';
 import { notAppliedError } from '../../service/json-fields.js';
 
@@ -22,11 +23,15 @@ export interface ImportServices {
   service: KvService;
   authorizer: RequestAuthorizer | null;
   requestMetrics: Pick<ServiceMetrics, 'count'>;
+  bulk: BulkScheduler;
 }
 
 type RequestOptions = Pick<ImportSettings, 'isPartial' | 'onConflict' | 'isDryRun' | 'reportsMissingOwners'>;
 
-export function addImportRoute(app: Express, { service, authorizer, requestMetrics }: ImportServices): void {
+export function addImportRoute(
+  app: Express,
+  { service, authorizer, requestMetrics, bulk }: ImportServices,
+): void {
   const limiter = new ImportLimiter();
   const handle = async (request: Request, response: Response) => {
     response.once('finish', () => requestMetrics.count(request.method, response.statusCode));
@@ -36,6 +41,7 @@ export function addImportRoute(app: Express, { service, authorizer, requestMetri
       ...options,
       idempotencyKey: checkIdempotencyKey(request.get('Idempotency-Key') ?? null) || randomId(),
       throttle: () => waitForCapacity(request, authorizer, auth),
+      schedule: (bytes, rows, write) => bulk.run(clientNameOf(auth), costOf(bytes, rows), write),
     });
     const slot = limiter.acquire();
     if (slot === null) throw notAppliedError('overloaded', 'this worker is running too many imports');

@@ -37,7 +37,7 @@ export class ListEndpoint implements Endpoint<RangeCommand> {
 
 function deleteRangeResponse(_command: unknown, result: DeleteRangeResult): HttpResponse {
   if (result.type === 'deleted')
-    return rangeJsonResponse({ deleted: result.deleted, complete: result.complete });
+    return rangeJsonResponse({ deleted: result.deleted, complete: result.complete }, result.deleted);
   const { failure } = result;
   if (failure.type === 'notApplied')
     return problemResponse(errorCodeByReason[failure.reason], `Nothing was deleted: ${failure.detail}.`);

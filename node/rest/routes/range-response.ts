@@ -24,15 +24,16 @@ export function rangeRowToJson(row: RowWithExpiry, hasValue: boolean): object {
 export function formatListResponse({ query: { wanted } }: ListCommand, result: ListResult): HttpResponse {
   if (result.type !== 'found') return formatRangeFailure(result);
   const { rows, count, after } = result;
-  if (wanted === 'count') return rangeJsonResponse({ count });
+  if (wanted === 'count') return rangeJsonResponse({ count }, count ?? 0);
   const keys = rows.map((row) => rangeRowToJson(row, wanted === 'values'));
-  return rangeJsonResponse(after === null ? { keys } : { keys, nextAfter: decodeKey(after) });
+  return rangeJsonResponse(after === null ? { keys } : { keys, nextAfter: decodeKey(after) }, keys.length);
 }
 
 export function formatRangeFailure(failure: NotAppliedOutcome): HttpResponse {
   return problemResponse(errorCodeByReason[failure.reason], `The keys could not be read: ${failure.detail}`);
 }
 
-export function rangeJsonResponse(body: object): HttpResponse {
-  return jsonResponse(200, body, ['Cache-Control', 'no-cache']);
+/** Formats the result of a range request that has processed `keyCount` keys. */
+export function rangeJsonResponse(body: object, keyCount = 0): HttpResponse {
+  return { ...jsonResponse(200, body, ['Cache-Control', 'no-cache']), keyCount };
 }

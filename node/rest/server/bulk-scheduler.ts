@@ -3,26 +3,49 @@
  *
  * Large values share the event loop, the peer connections and the replication log with small requests, and all
  * three serve in FIFO order. A backlog must therefore wait in front of them. While the worker serves small
- * requests, this scheduler limits the bytes of bulk requests in progress, and admits the clients in turn.
- * Without small requests, nothing waits.
+ * requests, this scheduler limits the bytes of bulk work in progress and the share of time that it runs, and
+ * admits the clients in turn. Without small requests, nothing waits.
  */
 import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Clock, Timers } from '../../ports.js';
+import { anonymousIdentity, type AuthContext } from '../auth/authorizer.js';
 
 /** Time after the last small request for which bulk work stays limited, in milliseconds. */
 const contentionMs = 1_000;
 /**
- * Time after which a request in progress no longer counts toward the limit, in milliseconds. It is then
- * probably waiting, for example for an unavailable partition, and must not hold up other requests.
+ * Time after its start at which a request no longer counts toward the limit, in milliseconds. If it is still in
+ * progress, it is probably waiting, for example for an unavailable partition, and must not hold up others.
  */
 const holdMsMax = 250;
 /** Time after which a queued request starts regardless of the limit, in milliseconds. */
 const waitMsMax = 2_000;
+/**
+ * Time for which completed work still counts toward the limit, as a multiple of its duration. Without this pause,
+ * bulk work would keep the CPUs and disks of its replicas busy, however little of it ran concurrently.
+ */
+const pauseFactor = 3;
+/** Size of a value that takes about as long to transfer as one key takes to list or import, in bytes. */
+const bytesPerKey = 1024;
+
+/** Returns the cost of work that transfers `bytes` and processes `keyCount` keys, expressed in bytes. */
+export function costOf(bytes: number, keyCount = 0): number {
+  return bytes + keyCount * bytesPerKey;
+}
+
+export function isBulkCost(cost: number): boolean {
+  return cost >= thresholds.bulkRequestBytes;
+}
+
+/** Returns the identity to which work is charged: the authenticated subject, or else the remote address. */
+export function clientNameOf({ client, address }: Pick<AuthContext, 'client' | 'address'>): string {
+  const subject = client?.subject ?? anonymousIdentity.subject;
+  return subject === anonymousIdentity.subject ? address : subject;
+}
 
 export interface BulkRequest {
   /** Identity to which the request is charged, such as a token subject or an IP address. */
   client: string;
-  /** Expected size of the request and its response. */
+  /** Expected cost of the request and its response; see {@link costOf}. */
   bytes: number;
   /** Executes the request. It must call `done` when the request has completed. */
   start(done: () => void): void;
@@ -65,6 +88,17 @@ export class BulkScheduler {
       this.timers.after(waitMsMax, () => this.startQueued(queue, request)),
     );
     this.scheduleDispatch();
+  }
+
+  /** Runs one step of a long request, such as a page of an export. If `cost` is large, waits for its turn first. */
+  async run<Result>(client: string, cost: number, step: () => Promise<Result>): Promise<Result> {
+    if (!isBulkCost(cost)) return step();
+    const done = await new Promise<() => void>((start) => this.submit({ client, bytes: cost, start }));
+    try {
+      return await step();
+    } finally {
+      done();
+    }
   }
 
   private get isContended(): boolean {
@@ -112,6 +146,7 @@ export class BulkScheduler {
   }
 
   private start(request: BulkRequest): void {
+    const startedAt = this.clock.now();
     let isHeld = true;
     const release = () => {
       if (!isHeld) return;
@@ -122,6 +157,10 @@ export class BulkScheduler {
     };
     const cancelTimeout = this.timers.after(holdMsMax, release);
     this.bytesInProgress += request.bytes;
-    request.start(release);
+    request.start(() => {
+      if (isHeld && this.isContended)
+        this.timers.after(pauseFactor * (this.clock.now() - startedAt), release);
+      else release();
+    });
   }
 }

@@ -24,6 +24,7 @@ export interface RequestServices {
   guard: OriginGuard;
   loopbackBypass: LoopbackAuthBypass;
   faults: RequestErrorBoundary;
+  bulk: BulkScheduler;
 }
 
 /** The options of the HTTP server that it passes on to its connections. */
@@ -42,7 +43,6 @@ export interface ConnectionContext<Connection> extends ConnectionOptions {
   writer: ResponseWriter;
   backlog: UnsentResponseLimiter;
   streams: StreamLimiter;
-  bulk: BulkScheduler;
   now(): number;
   isLeaving(): boolean;
   /** Hands the socket to the fallback HTTP server, which must process `unread` first. */

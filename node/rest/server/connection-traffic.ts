@@ -1,15 +1,18 @@
 /** Classifies the requests of one connection as small or bulk, and passes bulk requests to the scheduler. */
-import { thresholds } from '../../../core/performance-thresholds.js';
-import type { BulkScheduler } from './bulk-scheduler.js';
+import { isBulkCost, type BulkScheduler } from './bulk-scheduler.js';
+
+/** Bit mask for the number of earlier responses that a connection remembers. */
+const historyMask = 0b111;
 
 export class ConnectionTraffic {
   private requestBytes = 0;
-  private lastResponseBytes = 0;
+  /** One bit for each recent response, which is set if the response was large. */
+  private largeResponses = 0;
   /**
-   * Predicted size of the next response: the smaller of the last two. An occasional large read therefore does
-   * not delay the small request that follows it.
+   * Predicted cost of the next response: that of the last one, if another recent response was also large. An
+   * occasional large read therefore does not delay the small request that follows it.
    */
-  private expectedResponseBytes = 0;
+  private expectedResponseCost = 0;
   private done: (() => void) | null = null;
 
   constructor(private readonly scheduler: BulkScheduler) {}
@@ -17,14 +20,14 @@ export class ConnectionTraffic {
   /** Records the body size of the next request, and returns whether the request must go through `schedule`. */
   isBulk(requestBytes: number): boolean {
     this.requestBytes = requestBytes;
-    return requestBytes + this.expectedResponseBytes >= thresholds.bulkRequestBytes;
+    return isBulkCost(requestBytes + this.expectedResponseCost);
   }
 
   /** Calls `perform` when the scheduler admits the request. The request is charged to `client`. */
   schedule(client: string, perform: () => void): void {
     this.scheduler.submit({
       client,
-      bytes: this.requestBytes + this.expectedResponseBytes,
+      bytes: this.requestBytes + this.expectedResponseCost,
       start: (done) => {
         this.done = done;
         perform();
@@ -32,11 +35,11 @@ export class ConnectionTraffic {
     });
   }
 
-  /** Records that the current request has completed with a response body of `responseBytes`. */
-  completed(responseBytes: number): void {
-    this.expectedResponseBytes = Math.min(responseBytes, this.lastResponseBytes);
-    this.lastResponseBytes = responseBytes;
-    if (this.requestBytes + responseBytes < thresholds.bulkRequestBytes) this.scheduler.recordSmallRequest();
+  /** Records that the current request has completed. `responseCost` is a result of `costOf`. */
+  completed(responseCost: number): void {
+    this.expectedResponseCost = this.largeResponses === 0 ? 0 : responseCost;
+    this.largeResponses = ((this.largeResponses << 1) | Number(isBulkCost(responseCost))) & historyMask;
+    if (!isBulkCost(this.requestBytes + responseCost)) this.scheduler.recordSmallRequest();
     this.done?.();
     this.done = null;
   }

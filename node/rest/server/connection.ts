@@ -26,6 +26,7 @@ import {
   type ResponseBodySource,
 } from '../../../platform/http/response.js';
 import { BodyReader } from './body.js';
+import { costOf } from './bulk-scheduler.js';
 import { tlsHandshakeByte } from './client-tls.js';
 import type { ConnectionContext } from './connection-context.js';
 import { ConnectionTraffic } from './connection-traffic.js';
@@ -324,7 +325,9 @@ export class Connection {
   }
 
   private readonly respond = (response: HttpResponse): void => {
-    this.traffic.completed(response.body.length);
+    // A finite stream completes when it ends.
+    if (response.source?.isEndless !== false)
+      this.traffic.completed(costOf(response.body.length, response.keyCount));
     this.send(response);
   };
 
@@ -382,8 +385,9 @@ export class Connection {
     this.keepAlive &&= isChunked && !this.context.isLeaving();
     this.state = 'streaming';
     socket.write(this.context.writer.streamHead(response, isChunked, !this.keepAlive), 'latin1');
-    this.stream = new ResponseStream(socket, source, isChunked, this.context, () => {
+    this.stream = new ResponseStream(socket, source, isChunked, this.context, (writtenBytes) => {
       this.stream = null;
+      if (!source.isEndless) this.traffic.completed(costOf(writtenBytes));
       this.afterResponse(!this.keepAlive, !socket.writableNeedDrain);
     });
     source.begin(this.stream);

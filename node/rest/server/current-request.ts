@@ -10,7 +10,6 @@ import { randomId } from '../../../platform/random.js';
 import { errorResponse, requestIdHeader, type HttpResponse } from '../../../platform/http/response.js';
 import type { TypeTaggedValue } from '../../service/operation.js';
 import {
-  anonymousIdentity,
   VerificationPendingError,
   type AuthenticationCache,
   type AuthenticatedClient,
@@ -20,6 +19,7 @@ import { isWriteRequest } from '../auth/required-permissions.js';
 import type { ApiRequest } from '../request-types.js';
 import type { PathAndQuery } from '../key-path.js';
 import { sanitizeRequestId } from '../request-id.js';
+import { clientNameOf } from './bulk-scheduler.js';
 import type { ConnectionOptions } from './connection-context.js';
 import type { RequestHead } from './request-head.js';
 import type { EnclosedRequest, HttpCaller, RespondCallback, Route } from '../endpoint.js';
@@ -84,10 +84,8 @@ export class CurrentRequest implements AuthContext, HttpCaller {
     return this.connection.isGone;
   }
 
-  /** Identity to which bulk work is charged: the authenticated subject, or else the remote address. */
   get clientName(): string {
-    const subject = this.client?.subject ?? anonymousIdentity.subject;
-    return subject === anonymousIdentity.subject ? this.address : subject;
+    return clientNameOf(this);
   }
 
   onRevoked(end: () => void): void {

@@ -36,18 +36,19 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
   private isOpen = true;
   /** Whether the stream applies backpressure because it has too much unsent data in the kernel. */
   private isHeld = false;
+  private writtenBytes = 0;
 
   /**
    * Creates a streamed HTTP response, which counts toward the limit on open streams ({@link StreamLimiter}).
    *
-   * @param ended - Called when the response has ended normally.
+   * @param ended - Called with the size of the body when the response has ended normally.
    */
   constructor(
     readonly socket: Socket,
     private readonly source: ResponseBodySource,
     private readonly isChunked: boolean,
     private readonly context: { httpLimits: { writeMs: number }; streams: StreamLimiter },
-    private readonly ended: () => void,
+    private readonly ended: (writtenBytes: number) => void,
   ) {
     context.streams.add(this);
   }
@@ -58,6 +59,7 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
     // `Socket.write` returns false for any large chunk, even if the kernel has accepted all of it. Pausing and
     // resuming a watch costs more than the write.
     const isFlushed = (this.send(bytes) || this.socket.writableLength === 0) && !this.isHeld;
+    this.writtenBytes += bytes.length;
     this.context.streams.sendQueues.recordWrite(bytes.length);
     if (!isFlushed) this.socket.setTimeout(this.context.httpLimits.writeMs);
     return isFlushed;
@@ -91,7 +93,7 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
     this.context.streams.remove(this);
     if (this.isHeld) this.socket.setTimeout(0);
     if (this.isChunked) this.socket.write(lastChunk, 'latin1');
-    this.ended();
+    this.ended(this.writtenBytes);
   }
 
   /** Resets the connection. An HTTP/1.0 client would mistake an orderly close for the end of the body. */

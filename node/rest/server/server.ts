@@ -12,7 +12,6 @@ import type { Clock } from '../../../platform/time/clock.js';
 import { errorResponse } from '../../../platform/http/response.js';
 import type { Timers } from '../../ports.js';
 import type { BodyMemoryBudget } from './body.js';
-import { BulkScheduler } from './bulk-scheduler.js';
 import { Connection } from './connection.js';
 import type { ConnectionContext, ConnectionOptions } from './connection-context.js';
 import { HandshakeQueue } from './pending-handshakes.js';
@@ -210,7 +209,6 @@ export class HttpServer {
       streams: new StreamLimiter(httpLimits, timers, (count) => {
         this.server.maxConnections = httpLimits.connectionsMax + count + spareConnections;
       }),
-      bulk: new BulkScheduler(clock, timers),
       writer: new ResponseWriter(clock, httpLimits.idleMs),
       now: () => clock.now(),
       isLeaving: () => this.leaving && !this.isStoppingListener,

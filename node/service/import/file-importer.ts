@@ -32,6 +32,8 @@ export interface ImportSettings extends Pick<ImportRowWriterOptions, 'onConflict
   idempotencyKey: string;
   /** Resolves when the next rows may be written. */
   throttle: () => Promise<void>;
+  /** Calls `write`, which stores a batch of the given size, when other clients' requests allow it. */
+  schedule: (bytes: number, rows: number, write: () => Promise<void>) => Promise<void>;
 }
 
 interface ImportOptions extends ImportSettings, ImportRowWriterOptions {
@@ -254,23 +256,27 @@ export class FileImporter {
     const { chunk, lastLines } = this;
     [this.chunk, this.chunkBytes, this.lastLines] = [[], 0, new Map<string, number>()];
     let batch = new Map<string, ImportRow>();
+    let batchBytes = 0;
+    const store = async () => {
+      if (this.processedRows >= unthrottledRows) await this.options.throttle();
+      await this.options.schedule(batchBytes, batch.size, () => this.storeBatch(batch));
+      batch = new Map();
+      batchBytes = 0;
+    };
     for (const { line, text } of chunk) {
       const row = this.parseRow(this.parseObject(text), line);
       const hash = createHash('sha256').update(`${this.options.idempotencyKey}\n${line}\n`).update(text);
       row.idempotencyKey = `import-${hash.digest('base64url').slice(0, 22)}`;
       const key = toKeyString(row.write.key);
       row.mayBeOverwritten = !isLast || lastLines.get(key) !== line;
-      if (batch.has(key) || batch.size >= batchRowsMax) {
-        await this.storeBatch(batch);
-        batch = new Map();
-      }
+      if (batch.has(key) || batch.size >= batchRowsMax) await store();
       batch.set(key, row);
+      batchBytes += text.length;
     }
-    if (batch.size > 0) await this.storeBatch(batch);
+    if (batch.size > 0) await store();
   }
 
   private async storeBatch(batch: ReadonlyMap<string, ImportRow>): Promise<void> {
-    if (this.processedRows >= unthrottledRows) await this.options.throttle();
     const own = [...batch.values()];
     const { released, superseded } = this.deferred.release(new Set(batch.keys()));
     const rows = [...own, ...released];

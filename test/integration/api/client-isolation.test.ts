@@ -83,6 +83,79 @@ describe('next to small requests, a second large write', () => {
   });
 });
 
+describe('while the capacity for bulk work is in use', () => {
+  const keys = Array.from({ length: 1_500 }, (_, index) => `key/${index}`);
+
+  /** Stores small keys and one large value, then starts a large write that does not complete. */
+  async function occupy() {
+    const { api, timers } = await start({});
+    const row = { version: { epoch: 3, seq: 1 }, contentType: '', value: Buffer.from('v') };
+    for (const key of keys) api.store.rows.set(key, row);
+    api.store.rows.set('large', { ...row, value: Buffer.alloc(mebibyte / 2) });
+    await api.put('small', 'v');
+    api.store.held = [];
+    const blocker = api.put('blocker', Buffer.alloc(mebibyte));
+    await until(() => api.store.writes.length === 2);
+    const { held } = api.store;
+    api.store.held = null;
+    const idleTimers = timers.count;
+    /** Waits until the scheduler has queued a request, which starts its timeout. */
+    const untilQueued = () => until(() => timers.count > idleTimers);
+    /** Completes the large write, and runs the scheduler until `isDone`. */
+    const finish = async (isDone: () => boolean) => {
+      for (const respond of held) respond();
+      await blocker;
+      await until(() => {
+        timers.advance(1);
+        return isDone();
+      });
+    };
+    return { api, untilQueued, finish };
+  }
+
+  const multiplexed = JSON.stringify([{ method: 'GET', query: 'key=large' }]);
+  it.each([
+    ['listings', 'GET /v1/keys?prefix=key/', '', '"nextAfter"'],
+    ['counts', 'GET /v1/keys?prefix=key/&count=true', '', '"count"'],
+    ['multiplexed large reads', 'POST /v1/multiplex', multiplexed, '\r\n0\r\n\r\n'],
+  ])('the third of a series of %s waits', async (_name, request, body, responseEnd) => {
+    const { api, untilQueued, finish } = await occupy();
+    const connection = api.connect();
+    const responses = () => connection.received.split(responseEnd).length - 1;
+    connection.send(
+      `${request} HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`.repeat(3),
+    );
+    await untilQueued();
+    await until(() => responses() >= 2);
+    expect(responses()).toBe(2);
+    await finish(() => responses() === 3);
+  });
+
+  it('an export waits after its first page', async () => {
+    const { api, untilQueued, finish } = await occupy();
+    const connection = api.connect();
+    connection.send('GET /v1/export?prefix=key/ HTTP/1.1\r\nHost: a\r\n\r\n');
+    await untilQueued();
+    await connection.untilReceived('key/0');
+    expect(connection.received).not.toContain('"end":true');
+    await finish(() => connection.received.includes('"end":true,"rows":1500'));
+  });
+
+  it('a large import waits, while a small one does not', async () => {
+    const { api, untilQueued, finish } = await occupy();
+    const importRows = (count: number) => {
+      const rows = keys.slice(0, count).map((key) => `${JSON.stringify({ key, value: 'new' })}\n`);
+      return api.fetch('/v1/import?partial=true', { method: 'POST', body: rows.join('') });
+    };
+    const large = importRows(1_500);
+    await untilQueued();
+    expect(await (await importRows(10)).json()).toEqual({ rows: 10 });
+    expect(api.store.writes).toHaveLength(12);
+    await finish(() => api.store.writes.length === 1_512);
+    expect(await (await large).json()).toEqual({ rows: 1_500 });
+  });
+});
+
 it('at the connection limit, a connection that was never used is evicted before an older one in use', async () => {
   const { api, clock } = await start({ httpLimits: { connectionsMax: 2 } });
   const used = await api.accept();

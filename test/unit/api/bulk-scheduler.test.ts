@@ -24,7 +24,8 @@ function submit(client: string, count: number, bytes = mebibyte): void {
 function completeAll(): string {
   for (const { done } of started) {
     done();
-    jest.advanceTimersByTime(1);
+    const count = started.length;
+    for (let ms = 0; ms < 100 && started.length === count; ms += 1) jest.advanceTimersByTime(1);
   }
   return started.map(({ client }) => client).join('');
 }
@@ -42,6 +43,27 @@ describe('the bulk scheduler', () => {
     jest.advanceTimersByTime(10);
     expect(started).toHaveLength(1);
     expect(completeAll()).toBe('aababaaa');
+  });
+
+  it('pauses after a request in proportion to its duration', () => {
+    scheduler.recordSmallRequest();
+    submit('a', 2);
+    jest.advanceTimersByTime(20);
+    started[0]?.done();
+    jest.advanceTimersByTime(59);
+    expect(started).toHaveLength(1);
+    jest.advanceTimersByTime(3);
+    expect(started).toHaveLength(2);
+  });
+
+  it('frees the capacity of a step that fails', async () => {
+    scheduler.recordSmallRequest();
+    const step = scheduler.run('a', mebibyte, () => Promise.reject(new Error('failed')));
+    submit('b', 1);
+    await expect(step).rejects.toThrow('failed');
+    expect(started).toHaveLength(0);
+    jest.advanceTimersByTime(2);
+    expect(started).toHaveLength(1);
   });
 
   it('charges clients by bytes, not by requests', () => {
@@ -83,13 +105,12 @@ describe('the bulk scheduler', () => {
   });
 });
 
-it('a request without a body counts as bulk work only after two large responses on its connection', () => {
+it('a request without a body counts as bulk work after a large response, unless that was an exception', () => {
   const traffic = new ConnectionTraffic(scheduler);
-  const verdicts = [mebibyte, 10, mebibyte, mebibyte, 10, 10].map((responseBytes) => {
-    const isBulk = traffic.isBulk(0);
+  const verdicts = [mebibyte, 10, mebibyte, mebibyte, 10, 10, 10, mebibyte].map((responseBytes) => {
     traffic.completed(responseBytes);
-    return isBulk;
+    return traffic.isBulk(0);
   });
-  expect(verdicts).toEqual([false, false, false, false, true, false]);
+  expect(verdicts).toEqual([false, false, true, true, false, false, false, false]);
   expect(traffic.isBulk(mebibyte)).toBe(true);
 });
