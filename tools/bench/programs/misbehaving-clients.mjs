@@ -49,6 +49,8 @@ class Connection {
   constructor(url, opened = () => undefined) {
     this.#host = url.host;
     this.#socket = connect(Number(url.port), url.hostname, opened);
+    // Otherwise a small body would wait about 40 ms for the acknowledgment of its headers.
+    this.#socket.setNoDelay(true);
     this.#socket.on('data', (bytes) => this.#receive(bytes));
     this.#socket.on('error', (error) => this.#onClose(error.code));
     this.#socket.on('close', () => this.#onClose('closed'));
