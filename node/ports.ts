@@ -272,6 +272,8 @@ export interface WatchRequest {
 
 /** The receiver of a watch's events. */
 export interface WatchSink {
+  /** If true when a change is due, the watch pauses before delivering it, until `resume` is called. */
+  readonly isHeld?: boolean;
   /**
    * Receives changes of one partition, in order. Returning false pauses the watch until `resume` is called.
    */

@@ -57,6 +57,8 @@ export interface ResponseBodySource {
 }
 
 export interface ResponseBodySink {
+  /** Whether backpressure applies even before the next write. If so, `drained` is called when it ends. */
+  readonly isHeld?: boolean;
   /** Writes a chunk. Returns false on backpressure, in which case the source should wait for `drained`. */
   write(bytes: Uint8Array): boolean;
   end(): void;

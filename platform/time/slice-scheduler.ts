@@ -8,9 +8,15 @@
  */
 import type { Clock } from './clock.js';
 
-/** Range of the age of a burst in which its slices are separated by pauses, in milliseconds. */
-const pacedMs = { from: 20, to: 5_000 };
-const pauseMs = 1;
+/**
+ * Pause between the slices of a burst, by the age of the burst. The pauses must end before a backlog makes watches
+ * stale, which takes ten seconds.
+ */
+const pacing = [
+  { untilMs: 20, pauseMs: 0 },
+  { untilMs: 250, pauseMs: 1 },
+  { untilMs: 8_000, pauseMs: 3 },
+];
 
 export class SliceScheduler {
   private burstStartedAt = 0;
@@ -28,7 +34,8 @@ export class SliceScheduler {
       this.isInSlice = false;
     };
     const ageMs = now - this.burstStartedAt;
-    if (ageMs >= pacedMs.from && ageMs < pacedMs.to) setTimeout(run, pauseMs);
+    const pauseMs = pacing.find(({ untilMs }) => ageMs < untilMs)?.pauseMs ?? 0;
+    if (pauseMs > 0) setTimeout(run, pauseMs);
     else setImmediate(run);
   };
 }

@@ -23,8 +23,10 @@ export interface SharedChangeFeed {
   /**
    * Returns the log positions that the shared change feed has reached in `partitions`. The result is cached:
    * calls with the same array return the same object until a position advances.
+   *
+   * @param isBeforeDelivery - Whether to return the positions before the changes that are being delivered.
    */
-  positionsOf(partitions: readonly number[]): PartitionLogPositions;
+  positionsOf(partitions: readonly number[], isBeforeDelivery: boolean): PartitionLogPositions;
   leave(subscription: Subscription): void;
   /** Tracks whether the shared change feed is verified to be up to date. */
   readonly freshness: Pick<ChangeFeedFreshnessTracker, 'round' | 'isConfirmed'>;
@@ -108,6 +110,13 @@ export class Subscription implements Watch {
     if (fresh.length > 0 && !this.isFinished && !this.sink.changes(fresh)) this.pause();
   }
 
+  /** Pauses the watch if its client is held, which cancels its queued delivery. Returns whether it did. */
+  pauseIfHeld(): boolean {
+    if (this.sink.isHeld !== true) return false;
+    this.pause();
+    return true;
+  }
+
   private withoutDelivered(partition: number, changes: readonly Change[], ahead: Version): readonly Change[] {
     const fresh = changes.filter(({ version }) => version.epoch > ahead.epoch || version.seq > ahead.seq);
     const [first] = fresh;
@@ -143,8 +152,8 @@ export class Subscription implements Watch {
    */
   positions(): PartitionLogPositions {
     const queued = isRuleEnabled('cursor-after-delivery') ? this.shared.undelivered(this) : null;
-    if (this.behind.size === 0 && this.ahead.size === 0 && queued === null)
-      return this.shared.positionsOf(this.request.partitions);
+    if (this.behind.size === 0 && this.ahead.size === 0)
+      return this.shared.positionsOf(this.request.partitions, queued !== null);
     const positions = new Map<number, Version>();
     for (const partition of this.request.partitions) {
       const delivered = queued?.partition === partition ? queued.from : this.shared.positionOf(partition);

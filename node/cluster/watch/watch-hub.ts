@@ -39,6 +39,11 @@ export interface WatchHubOptions extends ChangeFeedOptions {
   nextSlice?: (run: () => void) => void;
 }
 
+interface CachedPositions {
+  partitions: readonly number[];
+  positions: PartitionLogPositions;
+}
+
 interface QueuedBatch {
   partition: number;
   entries: readonly Entry[];
@@ -81,10 +86,10 @@ export class WatchHub implements SharedChangeFeed {
   private readonly unwatchedSince = new Map<number, number>();
   private readonly positions = new Map<number, Version>();
   /**
-   * Cached result of the last {@link positionsOf} call. Reset to null when any partition's log position
-   * changes.
+   * Last result of {@link positionsOf} for the watches that await a delivery, and (under null) for all others.
+   * Cleared when any partition's log position changes.
    */
-  private cachedPositions: { partitions: readonly number[]; positions: PartitionLogPositions } | null = null;
+  private readonly cachedPositions = new Map<Delivery | null, CachedPositions>();
   private queue: QueuedBatch[] = [];
   private queuedBytes = 0;
   private delivery: Delivery | null = null;
@@ -151,16 +156,17 @@ export class WatchHub implements SharedChangeFeed {
     return this.positions.get(partition) ?? null;
   }
 
-  positionsOf(partitions: readonly number[]): PartitionLogPositions {
-    if (this.cachedPositions?.partitions !== partitions) {
-      const positions = new Map<number, Version>();
-      for (const partition of partitions) {
-        const position = this.positions.get(partition);
-        if (position !== undefined) positions.set(partition, position);
-      }
-      this.cachedPositions = { partitions, positions };
+  positionsOf(partitions: readonly number[], isBeforeDelivery: boolean): PartitionLogPositions {
+    const delivery = isBeforeDelivery ? this.delivery : null;
+    const cached = this.cachedPositions.get(delivery);
+    if (cached?.partitions === partitions) return cached.positions;
+    const positions = new Map<number, Version>();
+    for (const partition of partitions) {
+      const position = delivery?.partition === partition ? delivery.from : this.positions.get(partition);
+      if (position !== undefined) positions.set(partition, position);
     }
-    return this.cachedPositions.positions;
+    this.cachedPositions.set(delivery, { partitions, positions });
+    return positions;
   }
 
   leave(subscription: Subscription): void {
@@ -191,7 +197,7 @@ export class WatchHub implements SharedChangeFeed {
   /** Discards a partition's log position and queued changes when its change feed is stopped or restarted. */
   private resetPartition(partition: number): void {
     this.positions.delete(partition);
-    this.cachedPositions = null;
+    this.cachedPositions.clear();
     this.queue = this.queue.filter((batch) => batch.partition !== partition);
     this.queuedBytes = this.queue.reduce((sum, { bytes }) => sum + bytes, 0);
     if (this.delivery?.partition === partition) this.delivery = null;
@@ -272,6 +278,7 @@ export class WatchHub implements SharedChangeFeed {
       return false;
     }
     const [subscription, changes] = next.value;
+    if (subscription.pauseIfHeld()) return true;
     pending.delete(subscription);
     subscription.deliver(partition, changes);
     return true;
@@ -281,7 +288,7 @@ export class WatchHub implements SharedChangeFeed {
     if (!this.watchers.has(partition)) return;
     const from = this.positions.get(partition);
     this.positions.set(partition, through);
-    this.cachedPositions = null;
+    this.cachedPositions.clear();
     const found = new Map<Subscription, Change[]>();
     for (const entry of entries) {
       for (const change of extractChanges(entry, () => true)) {

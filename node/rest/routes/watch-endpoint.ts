@@ -20,6 +20,7 @@ const idleCursorTicks = 60;
 const startTimeoutTicks = 6;
 /** Number of streams that are sent cursors and keepalives before other work may run. */
 const streamsPerSlice = 32;
+const slicePauseMs = 4;
 
 export class WatchEndpoint implements Endpoint<WatchCommand> {
   readonly bodyBytesMax = 0;
@@ -88,7 +89,7 @@ export class WatchEndpoint implements Endpoint<WatchCommand> {
       stream.sendCursor(age % idleCursorTicks === 0);
       if (age % keepaliveTicks === 0) stream.sendKeepalive();
     }
-    setImmediate(() => this.tickStreams(streams, tick));
+    setTimeout(() => this.tickStreams(streams, tick), slicePauseMs);
   }
 }
 

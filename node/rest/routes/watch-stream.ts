@@ -61,6 +61,10 @@ export class WatchStream implements ChangeSink, ResponseBodySource {
     this.watch = options.watch(this);
   }
 
+  get isHeld(): boolean {
+    return this.output?.isHeld === true;
+  }
+
   start(): void {
     this.watch.start();
   }

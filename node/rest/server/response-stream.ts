@@ -35,7 +35,7 @@ function chunkOf(bytes: Uint8Array): Buffer {
 export class ResponseStream implements ResponseBodySink, LimitedStream {
   private isOpen = true;
   /** Whether the stream applies backpressure because it has too much unsent data in the kernel. */
-  private isHeld = false;
+  isHeld = false;
   private writtenBytes = 0;
 
   /**

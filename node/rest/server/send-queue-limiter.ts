@@ -6,7 +6,11 @@
  * including replication. Node.js cannot limit a socket's send buffer. Instead, this module measures the send
  * queues whenever enough data has been written, and applies backpressure to the streams that exceed their share.
  */
-import { readSendQueues, type SocketAddresses } from '../../../platform/socket-send-queues.js';
+import {
+  readSendQueues,
+  type SendQueue,
+  type SocketAddresses,
+} from '../../../platform/socket-send-queues.js';
 import type { Timers } from '../../ports.js';
 
 export interface LimitedStream {
@@ -18,8 +22,14 @@ export interface LimitedStream {
 
 /** Default maximum size of a send buffer on Linux. */
 const socketBytesMax = 4 * 1024 * 1024;
-/** Smallest share of a stream. A client that keeps up can have this much data in transit. */
-const shareBytesMin = 16 * 1024;
+/**
+ * Smallest share of a stream, by whether its client's receive window is closed. A client that keeps up can have
+ * this much in transit, and a window can be closed briefly before the receive buffer is full. Holding such
+ * streams would make all their watches catch up from the log at once.
+ */
+const shareBytesMin = { blocked: 40 * 1024, flowing: 128 * 1024 };
+/** Data per open stream that is written between two measurements, whose cost grows with the number of sockets. */
+const unmeasuredBytesPerStream = 16 * 1024;
 /** Interval between measurements while streams are held, in milliseconds. */
 const recheckMs = 1_000;
 
@@ -43,8 +53,9 @@ export class SendQueueLimiter {
   /** Records bytes written to a stream, and starts a measurement if they may have exceeded the limit. */
   recordWrite(bytes: number): void {
     this.writtenBytes += bytes;
-    if (this.writtenBytes >= this.bytesMax && this.streams.size * socketBytesMax > this.bytesMax)
-      this.measure();
+    const { size } = this.streams;
+    const isDue = this.writtenBytes >= Math.max(this.bytesMax, size * unmeasuredBytesPerStream);
+    if (isDue && size * socketBytesMax > this.bytesMax) this.measure();
   }
 
   /** Forgets a stream that has ended. */
@@ -63,16 +74,15 @@ export class SendQueueLimiter {
     });
   }
 
-  private apply(queues: ReadonlyMap<SocketAddresses, number>): void {
+  private apply(queues: ReadonlyMap<SocketAddresses, SendQueue>): void {
     let total = 0;
-    for (const bytes of queues.values()) total += bytes;
-    const share =
-      total > this.bytesMax ? Math.max(shareBytesMin, this.bytesMax / this.streams.size) : Infinity;
+    for (const { bytes } of queues.values()) total += bytes;
+    const share = total > this.bytesMax ? this.bytesMax / this.streams.size : Infinity;
     const previous = this.held;
     this.held = new Map();
     for (const stream of this.streams) {
-      const bytes = queues.get(stream.socket) ?? 0;
-      if (bytes <= share) continue;
+      const { bytes, isBlocked } = queues.get(stream.socket) ?? { bytes: 0, isBlocked: false };
+      if (bytes <= Math.max(share, isBlocked ? shareBytesMin.blocked : shareBytesMin.flowing)) continue;
       this.held.set(stream, bytes);
       if (bytes < (previous.get(stream) ?? Infinity)) stream.hold();
     }

@@ -21,6 +21,8 @@ import type { WatchScope } from './watch-command.js';
  * the cursor of the last such event that it processed.
  */
 export interface ChangeSink {
+  /** If true when a change is due, the stream pauses before delivering it. */
+  readonly isHeld?: boolean;
   /** Receives one page of the initial listing of existing keys. */
   rows(rows: readonly RangeRow[], cursor: string): boolean;
   /** Receives changes of one partition, in order. */
@@ -55,6 +57,10 @@ export class ChangeStream implements WatchSink {
   ) {
     this.needsListing = scope.command.isInitial && scope.since === null;
     this.watch = this.subscribe(scope.since);
+  }
+
+  get isHeld(): boolean {
+    return this.sink.isHeld === true;
   }
 
   start(): void {

@@ -4,6 +4,7 @@ import { formatCursor } from '../../../node/cluster/watch/cursor.js';
 import { WatchHarness } from './watch-harness.js';
 
 const request = { watched: [{ text: '', isPrefix: true }], partitions: [0], since: null };
+const noop = () => undefined;
 
 it('a watcher is notified only once that its log position is no longer valid, even if it resubscribes immediately', () => {
   const worker = new WatchHarness();
@@ -45,6 +46,41 @@ it('two identical watches on a worker share one object for their log positions',
   expect(first).toEqual(new Map([[0, worker.ends[0]]]));
   expect(second).toBe(first);
   expect(formatCursor('store', 1, first ?? new Map())).not.toBe(formatCursor('other', 1, first ?? new Map()));
+});
+
+it('the watches that await the same change share one object for their log positions', () => {
+  const worker = new WatchHarness();
+  let reported = 0;
+  const sink = { changes: () => (reported += 1) > 0, live: () => true, ended: noop, gone: noop };
+  const watches = Array.from({ length: 250 }, () => worker.hub.watch(request, sink));
+  for (const watch of watches) watch.start();
+  worker.turns(5);
+  worker.write('a', 1);
+  while (reported === 0) worker.turns(1);
+  const positions = new Set(watches.map((watch) => watch.positions()));
+  expect([...positions].map((position) => position.get(0)?.seq)).toEqual([6, 5]);
+});
+
+it('a held watch receives no further change, and catches up without loss when it is resumed', () => {
+  const worker = new WatchHarness();
+  const received: number[] = [];
+  const changes: WatchSink['changes'] = (batch) =>
+    received.push(...batch.map(({ version }) => version.seq)) > 0;
+  const sink = { isHeld: false, changes, live: () => true, ended: noop, gone: noop };
+  const watch = worker.hub.watch(request, sink);
+  watch.start();
+  worker.turns(5);
+  for (const isHeld of [false, true, true]) {
+    sink.isHeld = isHeld;
+    worker.write('a', 1);
+    worker.turns(10);
+  }
+  expect(received).toEqual([6]);
+  expect(watch.positions().get(0)?.seq).toBe(6);
+  sink.isHeld = false;
+  watch.resume();
+  worker.turns(10);
+  expect(received).toEqual([6, 7, 8]);
 });
 
 it('the watch hub terminates only the watches that include an unreachable partition', () => {
