@@ -21,9 +21,10 @@ const holdMsMax = 250;
 const waitMsMax = 2_000;
 /**
  * Time for which completed work still counts toward the limit, as a multiple of its duration. Without this pause,
- * bulk work would keep the CPUs and disks of its replicas busy, however little of it ran concurrently.
+ * a backlog would keep the CPUs and disks of its replicas busy, however little of it ran concurrently. The factor
+ * grows with the backlog, so that a single import, export or listing runs at full speed.
  */
-const pauseFactor = 3;
+const pauseFactor = { perQueuedRequest: 0.25, max: 3 };
 /** Size of a value that takes about as long to transfer as one key takes to list or import, in bytes. */
 const bytesPerKey = 1024;
 
@@ -65,6 +66,7 @@ export class BulkScheduler {
   private hasSmallRequest = false;
   private contendedUntil = -Infinity;
   private isDispatchScheduled = false;
+  /** Has one entry for each queued request. */
   private readonly cancelTimeouts = new Map<BulkRequest, () => void>();
 
   constructor(
@@ -158,8 +160,9 @@ export class BulkScheduler {
     const cancelTimeout = this.timers.after(holdMsMax, release);
     this.bytesInProgress += request.bytes;
     request.start(() => {
-      if (isHeld && this.isContended)
-        this.timers.after(pauseFactor * (this.clock.now() - startedAt), release);
+      const factor = Math.min(pauseFactor.max, pauseFactor.perQueuedRequest * this.cancelTimeouts.size);
+      if (isHeld && factor > 0 && this.isContended)
+        this.timers.after(factor * (this.clock.now() - startedAt), release);
       else release();
     });
   }

@@ -45,15 +45,29 @@ describe('the bulk scheduler', () => {
     expect(completeAll()).toBe('aababaaa');
   });
 
-  it('pauses after a request in proportion to its duration', () => {
+  it.each([
+    [4, 20],
+    [12, 60],
+    [40, 60],
+  ])('with %i queued requests, pauses for %i ms after a request that took 20 ms', (queued, pauseMs) => {
     scheduler.recordSmallRequest();
-    submit('a', 2);
+    submit('a', 1 + queued);
     jest.advanceTimersByTime(20);
     started[0]?.done();
-    jest.advanceTimersByTime(59);
+    jest.advanceTimersByTime(pauseMs - 1);
     expect(started).toHaveLength(1);
     jest.advanceTimersByTime(3);
     expect(started).toHaveLength(2);
+  });
+
+  it('does not delay the consecutive steps of a single import, export or listing', () => {
+    scheduler.recordSmallRequest();
+    for (let step = 0; step < 3; step += 1) {
+      submit('a', 1);
+      expect(started).toHaveLength(step + 1);
+      jest.advanceTimersByTime(20);
+      started[step]?.done();
+    }
   });
 
   it('frees the capacity of a step that fails', async () => {
