@@ -7,7 +7,12 @@
  * JSON document.
  */
 import { Buffer } from 'node:buffer';
-import type { HttpResponse, ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
+import {
+  problemResponse,
+  type HttpResponse,
+  type ResponseBodySink,
+  type ResponseBodySource,
+} from '../../../platform/http/response.js';
 import type { ExportCommand, ExportPage, ExportResult } from '../../service/operations/export.js';
 import { defineCommandEndpoint, type EndpointDependencies, type HttpCaller } from '../endpoint.js';
 import { costOf } from '../server/bulk-scheduler.js';
@@ -20,6 +25,8 @@ import { decodeKey } from '../../service/json-fields.js';
 
 const exportParameters = [...rangeParameters, 'omitExpiring', 'limit', 'after'];
 const pageBytesMax = 1024 * 1024;
+/** Maximum number of exports in progress that have more than one page. Each keeps up to two pages in memory. */
+const streamedExportsMax = 16;
 /** How long a streamed export keeps retrying a page of keys that cannot be read, in milliseconds. */
 const retryForMs = 60_000;
 const retryPauseMs = 500;
@@ -28,7 +35,17 @@ interface ExportRequest extends ExportCommand {
   isPaged: boolean;
 }
 
-export const exportEndpoint = defineCommandEndpoint(parseExportRequest, exportResponse);
+interface ExportServices extends Pick<EndpointDependencies, 'clock' | 'bulk'> {
+  /** The streamed exports in progress on this worker. */
+  running: Set<ExportStream>;
+}
+
+export function exportEndpoint(dependencies: EndpointDependencies) {
+  const services = { ...dependencies, running: new Set<ExportStream>() };
+  return defineCommandEndpoint(parseExportRequest, (request, page, _, caller) =>
+    exportResponse(request, page, services, caller),
+  )(dependencies);
+}
 
 function parseExportRequest(_head: RequestHead, target: PathAndQuery): ExportRequest {
   const parameters = parseQuery(target.query, exportParameters);
@@ -44,13 +61,15 @@ function parseExportRequest(_head: RequestHead, target: PathAndQuery): ExportReq
 function exportResponse(
   { isPaged }: ExportRequest,
   page: ExportResult,
-  services: EndpointDependencies,
+  services: ExportServices,
   { clientName }: HttpCaller,
 ): HttpResponse {
   if (page.type !== 'found') return formatRangeFailure(page);
   const { rows, omitted, after } = page;
   const nextAfter = after === null ? undefined : decodeKey(after);
   if (isPaged) return rangeJsonResponse({ keys: rows, omitted, nextAfter }, rows.length);
+  if (after !== null && services.running.size >= streamedExportsMax)
+    return problemResponse('overloaded', 'This worker is running too many exports.');
   const headers = ['Content-Type', 'application/x-ndjson', 'Cache-Control', 'no-store'];
   return { status: 200, headers, body: '', source: new ExportStream(services, clientName, page) };
 }
@@ -72,13 +91,14 @@ class ExportStream implements ResponseBodySource {
    *   ready.
    */
   constructor(
-    private readonly services: Pick<EndpointDependencies, 'clock' | 'bulk'>,
+    private readonly services: ExportServices,
     private readonly clientName: string,
     private page: ExportPage | null,
   ) {}
 
   begin(output: ResponseBodySink): void {
     this.output = output;
+    this.services.running.add(this);
     this.writePage();
   }
 
@@ -89,6 +109,7 @@ class ExportStream implements ResponseBodySource {
 
   stopped(): void {
     this.output = null;
+    this.services.running.delete(this);
   }
 
   private writePage(): void {
@@ -102,8 +123,9 @@ class ExportStream implements ResponseBodySource {
     const bytes = Buffer.from(lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
     this.pageCost = costOf(bytes.length, page.rows.length);
     this.isWritable = output.write(bytes);
-    if (page.after === null) output.end();
-    else void this.read(page.readAfter, page.after);
+    if (page.after !== null) return void this.read(page.readAfter, page.after);
+    this.services.running.delete(this);
+    output.end();
   }
 
   private async read(readAfter: ExportPage['readAfter'], after: Uint8Array): Promise<void> {

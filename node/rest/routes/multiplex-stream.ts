@@ -15,7 +15,7 @@ import {
 export const multiplexMediaType = 'application/vnd.kvorum.multiplex';
 
 /** Maximum number of bytes that all responses together buffer for clients that read slowly. */
-const totalUnsentBytesMax = 64 * 1024 * 1024;
+const totalUnsentBytesMax = 16 * 1024 * 1024;
 /** A value of at most this size is always included, because an error in its place would be no smaller. */
 const smallValueBytes = 256;
 const initialBufferBytes = 2 * 1024;

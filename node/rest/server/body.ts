@@ -179,8 +179,12 @@ function malformed(reason: string): KvorumError {
 
 /** Memory budget for the request bodies of all connections. */
 export interface BodyMemoryBudget {
-  /** Reserves memory. Throws `overloaded` if the budget is exhausted. */
-  reserve(bytes: number): void;
+  /**
+   * Reserves memory. Throws `overloaded` if the budget is exhausted.
+   *
+   * @param isSmall - Whether the body is small so far. Large bodies cannot use up the budget of small ones.
+   */
+  reserve(bytes: number, isSmall: boolean): void;
   release(bytes: number): void;
 }
 
@@ -234,7 +238,7 @@ export class BodyReader {
   }
 
   private reserve(bytes: number): void {
-    this.bodyMemory.reserve(bytes);
+    this.bodyMemory.reserve(bytes, this.reserved + bytes <= initialCapacity);
     this.reserved += bytes;
   }
 }

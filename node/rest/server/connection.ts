@@ -165,7 +165,9 @@ export class Connection {
   private readonly onEnd = (): void => {
     this.isHalfClosed = true;
     this.keepAlive = false;
-    if (this.isIdle) this.close();
+    // There is no response to flush, and a client that exits can close thousands of connections at once.
+    if (this.isIdle && !this.isUsed) this.socket.destroy();
+    else if (this.isIdle) this.close();
     else if (this.state === 'head' || this.state === 'body')
       this.rejectAndClose(
         notAppliedError('malformed-request', 'the connection closed before the request was complete'),

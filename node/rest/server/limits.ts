@@ -10,9 +10,11 @@ export interface HttpLimits {
    * toward `connectionsMax`.
    */
   streamsMax: number;
-  /** Maximum total size of partially received request bodies, across all connections. */
+  /** Maximum total size of the request bodies that are being received or processed, across all connections. */
   bufferedBytesMax: number;
-  /** Maximum total size of responses that clients have not read yet, across all connections. */
+  /** Memory above `bufferedBytesMax` that only small request bodies may use. */
+  smallBodyReserveBytes: number;
+  /** Total size of the responses that clients have not read yet, from which large responses are rejected. */
   waitingBytesMax: number;
   /**
    * Total size of the kernel send queues of streaming responses above which the streams with the most unsent
@@ -44,8 +46,10 @@ export const defaultHttpLimits: HttpLimits = {
   fieldsMax: 64,
   connectionsMax: 4_096,
   streamsMax: 16_384,
-  bufferedBytesMax: 256 * 1024 * 1024,
-  waitingBytesMax: 256 * 1024 * 1024,
+  // A busy worker must stay below 500 MiB of memory even when stalled clients fill these buffers.
+  bufferedBytesMax: 32 * 1024 * 1024,
+  smallBodyReserveBytes: 4 * 1024 * 1024,
+  waitingBytesMax: 24 * 1024 * 1024,
   sendQueueBytesMax: 32 * 1024 * 1024,
   headMs: 10_000,
   bodyMs: 30_000,

@@ -86,14 +86,13 @@ export class UnsentResponseLimiter {
   constructor(private readonly bytesMax: number) {}
 
   /**
-   * Returns `response` if it is small or fits within the memory limit for unsent responses. Otherwise returns
-   * an error response to send in its place.
+   * Returns `response` if it is small or the memory limit for unsent responses has not been reached, so that
+   * even a response above the limit can be served. Otherwise returns an error response to send in its place.
    * @param request - The request, which has already been executed. If it may have written data, the error is
    *   `outcome-unknown`. Otherwise the error is `overloaded`.
    */
   admit(response: HttpResponse, request: { readonly mayWrite: boolean }): HttpResponse {
-    const bodyBytes = response.body.length;
-    if (bodyBytes <= smallBytes || this.bytes + bodyBytes <= this.bytesMax) return response;
+    if (response.body.length <= smallBytes || this.bytes < this.bytesMax) return response;
     if (request.mayWrite) return problemResponse('outcome-unknown', droppedResponse);
     return problemResponse('overloaded', buffersFull);
   }

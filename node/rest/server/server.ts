@@ -228,8 +228,9 @@ export class HttpServer {
 
   private bodyMemory(): BodyMemoryBudget {
     return {
-      reserve: (bytes) => {
-        if (this.bufferedBodyBytes + bytes > this.options.httpLimits.bufferedBytesMax)
+      reserve: (bytes, isSmall) => {
+        const { bufferedBytesMax, smallBodyReserveBytes } = this.options.httpLimits;
+        if (this.bufferedBodyBytes + bytes > bufferedBytesMax + (isSmall ? smallBodyReserveBytes : 0))
           throw notAppliedError('overloaded', 'too many request bodies are being uploaded');
         this.bufferedBodyBytes += bytes;
       },

@@ -141,6 +141,18 @@ describe('while the capacity for bulk work is in use', () => {
     await finish(() => connection.received.includes('"end":true,"rows":1500'));
   });
 
+  it('further long exports are rejected while 16 are in progress, until one of them ends', async () => {
+    const { api, finish } = await occupy();
+    const exports = Array.from({ length: 16 }, () => api.connect());
+    for (const connection of exports)
+      connection.send('GET /v1/export?prefix=key/ HTTP/1.1\r\nHost: a\r\n\r\n');
+    for (const connection of exports) await connection.untilReceived('key/0');
+    expect((await api.fetch('/v1/export?prefix=key/')).status).toBe(429);
+    expect((await api.fetch('/v1/export?prefix=small')).status).toBe(200);
+    await finish(() => exports.every(({ received }) => received.includes('"end":true')));
+    expect((await api.fetch('/v1/export?prefix=key/')).status).toBe(200);
+  });
+
   it('a large import waits, while a small one does not', async () => {
     const { api, untilQueued, finish } = await occupy();
     const importRows = (count: number) => {
@@ -170,6 +182,14 @@ it('at the connection limit, a connection that was never used is evicted before 
   for (const socket of sockets) socket.destroy();
 });
 
+it('a connection that was never used is closed without a lingering close when its client leaves', async () => {
+  const { api } = await start({});
+  const { connection, serverSocket } = await api.accept();
+  connection.socket.end();
+  await until(() => serverSocket.closed);
+  expect(serverSocket.writableEnded).toBe(false);
+});
+
 // Without a host, the server uses an IPv6 socket if the system supports it.
 itOnLinux.each(['127.0.0.1', undefined])(
   'the send queue is measured for a server on host %s',
@@ -183,10 +203,12 @@ itOnLinux.each(['127.0.0.1', undefined])(
     };
     const [stalled, idle] = [await accept(), await accept()];
     stalled.socket.write(Buffer.alloc(8 * mebibyte));
-    const queues = await readSendQueues([stalled.socket, idle.socket]);
+    const read = () => readSendQueues([stalled.socket, idle.socket]);
+    let queues = await read();
+    while (queues.get(stalled.socket)?.isBlocked === false) queues = await read();
     for (const { client, socket } of [stalled, idle]) for (const end of [socket, client]) end.destroy();
     server.close();
-    expect(queues.get(stalled.socket)).toBeGreaterThan(0);
+    expect(queues.get(stalled.socket)?.bytes).toBeGreaterThan(0);
     expect(queues.has(idle.socket)).toBe(false);
   },
 );
@@ -218,6 +240,7 @@ describe('a watcher that stops reading', () => {
   itOnLinux('is paused before its socket is full, and resumed without loss when it reads again', async () => {
     const { timers, connection, serverSocket, watch, events } = await stall(60_000);
     expect(serverSocket.writableLength).toBe(0);
+    expect(watch.sink.isHeld).toBe(true);
     watch.resumed = 0;
     connection.socket.resume();
     await until(() => {

@@ -160,6 +160,17 @@ describe('concurrent HTTP connections', () => {
     expect((await api.put('b', 'y'.repeat(100_000))).ok).toBe(true);
   });
 
+  it('can send a small body in parts while a large upload uses all the memory for request bodies', async () => {
+    const { connection, serverSocket } = await api.accept();
+    const partial = put('/v1/kv/slow', 'x'.repeat(200_000)).slice(0, -10);
+    connection.send(partial);
+    await until(() => serverSocket.bytesRead === partial.length);
+    const small = api.connect();
+    small.send(put('/v1/kv/small', 'value', `Expect: 100-continue\r\n${last}`));
+    expect(statuses(await small.untilClosed())).toEqual([201]);
+    connection.socket.destroy();
+  });
+
   it('release their memory when the client disconnects during an upload', async () => {
     for (let round = 0; round < 5; round += 1) {
       const { connection, serverSocket } = await api.accept();
@@ -270,9 +281,16 @@ describe('HTTP clients that are slow or idle', () => {
     while (!(await isServed())) await new Promise((resolve) => setTimeout(resolve, 5));
   });
 
-  it('get 504 (outcome unknown) for an applied write if the server has no buffer space for the response', async () => {
+  it('receive a response that exceeds the response buffer if the buffer is empty', async () => {
     await api.stop();
     api = await new RunningApi({}, { httpLimits: { waitingBytesMax: 1 } }).start();
+    await api.put('large', 'v'.repeat(20_000));
+    expect(await (await api.fetch('/v1/kv/large')).text()).toHaveLength(20_000);
+  });
+
+  it('get 504 (outcome unknown) for an applied write if the server has no buffer space for the response', async () => {
+    await api.stop();
+    api = await new RunningApi({}, { httpLimits: { waitingBytesMax: 0 } }).start();
     await api.put('large', 'v'.repeat(20_000));
     const post = async (operations: object[]) =>
       (await api.fetch('/v1/batch', { method: 'POST', body: JSON.stringify(operations) })).json();

@@ -93,6 +93,8 @@ export function limitsReference(root, crds) {
     ['Version history per worker', ...configurable('historyBytes', size)],
     ['Client connections per worker', count(defaultHttpLimits.connectionsMax), ''],
     ['Watch and response streams per worker', count(defaultHttpLimits.streamsMax), ''],
+    ['Request bodies in progress per worker', size(defaultHttpLimits.bufferedBytesMax), ''],
+    ['Unread responses per worker', size(defaultHttpLimits.waitingBytesMax), ''],
     ['Workers', ...topology('workers')],
     ['Replication factor', ...topology('replicationFactor')],
     ['Partitions (a power of two)', ...topology('partitions')],
