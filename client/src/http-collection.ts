@@ -45,7 +45,7 @@ export class HttpCollection<Value> implements Collection<Value> {
   async put(key: string, value: Value, options: PutOptions = {}): Promise<WriteResult> {
     const call = this.buildWriteCall('PUT', key, options);
     call.body = await this.encodeValue(value);
-    call.headers = { ...call.headers, 'Content-Type': this.codec.contentType };
+    call.headers = { 'Content-Type': this.codec.contentType, ...call.headers };
     const { version = '' } = await this.send(call);
     return { key, version };
   }
@@ -107,7 +107,7 @@ export class HttpCollection<Value> implements Collection<Value> {
    */
   async send(call: TransportCall): Promise<ParsedResponse> {
     // Strip the query parameters that follow the key.
-    const key = call.target.replace(/&.*/, '');
+    const key = this.sessionVersions === undefined ? '' : call.target.replace(/&.*/, '');
     const startedAt = this.sessionVersions?.clock ?? 0;
     try {
       const response = await this.transport.send(call);

@@ -25,9 +25,12 @@ export function malformedBodyError(where: string, reason: string): KvorumError {
   return notAppliedError('malformed-body', `${where}: ${reason}`);
 }
 
+// `ignoreBOM` preserves a leading U+FEFF, which is part of the key.
+const keyDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
 /** Decodes a UTF-8 key. */
 export function decodeKey(bytes: Uint8Array): string {
-  return (bytes instanceof Buffer ? bytes : Buffer.from(bytes)).toString();
+  return keyDecoder.decode(bytes);
 }
 
 /** Returns the `contentType` field, or no field if the value has no content type. */

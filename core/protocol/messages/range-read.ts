@@ -6,8 +6,10 @@ import {
   consistencyCodec,
   detailTextCodec,
   entryBytesCodec,
+  maxPartitionsPerMessage,
   notAppliedReasonCodec,
   partitionListCodec,
+  partitionNumberCodec,
   shortTextCodec,
 } from '../wire/message-fields.js';
 import { compareKeys, prefixUpperBound, rangeBoundAfterKey, type KeyRange } from '../model/key-range.js';
@@ -70,7 +72,10 @@ export interface RangeChunk {
 }
 
 /** A partition to read, and the epoch of its primary according to the requester's ring. */
-export type PartitionEpoch = RangeRequest['partitions'][number];
+export interface PartitionEpoch {
+  partition: number;
+  epoch: number;
+}
 
 /** A range read that returned no rows because `partitions` could not be read. The reason is that of the first. */
 export interface RangeRejection extends NotAppliedOutcome {
@@ -153,9 +158,18 @@ const rowCodec: Codec<RangeRow> = {
   }),
 };
 
+/** Codec for a partition of a range request. It is written by hand, because a request lists many of them. */
+const partitionEpochCodec: Codec<PartitionEpoch> = {
+  write(writer, { partition, epoch }) {
+    partitionNumberCodec.write(writer, partition);
+    safeIntegerCodec.write(writer, epoch);
+  },
+  read: (reader) => ({ partition: partitionNumberCodec.read(reader), epoch: safeIntegerCodec.read(reader) }),
+};
+
 /** Codec for a range request. Each worker is queried for the partitions that it leads. */
 export const rangeRequestCodec = struct({
-  partitions: partitionListCodec({ epoch: safeIntegerCodec }),
+  partitions: list(partitionEpochCodec, maxPartitionsPerMessage),
   start: boundCodec,
   end: optional(boundCodec),
   wanted: stringEnum(['keys', 'values', 'count']),

@@ -22,8 +22,7 @@ export function setUint16(bytes: Uint8Array, at: number, value: number): void {
 }
 
 export function getUint32(bytes: Uint8Array, at: number): number {
-  const [a = 0, b = 0, c = 0, d = 0] = [bytes[at], bytes[at + 1], bytes[at + 2], bytes[at + 3]];
-  return ((a << 24) | (b << 16) | (c << 8) | d) >>> 0;
+  return ((getUint16(bytes, at) << 16) | getUint16(bytes, at + 2)) >>> 0;
 }
 
 export function setUint32(bytes: Uint8Array, at: number, value: number): void {

@@ -3,7 +3,14 @@
  * that looks for a key in the log must use these accessors, so that it does not overlook transactions.
  */
 import { assert } from '../../assert.js';
-import { decodeEntryContent, readEntryKey, isMultiKeyEntry, toKeyString, type Entry } from './log-entry.js';
+import {
+  decodeEntryContent,
+  readEntryKey,
+  isMultiKeyEntry,
+  toKeyString,
+  type Entry,
+  type EntryContent,
+} from './log-entry.js';
 import { entryBytesCodec, keyCodec, shortTextCodec } from './message-fields.js';
 import type { Version } from '../model/operation.js';
 import { transactionItemsMax } from '../model/transaction.js';
@@ -83,7 +90,12 @@ function readChanges(reader: Reader, version: Version): LogEntryChange[] {
 
 /** Returns the changes of an entry in request order. All of them have the entry's version. */
 export function decodeLogEntryChanges(entry: Entry): LogEntryChange[] {
-  const { kind, version, created, key, contentType, value } = decodeEntryContent(entry);
+  return changesOfContent(decodeEntryContent(entry));
+}
+
+/** Like {@link decodeLogEntryChanges}, for an entry whose fields are already decoded. */
+export function changesOfContent(content: EntryContent): LogEntryChange[] {
+  const { kind, version, created, key, contentType, value } = content;
   if (kind !== 'changes') return [{ kind, version, created, key, contentType, value }];
   return readChanges(new Reader(value), version);
 }

@@ -31,7 +31,7 @@ import {
   setUint32,
 } from './big-endian.js';
 import { allocateArenaBytes } from './byte-arena.js';
-import { WireError } from './wire.js';
+import { readLatin1, WireError } from './wire.js';
 import type { Version, WriteOperation } from '../model/operation.js';
 
 /** Computes the CRC-32 of `bytes`. */
@@ -96,12 +96,6 @@ export function requestDigest(operation: WriteOperation, checksum: ChecksumFunct
 
 function writeAscii(target: Uint8Array, at: number, text: string): void {
   for (let index = 0; index < text.length; index += 1) target[at + index] = text.charCodeAt(index);
-}
-
-function readAscii(source: Uint8Array, at: number, length: number): string {
-  let text = '';
-  for (let index = at; index < at + length; index += 1) text += String.fromCharCode(source[index] ?? 0);
-  return text;
 }
 
 /** Encodes a log entry and appends its checksum. */
@@ -174,8 +168,8 @@ export function decodeEntryContent(entry: Entry): EntryContent {
     logTime: getFloat64(bytes, 20),
     created: ((bytes[2] ?? 0) & flagCreated) !== 0,
     key: bytes.subarray(entryHeaderBytes, contentTypeAt),
-    contentType: readAscii(bytes, contentTypeAt, bytes[30] ?? 0),
-    idempotencyKey: readAscii(bytes, idempotencyAt, bytes[3] ?? 0),
+    contentType: readLatin1(bytes, contentTypeAt, bytes[30] ?? 0),
+    idempotencyKey: readLatin1(bytes, idempotencyAt, bytes[3] ?? 0),
     digest: getUint32(bytes, 36),
     value: bytes.subarray(valueAt, valueAt + getUint32(bytes, 32)),
   };
@@ -202,6 +196,5 @@ export function readEntryTimestamp({ bytes }: Entry): number {
 
 /** Converts a key to a string with one character per byte, for use as a map key. */
 export function toKeyString(key: Uint8Array): string {
-  // `apply` accepts a typed array, although its type declaration does not.
-  return String.fromCharCode.apply(null, key as unknown as number[]);
+  return readLatin1(key, 0, key.length);
 }

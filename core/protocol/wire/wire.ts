@@ -62,12 +62,14 @@ export class Writer {
   }
 }
 
+const noBytes = new Uint8Array(0);
+
 /** A bounds-checked cursor over an input buffer. */
 export class Reader {
   readonly view: DataView;
   at = 0;
 
-  constructor(private readonly bytes: Uint8Array) {
+  constructor(readonly bytes: Uint8Array) {
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
@@ -87,8 +89,19 @@ export class Reader {
   /** Consumes and returns the next `byteCount` bytes. They share memory with the input. */
   raw(byteCount: number): Uint8Array {
     const start = this.skip(byteCount);
-    return this.bytes.subarray(start, start + byteCount);
+    return byteCount === 0 ? noBytes : this.bytes.subarray(start, start + byteCount);
   }
+}
+
+/**
+ * Converts `length` bytes at offset `at` to a string with one character per byte. Appending the characters one
+ * by one would be slower, and would build a tree of strings.
+ */
+export function readLatin1(source: Uint8Array, at: number, length: number): string {
+  if (length === 0) return '';
+  const codes = new Array<number>(length);
+  for (let index = 0; index < length; index += 1) codes[index] = source[at + index] ?? 0;
+  return String.fromCharCode.apply(null, codes);
 }
 
 /*
@@ -222,13 +235,11 @@ export function ascii(lengthMax: number): Codec<string> {
       const length = u16.read(reader);
       if (length > lengthMax) throw limitError(length, 'characters', lengthMax);
       const start = reader.skip(length);
-      let text = '';
       for (let index = 0; index < length; index += 1) {
         const code = reader.view.getUint8(start + index);
         if (code < 32 || code > 126) throw new WireError(`character code ${code} is not printable ASCII`);
-        text += String.fromCharCode(code);
       }
-      return text;
+      return readLatin1(reader.bytes, start, length);
     },
   };
 }

@@ -73,6 +73,7 @@ export class RangeReader {
       assert(replica !== undefined && replica.leader !== null, 'a serving primary must have a leader');
       if (isRuleEnabled('list-includes-unapplied'))
         recent.addFromPrimary(replica, replica.leader, appliedSeq);
+      if (reads.confirmByLease(replica, replica.leader)) continue;
       pending += 1;
       reads.confirm(replica, replica.leader, null, (failure) => {
         if (failure !== null) reject(partition, failure);

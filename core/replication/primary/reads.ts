@@ -72,7 +72,19 @@ export class ReadHandler {
       seq === null ? row : rowOf(replica.log.unappliedAt(seq), key),
       null,
     );
-    this.confirm(replica, leader, outcome, done);
+    if (this.confirmByLease(replica, leader)) this.context.answer(() => done(outcome));
+    else this.confirm(replica, leader, outcome, done);
+  }
+
+  /**
+   * Returns whether a read of committed state may be answered immediately, and counts it if so. Otherwise the
+   * caller must use {@link confirm}, which costs several allocations.
+   */
+  confirmByLease(replica: Replica, leader: LeaderState): boolean {
+    if (!hasReadLease(this.context, replica, leader)) return false;
+    leader.readAt = this.context.now;
+    this.context.stats.readsByLease += 1;
+    return true;
   }
 
   /**

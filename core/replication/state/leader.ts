@@ -3,7 +3,7 @@
  * serves as primary once the ring confirms it.
  */
 import { idempotencyLookupId } from '../../protocol/model/idempotency.js';
-import { decodeLogEntryChanges, type LogEntryChange } from '../../protocol/wire/log-entry-changes.js';
+import { changesOfContent, type LogEntryChange } from '../../protocol/wire/log-entry-changes.js';
 import { decodeEntryContent, toKeyString, type Entry } from '../../protocol/wire/log-entry.js';
 import type { Version } from '../../protocol/model/operation.js';
 import {
@@ -341,12 +341,12 @@ export function unindexAppliedEntries(
   for (let at = applied.length - 1; at >= 0; at -= 1) {
     const entry = applied[at];
     if (entry === undefined) continue;
-    if (leader.idempotency.size > 0) {
-      const scope = idempotencyLookupId(decodeEntryContent(entry).idempotencyKey);
+    const content = decodeEntryContent(entry);
+    if (content.idempotencyKey !== '') {
+      const scope = idempotencyLookupId(content.idempotencyKey);
       if (leader.idempotency.get(scope) === entry.seq) leader.idempotency.delete(scope);
     }
-    for (const change of decodeLogEntryChanges(entry))
-      releaseChange(leader, change, appliedSeq, known, settled);
+    for (const change of changesOfContent(content)) releaseChange(leader, change, appliedSeq, known, settled);
   }
 }
 

@@ -47,7 +47,7 @@ export const listKeysOperation: Operation<ListCommand, ListResult> = {
   run({ query, includeTtl }, caller, context, done) {
     if (includeTtl) return void listWithExpiry(createPageReader(caller, context), query).then(done);
     context.store.list(query, (result) =>
-      done(result.type === 'found' ? { ...result, after: nextPageAfterKey(result) } : result),
+      done(result.type === 'found' ? { after: nextPageAfterKey(result), ...result } : result),
     );
   },
 };

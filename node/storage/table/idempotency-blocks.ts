@@ -129,8 +129,9 @@ export class IdempotencyBlockWriter {
     const fields = records.map((record, at): BlockFields => {
       hashes[at] = hashIdempotencyRecordId(record.idempotencyKey);
       const { idempotencyKey, epoch, seq, kind, created, digest, logTime, result } = record;
-      const fixed = [idempotencyKey, epoch, seq, kind, created ? 1 : 0, digest, logTime] as const;
-      return result === undefined ? [...fixed] : [...fixed, result];
+      const row: BlockFields = [idempotencyKey, epoch, seq, kind, created ? 1 : 0, digest, logTime];
+      if (result !== undefined) row.push(result);
+      return row;
     });
     const text = JSON.stringify(fields);
     const checksum = blockChecksum(partition, last.seq, text);

@@ -10,7 +10,7 @@
 import Database from 'better-sqlite3';
 import { AssertionError, assert } from '../../../core/assert.js';
 import {
-  decodeLogEntryChanges,
+  changesOfContent,
   readEntryTransactionResult,
   type LogEntryChange,
 } from '../../../core/protocol/wire/log-entry-changes.js';
@@ -209,7 +209,7 @@ export class TableFile {
       const content = decodeEntryContent(entry);
       replica.appliedSeq = entry.seq;
       replica.appliedLogTime = Math.max(replica.appliedLogTime, content.logTime);
-      for (const change of decodeLogEntryChanges(entry)) latestChanges.set(toKeyString(change.key), change);
+      for (const change of changesOfContent(content)) latestChanges.set(toKeyString(change.key), change);
       if (content.idempotencyKey === '') continue;
       const result = isMultiKeyEntry(entry) ? readEntryTransactionResult(entry) : null;
       idempotencyRows.push(toIdempotencyRow(content, replica.appliedLogTime, result));

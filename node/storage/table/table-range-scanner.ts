@@ -23,6 +23,7 @@ import {
   type RangeRow,
   type TableRangeResult,
 } from '../../../core/protocol/messages/range-read.js';
+import { getUint32 } from '../../../core/protocol/wire/big-endian.js';
 import { assert } from '../../../core/assert.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
 import type { ReplicaPositions } from './replica-positions.js';
@@ -115,7 +116,7 @@ export class TableRangeScanner {
     const rowsMax = 2 * limit + 64;
     const keysBefore = (bound: Uint8Array | null) => {
       const values = rangeValues(all, readKeyRange(range, bound, isReverse), rowsMax);
-      return parseKeyColumns(this.unsortedKeysStatement.get(...values));
+      return presort(parseKeyColumns(this.unsortedKeysStatement.get(...values)));
     };
     const estimate = this.estimateBound(slots, read);
     const rows = keysBefore(estimate);
@@ -184,6 +185,28 @@ function parseKeyColumns(columns: KeyColumns | undefined): RangeRow[] {
     const version = { epoch: epochs[at] ?? 0, seq: seqs[at] ?? 0 };
     return { key, version, contentType: types[at] ?? '', value: noValue };
   });
+}
+
+/**
+ * Orders rows by the first bytes in which their keys differ. A typed array is sorted without callbacks, and the
+ * exact sort then needs about one comparison per row.
+ */
+function presort(rows: RangeRow[]): RangeRow[] {
+  const first = rows[0]?.key ?? noValue;
+  let shared = first.length;
+  for (const { key } of rows) {
+    let at = 0;
+    while (at < shared && key[at] === first[at]) at += 1;
+    shared = at;
+  }
+  const ranks = new Float64Array(rows.length);
+  rows.forEach(({ key }, at) => (ranks[at] = getUint32(key, shared) * rows.length + at));
+  const sorted: RangeRow[] = [];
+  for (const rank of ranks.sort()) {
+    const row = rows[rank % rows.length];
+    if (row !== undefined) sorted.push(row);
+  }
+  return sorted;
 }
 
 /** Returns the first `read.limit` of `rows`, which must be all rows before `next`. */

@@ -27,6 +27,8 @@ const partitionCount = 8;
 /** Workers with in-memory partitions, connected through the real wire encoding. */
 class Cluster {
   now = 1_000;
+  /** Number of rows that all workers have read from their tables. */
+  rowsRead = 0;
   readonly gateways = new Map<WorkerId, Gateway>();
   readonly refusing = new Set<WorkerId>();
   /** Decides whether a partition rejects one read of its primary. */
@@ -102,6 +104,7 @@ class Cluster {
           stored.map((rows) => ({ rows, appliedSeq: 0 })),
           read,
         );
+        if (found !== 'corrupt') this.rowsRead += found.rows.length;
         const partitions = numbers.filter((partition) => !isPrimary(partition) || this.rejects(partition));
         const isFound = partitions.length === 0 && found !== 'corrupt';
         const response = () => done(isFound ? { type: 'found', ...found } : { ...moved, partitions });
@@ -219,6 +222,13 @@ describe('a listing across all partitions', () => {
     const keys = Array.from({ length: 500 }, (_, index) => `key-${index}`);
     const result = new Cluster(keys).request({ limit: 100 });
     expect(namesOf(result)).toEqual([...keys].sort().slice(0, 100));
+  });
+
+  it('reads only the missing rows if the first reads do not fill the page', () => {
+    setThresholds({ listingPartitionsPerStep: 1 });
+    const cluster = new Cluster(Array.from({ length: 500 }, (_, index) => `{tag}${index}`));
+    expect(namesOf(cluster.request({ limit: 100 }))).toHaveLength(100);
+    expect(cluster.rowsRead).toBe(100);
   });
 
   it('counts keys without returning them', () => {

@@ -1,5 +1,6 @@
 /** Tests which partitions may serve a range read, and that it includes unapplied entries. */
 import { describe, expect, it } from '@jest/globals';
+import { defaultLimits } from '../../../core/limits.js';
 import type { RangeReadOutcome } from '../../../core/protocol/messages/range-read.js';
 import { minDataKey } from '../../../core/protocol/model/key-range.js';
 import type { Consistency } from '../../../core/protocol/model/operation.js';
@@ -49,6 +50,14 @@ describe('a range read', () => {
     expect(outcomes).toEqual([]);
     acknowledge(a);
     expect(outcomes).toEqual([['w', 'y']]);
+  });
+
+  it('needs no confirmation while the lease of the primary is valid', () => {
+    const a = primaryWithUnappliedEntries();
+    a.from('b', { ...a.ackMessage(2, a.replica.log.lastSeq), leaseMs: defaultLimits.readLeaseDurationMs });
+    expect(startRead(a, [0])).toEqual([['w', 'y']]);
+    a.now += defaultLimits.readLeaseDurationMs;
+    expect(startRead(a, [0])).toEqual([]);
   });
 
   it('returns no rows if any partition is not served here, and names only those partitions', () => {

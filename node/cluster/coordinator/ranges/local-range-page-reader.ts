@@ -224,7 +224,7 @@ export class LocalRangePageReader {
       const needsValues = wanted === 'values' && partitions.length !== 1;
       return needsValues ? this.readValues(merged) : this.respond(merged, []);
     }
-    this.batchRows *= 2;
+    this.batchRows = Math.min(2 * this.batchRows, limit - merged.rows.length);
     for (const scan of unfinished) scan.rowTarget = scan.rows.length + this.batchRows;
     this.continueScans(unfinished);
   }
@@ -246,10 +246,10 @@ export class LocalRangePageReader {
       count += scan.count;
       refused.push(...scan.rejections);
     }
-    const part = truncateRangeChunk({ ...merged, count }, limit, bytesMax, isReverse);
+    const part = truncateRangeChunk({ count, ...merged }, limit, bytesMax, isReverse);
     const isExpiryListing = wanted === 'values' && isInternalKey(toKeyString(start));
     const rows = isExpiryListing ? part.rows.map((row) => this.withTtl(row)) : part.rows;
-    this.done({ ...part, rows, refused, ringVersion: this.local.ring()?.version ?? 0 });
+    this.done({ rows, count, next: part.next, refused, ringVersion: this.local.ring()?.version ?? 0 });
   }
 
   private withTtl(row: RangeRow): RangeRow {

@@ -201,7 +201,7 @@ class RangeScan {
   private endRound(): void {
     const { limit, bytesMax, isReverse, wanted } = this.query;
     const merged = mergeRangeResults(this.responses, limit - this.rows.length, isReverse);
-    const part = truncateRangeChunk({ ...merged, count: 0 }, limit, bytesMax - this.bytes, isReverse);
+    const part = truncateRangeChunk({ count: 0, ...merged }, limit, bytesMax - this.bytes, isReverse);
     this.rows.push(...part.rows);
     for (const { value } of part.rows) this.bytes += value.length;
     for (const { count } of this.responses) this.count += count;
