@@ -47,6 +47,7 @@ export const errorKinds = {
   'request-timeout': { title: 'Request timed out', status: 408, ...caller, retryable: true },
   'length-required': { title: 'Content-Length required', status: 411, ...caller },
   'not-an-integer': { title: 'Value is not an integer', status: 409, ...caller },
+  'invalid-state': { title: 'Value is not a Terraform state', status: 409, ...caller },
   'out-of-bounds': { title: 'Increment out of bounds', status: 409, ...caller },
   // The original request was applied, but the lock or claim that it acquired has been lost since.
   'ttl-expired': { title: 'Key or job claim has expired', status: 409, ...caller, applied: 'unknown' },

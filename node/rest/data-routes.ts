@@ -29,12 +29,15 @@ import { WatchEndpoint } from './routes/watch-endpoint.js';
 import { KvEndpoint } from './routes/kv-endpoint.js';
 import { MultiplexEndpoint, NonBlockingKvEndpoint } from './routes/multiplex-endpoint.js';
 import { claimEndpoint, redriveEndpoint } from './routes/queue-endpoints.js';
+import { terraformEndpoint } from './routes/terraform-endpoint.js';
 
 export interface DataRoute {
   /** OpenAPI path template. A trailing parameter may contain slashes. */
   path: string;
   /** OpenAPI path item. Its operations define the allowed methods. */
   pathItem: object;
+  /** True if the route is omitted from the OpenAPI specification, which cannot describe its methods. */
+  isUnlisted?: boolean;
   endpoint(services: EndpointDependencies): Endpoint;
 }
 
@@ -58,6 +61,12 @@ export const dataRoutes: readonly DataRoute[] = [
   { path: '/v1/history', pathItem: historyOperations, endpoint: historyEndpoint },
   { path: '/v1/kv', pathItem: keyInQuery, endpoint: keys },
   { path: '/v1/kv/{key}', pathItem: buildKeyPathItem(keyPathParameter, 'ByPath'), endpoint: keys },
+  {
+    path: '/v1/terraform/{name}',
+    pathItem: { get: {}, post: {}, delete: {}, lock: {}, unlock: {} },
+    isUnlisted: true,
+    endpoint: terraformEndpoint,
+  },
 ];
 
 export class BoundDataRoute implements Route {

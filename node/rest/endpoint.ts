@@ -59,6 +59,8 @@ export interface Endpoint<Request extends ApiRequest = ApiRequest> {
    * the audit log. Otherwise the HTTP connection handler must do both for this endpoint.
    */
   readonly executesCommands?: boolean;
+  /** True if clients may send their token as the password of Basic authentication. */
+  readonly acceptsBasicAuth?: boolean;
   /**
    * Maximum size of a request body, in bytes. Larger bodies are rejected, if possible before they are read.
    */

@@ -16,6 +16,7 @@ import { putKeyOperation } from './operations/put.js';
 import { redriveJobsOperation } from './operations/redrive.js';
 import { releaseJobOperation } from './operations/release.js';
 import { renewTtlOperation } from './operations/renew.js';
+import { getStateOperation, updateStateOperation } from './operations/terraform-state.js';
 import { runTransactionOperation } from './operations/transaction.js';
 
 const operations = {
@@ -26,6 +27,7 @@ const operations = {
   deleteRange: deleteRangeOperation,
   export: exportKeysOperation,
   get: getKeyOperation,
+  getTerraformState: getStateOperation,
   getVersion: getVersionOperation,
   history: keyHistoryOperation,
   increment: incrementKeyOperation,
@@ -35,6 +37,7 @@ const operations = {
   release: releaseJobOperation,
   renew: renewTtlOperation,
   transaction: runTransactionOperation,
+  updateTerraformState: updateStateOperation,
 };
 
 type Operations = typeof operations;

@@ -2,6 +2,7 @@
  * Authenticates bearer tokens, by hash lookup or signature verification. Results are cached until the token
  * expires or the access policy changes.
  */
+import { Buffer } from 'node:buffer';
 import { Permissions } from '../../../core/access/permissions.js';
 import { KvorumError } from '../../../core/errors.js';
 import { compileRule, type AccessRule, type AccessGrant } from '../../../platform/access/policy-parser.js';
@@ -265,6 +266,14 @@ function inNamespace(rule: AccessRule, namespace: string | null): AccessRule {
 /** Extracts the bearer token, or returns an empty string if there is none. */
 function parseBearerToken(authorization: string): string {
   return /^Bearer {1,4}(\S+)$/i.exec(authorization)?.[1] ?? '';
+}
+
+/** Converts Basic credentials to a bearer token, which is their password. Returns other headers unchanged. */
+export function basicToBearer(authorization: string | null): string | null {
+  const encoded = /^Basic {1,4}(\S+)$/i.exec(authorization ?? '')?.[1];
+  const credentials = Buffer.from(encoded ?? '', 'base64').toString('latin1');
+  const colon = credentials.indexOf(':');
+  return colon < 0 ? authorization : `Bearer ${credentials.slice(colon + 1)}`;
 }
 
 /** Returns the audit log name of an unauthenticated client. */

@@ -71,6 +71,8 @@ function withAuthentication<Paths extends Record<string, object>>(paths: Paths):
   return Object.fromEntries(all) as Paths;
 }
 
+const listedRoutes = dataRoutes.filter(({ isUnlisted }) => isUnlisted !== true);
+
 export const openApiDocument = {
   openapi: '3.1.0',
   info: {
@@ -82,7 +84,7 @@ export const openApiDocument = {
     license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
   },
   paths: withAuthentication({
-    ...Object.fromEntries(dataRoutes.map(({ path, pathItem }) => [path, pathItem])),
+    ...Object.fromEntries(listedRoutes.map(({ path, pathItem }) => [path, pathItem])),
     '/v1/import': importOperations,
     '/v1/explain': explanation(keyQueryParameter, ''),
     '/v1/explain/{key}': explanation(keyPathParameter, 'ByPath'),

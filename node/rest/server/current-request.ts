@@ -15,6 +15,7 @@ import {
   type AuthenticatedClient,
   type AuthContext,
 } from '../auth/authorizer.js';
+import { basicToBearer } from '../auth/authenticator.js';
 import { isWriteRequest } from '../auth/required-permissions.js';
 import type { ApiRequest } from '../request-types.js';
 import type { PathAndQuery } from '../key-path.js';
@@ -109,7 +110,9 @@ export class CurrentRequest implements AuthContext, HttpCaller {
     this.route = route;
     this.requestId = sanitizeRequestId(head.requestId);
     this.origin = head.origin;
-    this.authorization = head.authorization;
+    const { authorization } = head;
+    this.authorization =
+      route.endpoint.acceptsBasicAuth === true ? basicToBearer(authorization) : authorization;
     this.traceparent = head.traceparent;
   }
 

@@ -165,8 +165,9 @@ const item = versioned.chain(([one, version]) =>
 );
 /** Request generators by type. The omitted types do not themselves read or change keys. */
 // `redrive` needs dead-letter keys, which this key set lacks. The authorization matrix covers it.
+// Terraform states have fixed key names, and are covered by terraform.test.ts.
 const requested: Record<
-  Exclude<ApiRequest['type'], 'import' | 'explain' | 'view' | 'redrive'>,
+  Exclude<ApiRequest['type'], 'import' | 'explain' | 'view' | 'redrive' | `${string}TerraformState`>,
   fc.Arbitrary<TestRequest>
 > = {
   get: fc

@@ -1,0 +1,136 @@
+/** The Terraform state backend: locking, retries, limits and access control. */
+import { randomBytes } from 'node:crypto';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
+import type { AccessVerb } from '../../../core/access/permissions.js';
+import { generateToken, hashToken } from '../../../platform/access/static-token.js';
+import { admin, SecuredApi } from '../authorization/secured-api.js';
+
+const secured = new SecuredApi();
+beforeAll(() => secured.api.start());
+afterAll(() => secured.api.stop());
+beforeEach(() => {
+  secured.reset();
+  secured.adopt([]);
+});
+
+const basic = (token: string) => ({ Authorization: `Basic ${btoa(`tofu:${token}`)}` });
+const lock = (id: string) => JSON.stringify({ ID: id, Who: 'Zoë' });
+
+async function send(method: string, name: string, body: string | null = null, token = admin) {
+  const response = await secured.api.fetch(`/v1/terraform/${name}`, { method, body, headers: basic(token) });
+  return { status: response.status, text: await response.text() };
+}
+
+const ok = { status: 200, text: '' };
+
+describe('Terraform state', () => {
+  it('is written only by the holder of the lock, and every request can be retried', async () => {
+    expect(await send('GET', 'a')).toMatchObject({ status: 404 });
+    for (const _attempt of [1, 2]) expect(await send('LOCK', 'a', lock('1'))).toEqual(ok);
+    for (const _attempt of [1, 2]) expect(await send('POST', 'a?ID=1', '{"serial":1}')).toEqual(ok);
+    const locked = { status: 423, text: lock('1') };
+    for (const method of ['LOCK', 'UNLOCK']) expect(await send(method, 'a', lock('2'))).toEqual(locked);
+    for (const method of ['POST', 'DELETE'])
+      for (const name of ['a', 'a?ID=2']) expect(await send(method, name, '{}')).toEqual(locked);
+    for (const _attempt of [1, 2]) expect(await send('UNLOCK', 'a', lock('1'))).toEqual(ok);
+    for (const method of ['POST', 'DELETE'])
+      expect(await send(method, 'a?ID=1', '{}')).toMatchObject({ status: 412 });
+    expect(await send('GET', 'a')).toEqual({ status: 200, text: '{"serial":1}' });
+    for (const _attempt of [1, 2]) expect(await send('DELETE', 'a')).toEqual(ok);
+    expect(await send('GET', 'a')).toMatchObject({ status: 404 });
+  });
+
+  it('is unlocked by a request without a body', async () => {
+    await send('LOCK', 'a', lock('1'));
+    expect(await send('UNLOCK', 'a')).toEqual(ok);
+    expect(await send('LOCK', 'a', lock('2'))).toEqual(ok);
+  });
+
+  it('is not written if the lock changes between its check and the write', async () => {
+    await send('LOCK', 'a', lock('1'));
+    const { store } = secured;
+    const held: (() => void)[] = [];
+    store.held = held;
+    const write = send('POST', 'a?ID=1', '{}');
+    while (held.length === 0) await new Promise(setImmediate);
+    store.held = null;
+    await send('UNLOCK', 'a');
+    await send('LOCK', 'a', lock('2'));
+    for (const respond of held) respond();
+    expect(await write).toEqual({ status: 423, text: lock('2') });
+    expect(await send('GET', 'a')).toMatchObject({ status: 404 });
+  });
+
+  it('may exceed the value size limit until it is compressed, and is kept if the next is too large', async () => {
+    const state = JSON.stringify({ padding: 'x'.repeat(3_000_000) });
+    expect(await send('POST', 'a', state)).toEqual(ok);
+    const { status, text } = await send('POST', 'a', randomBytes(1_100_000).toString('base64'));
+    expect([status, text]).toEqual([413, expect.stringContaining('1048576 (--max-value-bytes)')]);
+    expect((await send('GET', 'a')).text === state).toBe(true);
+  });
+
+  it('is not reported as missing if it is unavailable or was overwritten', async () => {
+    await secured.api.put('terraform/{a}/state', 'text', { Authorization: `Bearer ${admin}` });
+    expect(await send('GET', 'a')).toMatchObject({ status: 409 });
+    secured.store.rejection = 'noQuorum';
+    expect(await send('GET', 'b')).toMatchObject({ status: 503 });
+    expect(await send('UNLOCK', 'b', lock('1'))).toMatchObject({ status: 503 });
+  });
+
+  it.each([
+    ['POST', 'a', ''],
+    ['POST', 'a?id=1', '{}'],
+    ['POST', 'a}/b', '{}'],
+    ['POST', '', '{}'],
+    ['POST', 'a'.repeat(1_020), '{}'],
+    ['LOCK', 'a', ''],
+    ['LOCK', 'a', 'null'],
+    ['UNLOCK', 'a', '{"ID":""}'],
+  ])('rejects invalid request %#', async (method, name, body) => {
+    expect(await send(method, name, body)).toMatchObject({ status: 400 });
+    expect(secured.store.writes).toEqual([]);
+  });
+});
+
+describe('access to Terraform state', () => {
+  const verbs: AccessVerb[] = ['read', 'write', 'delete'];
+
+  function tokenWith(granted: AccessVerb[]): string {
+    const token = generateToken();
+    const rules = [{ keys: ['terraform/{shop/*'], verbs: granted }];
+    secured.adopt([{ name: 'shop', subjects: [{ tokenSha256: hashToken(token) }], rules, limits: null }]);
+    return token;
+  }
+
+  it.each([
+    ['GET', null, ['read']],
+    ['LOCK', lock('1'), ['read', 'write']],
+    ['UNLOCK', lock('1'), ['read', 'delete']],
+    ['POST', '{}', ['read', 'write']],
+    ['DELETE', null, ['read', 'delete']],
+  ] as [string, string | null, AccessVerb[]][])('%s requires permissions', async (method, body, required) => {
+    await send('POST', 'shop/a', '{}');
+    expect(await send(method, 'shop/a', body, generateToken())).toMatchObject({ status: 401 });
+    expect(await send(method, 'other', body, tokenWith(verbs))).toMatchObject({ status: 403 });
+    for (const missing of required) {
+      const token = tokenWith(verbs.filter((verb) => verb !== missing));
+      expect(await send(method, 'shop/a', body, token)).toMatchObject({ status: 403 });
+    }
+    expect(await send(method, 'shop/a', body, tokenWith(required))).toMatchObject({ status: 200 });
+  });
+
+  it('is the only use of Basic authentication', async () => {
+    await send('GET', 'a');
+    for (const path of ['/v1/kv/a', '/v1/whoami'])
+      expect((await secured.api.fetch(path, { headers: basic(admin) })).status).toBe(401);
+  });
+
+  it('is audited and rate limited', async () => {
+    const token = secured.limitedToken({ requestsPerSecond: 1 });
+    await send('POST', 'a', '{}', token);
+    expect(secured.audit).toMatchObject([{ audit: 'allowed', verb: 'write', key: 'terraform/{a}/state' }]);
+    const statuses: number[] = [];
+    while (statuses.length < 20) statuses.push((await send('GET', 'a', null, token)).status);
+    expect(statuses).toContain(429);
+  });
+});
