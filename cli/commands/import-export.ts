@@ -1,5 +1,5 @@
 /** The commands `export`, `import` and `verify`. The client library implements the file format. */
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import {
   exportKeys,
   importKeys,
@@ -8,7 +8,16 @@ import {
   type Difference,
   type ImportResult,
 } from '../../client/src/index.js';
-import type { CommandOutcome } from '../exit-codes.js';
+import { defaultLimits, valueBytesUpperBound } from '../../core/limits.js';
+import {
+  convertDump,
+  dumpFormats,
+  InvalidDumpError,
+  rejectDumps,
+  type DumpOptions,
+  type DumpReporter,
+} from '../dump-formats.js';
+import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { readInput, InputTempFile } from '../input-file.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import {
@@ -18,17 +27,26 @@ import {
 } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
 import { isBackupTarget, verifyBackups, type VerifyBackupOptions } from './backup.js';
-import { parseTimestamp, sharedHelpTexts, type CommandActionFactory } from './command-definition.js';
+import {
+  createIntegerParser,
+  parseTimestamp,
+  sharedHelpTexts,
+  type CommandActionFactory,
+} from './command-definition.js';
 
 interface ExportCommandOptions extends ConnectionOptions {
   omitExpiring?: true;
 }
 
-interface ImportCommandOptions extends ConnectionOptions {
+interface ImportCommandOptions extends ConnectionOptions, Omit<DumpOptions, 'format'> {
+  format?: DumpOptions['format'];
   partial?: true;
+  dryRun?: true;
+  skipInvalid?: true;
 }
 
-interface VerifyCommandOptions extends ImportCommandOptions, VerifyBackupOptions {
+interface VerifyCommandOptions extends ConnectionOptions, VerifyBackupOptions {
+  partial?: true;
   live?: true;
 }
 
@@ -48,16 +66,36 @@ async function runExport(prefix: string, options: ExportCommandOptions): Promise
  * imports that file. If the input is invalid, no keys are stored.
  */
 async function runImport(name: string, options: ImportCommandOptions): Promise<CommandOutcome> {
-  const { partial } = options;
+  const { format, dryRun } = options;
+  if (format === undefined && (options.skipInvalid ?? options.skipLeased))
+    throw new UsageError('--skip-invalid and --skip-leased require --format');
+  // The conversion of a dump detects truncation itself.
+  const partial = format !== undefined || options.partial;
+  const counts = { leased: 0, flagged: 0, invalid: 0 };
+  const report: DumpReporter = (kind, message) => {
+    counts[kind] += 1;
+    printNotice(message);
+  };
+  const input = readInput(name);
+  const rows = format === undefined ? rejectDumps(input) : convertDump(input, { ...options, format }, report);
   const spool = await InputTempFile.create();
   try {
-    await verifyExport(spool.record(readInput(name)), { partial });
+    await verifyExport(spool.record(rows), { partial });
+    if (counts.invalid > 0 && !options.skipInvalid)
+      throw new InvalidDumpError(
+        `${counts.invalid} keys cannot be imported; add --skip-invalid to omit them.`,
+      );
     const timeoutMs = await bulkRequestTimeoutMs(options);
-    const result = await importKeys(createClient(options), spool.replay(), { partial, timeoutMs });
-    await reportImport(result, options);
+    const preview = dryRun && ({ dryRun, onConflict: 'overwrite' } as const);
+    const result = await importKeys(createClient(options), spool.replay(), {
+      partial,
+      timeoutMs,
+      ...preview,
+    });
+    await reportImport(result, format && counts, options);
     return 'done';
   } catch (error) {
-    if (!isInvalidExport(error)) throw error;
+    if (!isInvalidExport(error) && !(error instanceof InvalidDumpError)) throw error;
     printNotice(`${name}: ${error.message} Nothing was stored.`);
     if (error.message.includes('without a trailer')) printNotice(plainFileHint);
     return 'no';
@@ -66,10 +104,22 @@ async function runImport(name: string, options: ImportCommandOptions): Promise<C
   }
 }
 
-async function reportImport(result: ImportResult, options: ConnectionOptions): Promise<void> {
-  const { rows, expired, ownerMissing, conflicts } = result;
-  if (options.output === 'json') return writeJson({ rows, expired, ownerMissing, conflicts });
-  printNotice(`imported ${rows} rows`);
+/** Prints the result of an import. `dump` has the numbers of keys that the conversion of a dump reported. */
+async function reportImport(
+  result: ImportResult,
+  dump: Record<Parameters<DumpReporter>[0], number> | undefined,
+  options: ImportCommandOptions,
+): Promise<void> {
+  const { rows, expired, ownerMissing, conflicts, created, replaced, unchanged } = result;
+  const stored = options.dryRun ? { created, replaced, unchanged } : { rows };
+  if (options.output === 'json') return writeJson({ ...stored, expired, ownerMissing, conflicts, ...dump });
+  const preview = `dry run: would create ${created} keys, replace ${replaced} and leave ${unchanged} unchanged`;
+  printNotice(options.dryRun ? preview : `imported ${rows} rows`);
+  const { leased = 0, flagged = 0, invalid = 0 } = dump ?? {};
+  const leaseEffect = options.skipLeased ? 'are skipped' : 'do not expire; --skip-leased omits them';
+  if (leased > 0) printNotice(`${leased} keys with a lease ${leaseEffect}`);
+  if (flagged > 0) printNotice(`the flags of ${flagged} keys are not stored`);
+  if (invalid > 0) printNotice(`${invalid} keys that cannot be imported are skipped`);
   if (expired > 0) printNotice(`${expired} rows were skipped because they have expired`);
   if (ownerMissing > 0)
     printNotice(`${ownerMissing} dependent rows were skipped because their owner does not exist`);
@@ -128,9 +178,26 @@ export function addImportExportCommands(program: Command, action: CommandActionF
     .action(action('read', runExport));
   program
     .command('import')
-    .description('import keys from an export file; an invalid or truncated file is rejected')
-    .argument('<FILE>', 'export file, or - for stdin')
+    .description(
+      'import keys from an export file or from a dump of etcd or Consul; an invalid or truncated file is rejected',
+    )
+    .argument('<FILE>', 'export file or dump, or - for stdin')
     .option('--partial', partialHelp)
+    .option('--dry-run', 'validate the file and compare it with the cluster, without writing')
+    .optionsGroup('Options for dumps:')
+    .addOption(
+      new Option('--format <FORMAT>', 'read the output of `etcdctl get -w json` or `consul kv export`')
+        .choices(dumpFormats)
+        .conflicts('partial'),
+    )
+    .option('--skip-invalid', 'omit keys that cannot be stored, instead of rejecting the dump')
+    .option('--skip-leased', 'omit keys with an etcd lease, instead of storing them without a TTL')
+    .option(
+      '--max-value-bytes <N>',
+      'value size limit of the cluster',
+      createIntegerParser(valueBytesUpperBound),
+      defaultLimits.maxValueBytes,
+    )
     .action(action('write', runImport));
   program
     .command('verify')
