@@ -23,7 +23,7 @@ export default {
       ignoreUnresolved: ['./compiled/index.js'],
     },
     cli: { entry: ['main.ts', 'watchdog-program.ts', 'local/{main,restore,test-restore}.ts'] },
-    client: { entry: ['src/{index,testing}.ts', 'examples/*.ts'] },
+    client: { entry: ['src/{index,testing,keyv,express-session}.ts', 'examples/*.ts'] },
   },
   // Tests and benchmarks run system programs, which are not npm packages.
   exclude: ['binaries'],

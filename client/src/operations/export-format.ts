@@ -65,7 +65,8 @@ const trailerFields = ['end', 'rows', 'omitted'];
  * configurable limit) in which every byte needs a six-byte JSON escape.
  */
 const maxLineBytes = 6 * 16 * 2 ** 20 + 64 * 1024;
-const maxTtlSeconds = 315_360_000;
+/** Maximum TTL that a cluster accepts: ten years. */
+export const maxTtlSeconds = 315_360_000;
 const newline = 0x0a;
 const base64Text = /^[A-Za-z0-9+/]*={0,2}$/;
 const timestamp = /^(\d{4}-\d\d-\d\d)T([01]\d|2[0-3]):\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;

@@ -13,13 +13,13 @@ const directory = path.join(root, 'dist', `pasted-${process.pid}`);
 export const documentsWithCode = [
   'README.md',
   'client/README.md',
-  'docs/tutorials/session-store.md',
   'docs/how-to/key-expiration.md',
   'docs/how-to/locks-and-leader-election.md',
   'docs/how-to/counters-and-rate-limits.md',
   'docs/how-to/queues.md',
   'docs/how-to/watch.md',
   'docs/how-to/transactions.md',
+  'docs/how-to/keyv.md',
 ];
 
 /**

@@ -9,10 +9,12 @@ const oneLine = (text) => text.replaceAll(/\s*\n\s*/g, ' ');
 
 /** Returns the file name and text of the client reference. */
 export function clientReference(root) {
-  const entries = ['index', 'testing'].map((name) => path.join(root, `client/src/${name}.ts`));
+  const entries = ['index', 'testing', 'express-session', 'keyv'].map((name) =>
+    path.join(root, `client/src/${name}.ts`),
+  );
   const program = ts.createProgram(entries, { module: ts.ModuleKind.NodeNext, noLib: true, types: [] });
   const checker = program.getTypeChecker();
-  const [main, testing] = entries.map((file) =>
+  const [main, testing, ...integrations] = entries.map((file) =>
     checker
       .getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)))
       .map((symbol) => (symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol))
@@ -25,6 +27,7 @@ export function clientReference(root) {
     Errors: main.filter(ts.isClassDeclaration),
     Types: main.filter((node) => ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node)),
     Testing: testing,
+    Integrations: integrations.flat(),
   };
   const exports = Object.entries(groups).flatMap(([heading, nodes]) => [
     `## ${heading}`,

@@ -1,0 +1,91 @@
+/** The Keyv adapter and the express-session store, used through the real libraries. */
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
+import { connect } from '@kvorum/client';
+import { createSessionStore } from '@kvorum/client/express-session';
+import { KeyvKvorum } from '@kvorum/client/keyv';
+import session, { type SessionData } from 'express-session';
+import { Keyv } from 'keyv';
+import { RunningApi } from './running-api.js';
+
+const api = new RunningApi();
+beforeAll(() => api.start());
+afterAll(() => api.stop());
+beforeEach(() => {
+  api.store.rows.clear();
+  api.store.rejection = null;
+});
+
+const collection = () => connect(api.url(''), { timeoutMs: 1_000 }).collection('app/');
+
+/** Returns the remaining TTL of a key, rounded up to minutes; 0 if it has none. */
+async function minutesLeft(key: string): Promise<number> {
+  const { headers } = await api.fetch(`/v1/kv/app/${key}?includeTtl=true`);
+  return Math.ceil(Number(headers.get('Kvorum-Expires-In')) / 60);
+}
+
+describe('the Keyv adapter', () => {
+  const keyv = (namespace: string) =>
+    new Keyv({ store: new KeyvKvorum(collection()), namespace, useKeyPrefix: false, throwOnErrors: true });
+
+  it('converts TTLs of any size', async () => {
+    const cache = keyv('n');
+    await cache.set('negative', 0);
+    const ttls = { minutes: 120_000, tiny: 1e-9, huge: 1e15, negative: -1 };
+    await cache.setMany(Object.entries(ttls).map(([key, ttl]) => ({ key, value: 1, ttl })));
+    expect([await minutesLeft('n/minutes'), await minutesLeft('n/huge')]).toEqual([2, 0]);
+    expect(await cache.hasMany(['minutes', 'huge', 'negative'])).toEqual([true, true, false]);
+  });
+
+  it('separates namespaces that share a prefix, and accepts keys that need escaping', async () => {
+    const [outer, inner] = [keyv('a'), keyv('a/b')];
+    const keys = ['', '../é?&=+ %', 'b/c'];
+    for (const key of keys) await outer.set(key, key);
+    await inner.set('c', 'inner');
+    expect(await outer.getMany(keys)).toEqual(keys);
+    await outer.clear();
+    expect([await outer.get('b/c'), await inner.get('c')]).toEqual([undefined, 'inner']);
+  });
+
+  it('rejects a value that is too large', async () => {
+    await expect(keyv('n').set('key', 'x'.repeat(2 ** 20))).rejects.toMatchObject({
+      code: 'value-too-large',
+    });
+  });
+});
+
+describe('the session store', () => {
+  const withCookie = (maxAge?: number) =>
+    ({ cookie: Object.assign(new session.Cookie(), maxAge === undefined ? {} : { maxAge }) }) as SessionData;
+
+  function call(method: string, ...args: unknown[]): Promise<unknown> {
+    const store = createSessionStore(session, collection(), { ttl: 600 });
+    const methods = store as unknown as Record<string, (...args: unknown[]) => void>;
+    return promisify((done: (error: unknown) => void) => methods[method]?.(...args, done))();
+  }
+
+  it('expires a session with its cookie, or else after the default TTL', async () => {
+    await call('set', 'cookie', withCookie(120_000));
+    await call('set', 'default', withCookie());
+    await call('touch', 'default', { cookie: { expires: false } });
+    await call('set', 'expired', withCookie(-1));
+    expect([await minutesLeft('cookie'), await minutesLeft('default')]).toEqual([2, 10]);
+    await call('touch', 'cookie', withCookie(300_000));
+    expect(await minutesLeft('cookie')).toBe(5);
+    expect(Object.keys((await call('all')) as object)).toEqual(['cookie', 'default']);
+    await call('clear');
+    expect(await call('length')).toBe(0);
+  });
+
+  it('does not revive a destroyed session on touch', async () => {
+    await call('set', 'id', withCookie());
+    await call('destroy', 'id');
+    await call('touch', 'id', withCookie());
+    expect(await call('get', 'id')).toBeUndefined();
+  });
+
+  it('reports an unavailable cluster as an error, not as a missing session', async () => {
+    api.store.rejection = 'noQuorum';
+    await expect(call('get', 'id')).rejects.toMatchObject({ applied: 'nothing' });
+  });
+});
