@@ -4,7 +4,8 @@
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { networkInterfaces } from 'node:os';
+import { homedir, networkInterfaces } from 'node:os';
+import path from 'node:path';
 
 const chromiumPaths = [
   process.env.KVORUM_CHROMIUM ?? '',
@@ -18,6 +19,12 @@ export const chromiumProgram = chromiumPaths.find((place) => place !== '' && exi
 
 const givenHelm = process.env.KVORUM_HELM ?? '';
 export const helmProgram = givenHelm === '' ? 'helm' : givenHelm;
+
+/** The npm project in which `.ci/install-tools` installs Keyv's test suite. */
+export const keyvSuiteDirectory = path.join(
+  process.env.KVORUM_TOOLS ?? path.join(homedir(), '.cache/kvorum-tools'),
+  'keyv',
+);
 
 /** Returns the `unshare` options that create a private mount namespace, or null if that is not permitted. */
 export function unshareOptions(): string[] | null {
@@ -45,8 +52,10 @@ const dependencies = {
   },
   bash: { isHere: () => succeeds('bash', '--version'), from: 'apt-get install bash' },
   chromium: { isHere: () => chromiumProgram !== null, from: 'apt-get install chromium, or KVORUM_CHROMIUM' },
+  consul: { isHere: () => succeeds('consul', 'version'), from: 'micromamba install consul' },
   curl: { isHere: () => succeeds('curl', '--version'), from: 'apt-get install curl' },
   etcd: { isHere: () => succeeds('etcd', '--version'), from: 'apt-get install etcd-server' },
+  etcdctl: { isHere: () => succeeds('etcdctl', 'version'), from: 'apt-get install etcd-client' },
   go: { isHere: () => succeeds('go', 'version'), from: 'apt-get install golang, 1.21 or newer' },
   helm: { isHere: () => succeeds(helmProgram, 'version'), from: 'https://helm.sh, or KVORUM_HELM' },
   ipv6: {
@@ -55,8 +64,13 @@ const dependencies = {
     from: 'enable IPv6 on the loopback interface',
   },
   java: { isHere: () => succeeds('javac', '-version'), from: 'apt-get install default-jdk, 17 or newer' },
+  'keyv test suite': {
+    isHere: () => existsSync(path.join(keyvSuiteDirectory, 'node_modules/@keyv/test-suite')),
+    from: '.ci/install-tools',
+  },
   linux: { isHere: () => process.platform === 'linux', from: 'a machine with Linux' },
   nginx: { isHere: () => succeeds('nginx', '-v'), from: 'apt-get install nginx-light' },
+  opentofu: { isHere: () => succeeds('tofu', 'version'), from: 'micromamba install opentofu' },
   prometheus: {
     isHere: () => succeeds('prometheus', '--version') && succeeds('promtool', '--version'),
     from: 'apt-get install prometheus',
