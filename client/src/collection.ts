@@ -43,7 +43,7 @@ export interface GetOptions extends CallOptions {
 export interface WriteOptions {
   /** Writes only if the key does not exist. */
   ifAbsent?: boolean | undefined;
-  /** Writes only if the key has this version. */
+  /** Writes only if the key has this version, or with `*`, if the key exists. */
   ifMatch?: string;
   /**
    * The key's TTL in seconds; fractions are allowed.

@@ -18,15 +18,20 @@ export interface SessionStoreOptions {
 }
 
 interface Session {
-  /** `expires` is false or null for a cookie that lasts until the browser closes. */
-  cookie?: { expires?: Date | string | false | null };
+  /** Both fields are false or null for a cookie that lasts until the browser closes. */
+  cookie?: { originalMaxAge?: number | false | null; expires?: Date | string | false | null };
+}
+
+interface BaseStore {
+  /** Converts the result of `get` to the object that is later passed to `set`. */
+  createSession(request: unknown, data: Session): Session;
 }
 
 type Callback = (error: unknown, result?: unknown) => void;
 
 /**
- * Creates a session store for `express-session`. Each session is one JSON value, which expires with its cookie.
- * `touch` extends the TTL without rewriting the value, so it never revives a destroyed session.
+ * Creates a session store for `express-session`. Each session is one JSON value with the TTL of its cookie.
+ * A request that is in flight during a logout never revives the destroyed session.
  *
  * @param session - The `express-session` module, whose `Store` class the result extends.
  * @param collection - The collection for the sessions. It must contain no other keys. Its codec is not used.
@@ -44,27 +49,26 @@ export function createSessionStore<Store extends object>(
 ): Store {
   if (!(ttl > 0)) throw invalidRequestError('ttl must be a number of seconds above 0');
   const sessions = collection.collection('', json<Session>());
-  const remainingSeconds = ({ cookie }: Session) => {
-    const expires = cookie?.expires ?? false;
-    const seconds = expires === false ? ttl : (new Date(expires).getTime() - Date.now()) / 1_000;
-    return Math.min(seconds, maxTtlSeconds);
+  // The IDs of the session objects that were read or written. Saving one again must not recreate its key.
+  const storedIds = new WeakMap<Session, string | undefined>();
+  const get = async (id: string) => {
+    const data = (await sessions.get(id))?.value;
+    if (data !== undefined) storedIds.set(data, id);
+    return data;
   };
-  const get = async (id: string) => (await sessions.get(id))?.value;
   const destroy = async (id: string) => {
     await sessions.delete(id);
   };
   const set = async (id: string, data: Session) => {
-    const seconds = remainingSeconds(data);
-    await (seconds <= 0 ? destroy(id) : sessions.put(id, data, { ttl: seconds }));
+    const seconds = ttlOf(data, ttl);
+    if (seconds <= 0) return destroy(id);
+    const condition = storedIds.get(data) === id ? { ifMatch: '*' } : {};
+    await sessions.put(id, data, { ttl: seconds, ...condition }).catch(ignoreEndedSession);
+    storedIds.set(data, id);
   };
   const touch = async (id: string, data: Session) => {
-    const seconds = remainingSeconds(data);
-    try {
-      await (seconds <= 0 ? destroy(id) : renew(sessions, id, seconds));
-    } catch (error) {
-      // A conflict means that the session has expired or was destroyed.
-      if (!(error instanceof ConflictError)) throw error;
-    }
+    const seconds = ttlOf(data, ttl);
+    await (seconds <= 0 ? destroy(id) : renew(sessions, id, seconds).catch(ignoreEndedSession));
   };
   const all = async () => {
     const entries: [string, Session][] = [];
@@ -74,7 +78,14 @@ export function createSessionStore<Store extends object>(
   const clear = async () => {
     await deleteKeys(sessions);
   };
-  return Object.assign(new (session.Store as new () => Store)(), {
+  const store = new (session.Store as new () => Store & BaseStore)();
+  const createSession = store.createSession.bind(store);
+  return Object.assign(store, {
+    createSession: (request: unknown, data: Session) => {
+      const created = createSession(request, data);
+      storedIds.set(created, storedIds.get(data));
+      return created;
+    },
     get: (id: string, done: Callback) => settle(get(id), done),
     set: (id: string, data: Session, done?: Callback) => settle(set(id, data), done),
     touch: (id: string, data: Session, done?: Callback) => settle(touch(id, data), done),
@@ -83,6 +94,20 @@ export function createSessionStore<Store extends object>(
     length: (done: Callback) => settle(count(sessions), done),
     clear: (done?: Callback) => settle(clear(), done),
   });
+}
+
+/** Returns the TTL of a session that is used now, in seconds. */
+function ttlOf({ cookie }: Session, defaultTtl: number): number {
+  const { originalMaxAge, expires = null } = cookie ?? {};
+  // `touch` does not rewrite `expires`, so it can be in the past for a session that is still in use.
+  if (typeof originalMaxAge === 'number') return Math.min(originalMaxAge / 1_000, maxTtlSeconds);
+  const hasExpiry = expires !== null && expires !== false;
+  return Math.min(hasExpiry ? (new Date(expires).getTime() - Date.now()) / 1_000 : defaultTtl, maxTtlSeconds);
+}
+
+/** Rethrows an error unless it is a conflict, which means that the session has expired or was destroyed. */
+function ignoreEndedSession(error: unknown): void {
+  if (!(error instanceof ConflictError)) throw error;
 }
 
 /** Passes the outcome of a promise to a Node.js-style callback. */

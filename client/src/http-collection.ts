@@ -138,12 +138,13 @@ export class HttpCollection<Value> implements Collection<Value> {
     const { ifAbsent, ifMatch, ttl, owner, ...callOptions } = options;
     validateWriteOptions(options);
     const headers: Record<string, string> = {};
-    if (ifMatch !== undefined) headers['If-Match'] = `"${ifMatch}"`;
+    const hasVersionCondition = ifMatch !== undefined && ifMatch !== '*';
+    if (ifMatch !== undefined) headers['If-Match'] = hasVersionCondition ? `"${ifMatch}"` : '*';
     if (ifAbsent === true) headers['If-None-Match'] = '*';
     const ttlQuery = ttl === undefined ? '' : `&ttl=${ttl}`;
     const ownerQuery = owner === undefined ? '' : `&owner=${encodeURIComponent(this.prefix + owner)}`;
     const target = this.keyTarget(key) + ttlQuery + ownerQuery;
-    return { ...callOptions, method, target, headers, hasVersionCondition: ifMatch !== undefined };
+    return { ...callOptions, method, target, headers, hasVersionCondition };
   }
 
   /**

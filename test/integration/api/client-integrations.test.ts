@@ -1,9 +1,13 @@
 /** The Keyv adapter and the express-session store, used through the real libraries. */
+import { once } from 'node:events';
+import type { Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { connect } from '@kvorum/client';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
+import { connect, json } from '@kvorum/client';
 import { createSessionStore } from '@kvorum/client/express-session';
 import { KeyvKvorum } from '@kvorum/client/keyv';
+import express from 'express';
 import session, { type SessionData } from 'express-session';
 import { Keyv } from 'keyv';
 import { RunningApi } from './running-api.js';
@@ -87,5 +91,68 @@ describe('the session store', () => {
   it('reports an unavailable cluster as an error, not as a missing session', async () => {
     api.store.rejection = 'noQuorum';
     await expect(call('get', 'id')).rejects.toMatchObject({ applied: 'nothing' });
+  });
+});
+
+describe('an Express application with the session store', () => {
+  const sessions = () => collection().collection('', json<object>());
+  let server: Server;
+  afterEach(() => {
+    server.close().closeAllConnections();
+  });
+
+  const save = (request: express.Request) => promisify(request.session.save.bind(request.session))();
+
+  /** Serves paths that modify the session; `/` then calls `handle`. Returns a client for one user. */
+  async function serve(handle: (request: express.Request) => Promise<unknown>) {
+    const store = createSessionStore(session, collection());
+    const options = { resave: false, saveUninitialized: false, cookie: { maxAge: 120_000 } };
+    const app = express().use(session({ store, secret: 'secret', ...options }));
+    app.use(async (request, response) => {
+      Object.assign(request.session, { path: request.path });
+      if (request.path === '/') await handle(request);
+      response.send(request.sessionID);
+    });
+    server = app.listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    let cookie = '';
+    return async (path: string) => {
+      const { port } = server.address() as AddressInfo;
+      const response = await fetch(`http://127.0.0.1:${port}${path}`, { headers: { cookie } });
+      expect(response.status).toBe(200);
+      cookie = response.headers.get('Set-Cookie')?.split(';')[0] ?? cookie;
+      return response.text();
+    };
+  }
+
+  it.each(['loaded', 'reloaded', 'new'])('does not revive a %s session after a logout', async (kind) => {
+    const visit = await serve(async (request) => {
+      if (kind === 'reloaded') await promisify(request.session.reload.bind(request.session))();
+      if (kind === 'new') await save(request);
+      expect(await sessions().delete(request.sessionID)).toBeDefined();
+      Object.assign(request.session, { cart: 1 });
+    });
+    if (kind !== 'new') await visit('/login');
+    expect(await sessions().get(await visit('/'))).toBeUndefined();
+  });
+
+  it('stores a regenerated session', async () => {
+    const visit = await serve(async (request) => {
+      await promisify(request.session.regenerate.bind(request.session))();
+      Object.assign(request.session, { user: 'ada' });
+    });
+    const [before, after] = [await visit('/login'), await visit('/')];
+    expect(await sessions().get(before)).toBeUndefined();
+    expect(await sessions().get(after)).toMatchObject({ value: { user: 'ada' } });
+  });
+
+  it('saves a session that was kept alive beyond its stored expiry time', async () => {
+    const visit = await serve(save);
+    const id = await visit('/login');
+    const cookie = { originalMaxAge: 120_000, expires: new Date(0) };
+    await sessions().put(id, { cookie }, { ttl: 30 });
+    await visit('/');
+    expect(await sessions().get(id)).toMatchObject({ value: { path: '/' } });
+    expect(await minutesLeft(id)).toBe(2);
   });
 });
