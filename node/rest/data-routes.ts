@@ -48,6 +48,11 @@ const multiplex = ({ service, limits, clock }: EndpointDependencies) =>
     new BoundDataRoute({ pathItem: keyInQuery }, new NonBlockingKvEndpoint(service, limits)),
     clock,
   );
+const terraform = {
+  pathItem: { get: {}, post: {}, delete: {}, lock: {}, unlock: {} },
+  isUnlisted: true,
+  endpoint: terraformEndpoint,
+};
 
 export const dataRoutes: readonly DataRoute[] = [
   { path: '/v1/batch', pathItem: batchOperations, endpoint: (services) => new BatchEndpoint(services) },
@@ -61,12 +66,9 @@ export const dataRoutes: readonly DataRoute[] = [
   { path: '/v1/history', pathItem: historyOperations, endpoint: historyEndpoint },
   { path: '/v1/kv', pathItem: keyInQuery, endpoint: keys },
   { path: '/v1/kv/{key}', pathItem: buildKeyPathItem(keyPathParameter, 'ByPath'), endpoint: keys },
-  {
-    path: '/v1/terraform/{name}',
-    pathItem: { get: {}, post: {}, delete: {}, lock: {}, unlock: {} },
-    isUnlisted: true,
-    endpoint: terraformEndpoint,
-  },
+  { path: '/v1/terraform/{name}', ...terraform },
+  // Terraform reads a 404 as an empty state, so a missing name must get a 400.
+  { path: '/v1/terraform', ...terraform },
 ];
 
 export class BoundDataRoute implements Route {

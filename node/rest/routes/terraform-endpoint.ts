@@ -45,9 +45,14 @@ export function terraformEndpoint({ service, limits }: EndpointDependencies): En
 
 function parseCommand(head: RequestHead, { path, query }: PathAndQuery, maxKeyBytes: number): StateCommand {
   const action = actions[head.method];
-  const lockId = parseQuery(query, action === 'put' || action === 'delete' ? ['ID'] : []).get('ID') ?? null;
+  // `strict` has no effect here. Without this route, an unknown parameter turns the 404 into a 400.
+  const parameters = action === 'put' || action === 'delete' ? ['strict', 'ID'] : ['strict'];
+  const lockId = parseQuery(query, parameters).get('ID') ?? null;
   const name = parseKey(path, maxKeyBytes, '/v1/terraform/').toString();
   if (/[{}]/.test(name)) throw notAppliedError('malformed-key', 'the name of a state cannot contain { or }');
+  // A stray slash or an unset variable would otherwise select another state, which is empty.
+  if (name.split('/').includes(''))
+    throw notAppliedError('malformed-key', 'the name of a state cannot start or end with /, or contain //');
   if (head.contentEncoding !== null)
     throw notAppliedError('unsupported-media-type', 'Content-Encoding is not supported');
   const stateKey = validateKey(Buffer.from(`terraform/{${name}}/state`), maxKeyBytes);
@@ -81,7 +86,7 @@ function formatState(_command: GetStateCommand, result: CommandResultOf<GetState
   if (result.type === 'found') return storedJsonResponse(200, result.state);
   if (result.type === 'notApplied') return formatRangeFailure(result);
   if (result.type === 'missing') return problemResponse('key-not-found', 'The state does not exist.');
-  return problemResponse('invalid-state', `The value is not gzip data of at most ${maxStateBytes} bytes.`);
+  return problemResponse('invalid-state', `The value is not gzip data of 1 to ${maxStateBytes} bytes.`);
 }
 
 function formatUpdate(_command: UpdateStateCommand, result: UpdateStateResult): HttpResponse {

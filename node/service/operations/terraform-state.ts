@@ -24,7 +24,10 @@ export interface GetStateCommand {
   stateKey: Uint8Array;
 }
 
-/** `invalid` means that the key was overwritten with a value that is not a compressed state. */
+/**
+ * `invalid` means that the key was overwritten with a value that is not a compressed state. This includes
+ * empty contents, which Terraform would read as a missing state.
+ */
 export type GetStateResult = { type: 'found'; state: Uint8Array } | { type: 'missing' } | { type: 'invalid' };
 
 export interface UpdateStateCommand {
@@ -69,7 +72,7 @@ export const getStateOperation: Operation<GetStateCommand, GetStateResult | NotA
       if (result.type !== 'found') return done({ type: 'missing' });
       // The value is copied, because it is valid only during this call.
       runZlib(gunzip, Buffer.from(result.row.value), done, (state) =>
-        done(state === null ? { type: 'invalid' } : { type: 'found', state }),
+        done(state === null || state.length === 0 ? { type: 'invalid' } : { type: 'found', state }),
       );
     });
   },

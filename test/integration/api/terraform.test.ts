@@ -1,5 +1,6 @@
 /** The Terraform state backend: locking, retries, limits and access control. */
 import { randomBytes } from 'node:crypto';
+import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import type { AccessVerb } from '../../../core/access/permissions.js';
 import { generateToken, hashToken } from '../../../platform/access/static-token.js';
@@ -70,11 +71,33 @@ describe('Terraform state', () => {
   });
 
   it('is not reported as missing if it is unavailable or was overwritten', async () => {
-    await secured.api.put('terraform/{a}/state', 'text', { Authorization: `Bearer ${admin}` });
-    expect(await send('GET', 'a')).toMatchObject({ status: 409 });
+    for (const value of ['text', '', gzipSync('')]) {
+      await secured.api.put('terraform/{a}/state', value, { Authorization: `Bearer ${admin}` });
+      expect(await send('GET', 'a')).toMatchObject({ status: 409 });
+    }
     secured.store.rejection = 'noQuorum';
     expect(await send('GET', 'b')).toMatchObject({ status: 503 });
     expect(await send('UNLOCK', 'b', lock('1'))).toMatchObject({ status: 503 });
+  });
+
+  it.each([
+    '/v1/terraform',
+    '/v1/terraform/',
+    '/v1/terraform/shop/',
+    '/v1/terraform//production',
+    '/v1/terraform/shop//production',
+    '/v1/terrafrom/shop?strict=true',
+    '//v1/terraform/shop?strict=true',
+  ])('is not reported as missing for the wrong address %s', async (path) => {
+    expect((await secured.api.fetch(path, { headers: basic(admin) })).status).toBe(400);
+  });
+
+  it('accepts the strict parameter in every request', async () => {
+    expect(await send('GET', 'a?strict=true')).toMatchObject({ status: 404 });
+    expect(await send('LOCK', 'a?strict=true', lock('1'))).toEqual(ok);
+    for (const method of ['POST', 'DELETE'])
+      expect(await send(method, 'a?ID=1&strict=true', '{}')).toEqual(ok);
+    expect(await send('UNLOCK', 'a?strict=true', lock('1'))).toEqual(ok);
   });
 
   it.each([
