@@ -4,7 +4,10 @@
  */
 import { KvorumError } from '../../../core/errors.js';
 import { copyIntoArena } from '../../../core/protocol/wire/byte-arena.js';
+import { notAppliedError } from '../../service/json-fields.js';
 import { bodyTooLargeError, type Endpoint } from '../endpoint.js';
+import { ClientMemory } from './client-memory.js';
+import type { HttpLimits } from './limits.js';
 import type { RequestHead } from './request-head.js';
 
 /**
@@ -178,14 +181,27 @@ function malformed(reason: string): KvorumError {
 }
 
 /** Memory budget for the request bodies of all connections. */
-export interface BodyMemoryBudget {
-  /**
-   * Reserves memory. Throws `overloaded` if the budget is exhausted.
-   *
-   * @param isSmall - Whether the body is small so far. Large bodies cannot use up the budget of small ones.
-   */
-  reserve(bytes: number, isSmall: boolean): void;
-  release(bytes: number): void;
+export class BodyMemoryBudget {
+  private readonly memory: ClientMemory;
+
+  constructor(private readonly limits: Pick<HttpLimits, 'bufferedBytesMax' | 'smallBodyReserveBytes'>) {
+    this.memory = new ClientMemory(limits.bufferedBytesMax, limits.bufferedBytesMax / 4);
+  }
+
+  /** Reserves `bytes` more for a body that already has `reserved`. Throws `overloaded` if they do not fit. */
+  reserve(client: string, bytes: number, reserved: number): void {
+    const { memory } = this;
+    const smallReserve = reserved + bytes <= initialCapacity ? this.limits.smallBodyReserveBytes : 0;
+    // A Terraform state can be as large as the whole budget, and must not need an idle worker.
+    const isAlmostAlone = memory.isLight(memory.total - reserved);
+    if (!isAlmostAlone && memory.total + bytes > memory.limitFor(client) + smallReserve)
+      throw notAppliedError('overloaded', 'too many request bodies are being uploaded');
+    memory.add(client, bytes);
+  }
+
+  release(client: string, bytes: number): void {
+    this.memory.add(client, -bytes);
+  }
 }
 
 /**
@@ -195,6 +211,7 @@ export interface BodyMemoryBudget {
 export class BodyReader {
   private body: RequestBodyDecoder | null = null;
   private reserved = 0;
+  private client = '';
 
   constructor(private readonly bodyMemory: BodyMemoryBudget) {}
 
@@ -207,7 +224,9 @@ export class BodyReader {
     return copyIntoArena(unread.subarray(0, contentLength));
   }
 
-  begin(head: RequestHead, endpoint: Endpoint): void {
+  /** Starts receiving a body, whose memory is charged to `client`. */
+  begin(head: RequestHead, endpoint: Endpoint, client: string): void {
+    this.client = client;
     const budget = { take: (bytes: number) => this.reserve(bytes) };
     this.body = head.isChunked
       ? new ChunkedBody(endpoint.bodyBytesMax, budget, () => bodyTooLargeError(endpoint))
@@ -233,12 +252,12 @@ export class BodyReader {
   release(): void {
     this.body = null;
     if (this.reserved === 0) return;
-    this.bodyMemory.release(this.reserved);
+    this.bodyMemory.release(this.client, this.reserved);
     this.reserved = 0;
   }
 
   private reserve(bytes: number): void {
-    this.bodyMemory.reserve(bytes, this.reserved + bytes <= initialCapacity);
+    this.bodyMemory.reserve(this.client, bytes, this.reserved);
     this.reserved += bytes;
   }
 }

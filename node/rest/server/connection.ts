@@ -290,7 +290,7 @@ export class Connection {
         throw new KvorumError('expectation-failed', 'Only Expect: 100-continue is supported.');
       if (this.unread.length === 0) this.socket.write(continueLine);
     }
-    this.body.begin(head, endpoint);
+    this.body.begin(head, endpoint, this.request.clientName);
     this.state = 'body';
     this.deadline = this.context.now() + this.context.httpLimits.bodyMs;
   }
@@ -354,7 +354,7 @@ export class Connection {
     const close = !this.keepAlive || this.context.isLeaving();
     const withBody = this.request.method !== 'HEAD';
     const isFlushed = this.context.writer.write(this.output, response, withBody, close);
-    if (!isFlushed) this.context.backlog.hold(this.socket);
+    if (!isFlushed) this.context.backlog.hold(this.socket, this.request.clientName);
     this.afterResponse(close, isFlushed);
   }
 

@@ -10,12 +10,20 @@ export interface HttpLimits {
    * toward `connectionsMax`.
    */
   streamsMax: number;
-  /** Maximum total size of the request bodies that are being received or processed, across all connections. */
+  /**
+   * Maximum total size of the request bodies that are being received or processed, across all connections. Clients
+   * that use little of it may exceed it by a quarter.
+   */
   bufferedBytesMax: number;
   /** Memory above `bufferedBytesMax` that only small request bodies may use. */
   smallBodyReserveBytes: number;
-  /** Total size of the responses that clients have not read yet, from which large responses are rejected. */
+  /**
+   * Total size of the responses that clients have not read yet, from which large responses are rejected. Clients
+   * that use little of it may exceed it by half.
+   */
   waitingBytesMax: number;
+  /** Total size of the events that watch streams buffer in the process, above which blocked streams are reset. */
+  blockedStreamBytesMax: number;
   /**
    * Total size of the kernel send queues of streaming responses above which the streams with the most unsent
    * data are paused.
@@ -50,6 +58,7 @@ export const defaultHttpLimits: HttpLimits = {
   bufferedBytesMax: 32 * 1024 * 1024,
   smallBodyReserveBytes: 4 * 1024 * 1024,
   waitingBytesMax: 24 * 1024 * 1024,
+  blockedStreamBytesMax: 32 * 1024 * 1024,
   sendQueueBytesMax: 32 * 1024 * 1024,
   headMs: 10_000,
   bodyMs: 30_000,

@@ -6,6 +6,7 @@ import { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
 import type { ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
 import type { Timers } from '../../ports.js';
+import { BlockedStreamLimiter, type BlockedStream } from './blocked-stream-limiter.js';
 import type { HttpLimits } from './limits.js';
 import { SendQueueLimiter, type LimitedStream } from './send-queue-limiter.js';
 
@@ -58,7 +59,10 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
     if (bytes.length === 0) return true;
     // `Socket.write` returns false for any large chunk, even if the kernel has accepted all of it. Pausing and
     // resuming a watch costs more than the write.
-    const isFlushed = (this.send(bytes) || this.socket.writableLength === 0) && !this.isHeld;
+    const isBlocked = !this.send(bytes) && this.socket.writableLength !== 0;
+    // Exports and multiplexed responses have their own limits, and cannot be resumed.
+    if (isBlocked && this.isEndless) this.context.streams.blocked.add(this, bytes);
+    const isFlushed = !isBlocked && !this.isHeld;
     this.writtenBytes += bytes.length;
     this.context.streams.sendQueues.recordWrite(bytes.length);
     if (!isFlushed) this.socket.setTimeout(this.context.httpLimits.writeMs);
@@ -108,6 +112,7 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
 
   /** Called when the socket's write buffer has drained. */
   drained(): void {
+    this.context.streams.blocked.remove(this);
     if (this.isHeld) return;
     this.socket.setTimeout(0);
     if (this.isOpen) this.source.drained();
@@ -141,13 +146,15 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
 export class StreamLimiter {
   private readonly open = new Set<LimitedStream>();
   readonly sendQueues: SendQueueLimiter;
+  readonly blocked: BlockedStreamLimiter;
 
   constructor(
-    private readonly limits: Pick<HttpLimits, 'streamsMax' | 'sendQueueBytesMax'>,
+    private readonly limits: Pick<HttpLimits, 'streamsMax' | 'sendQueueBytesMax' | 'blockedStreamBytesMax'>,
     timers: Timers,
     private readonly changed: (count: number) => void,
   ) {
     this.sendQueues = new SendQueueLimiter(this.open, limits.sendQueueBytesMax, timers);
+    this.blocked = new BlockedStreamLimiter(limits.blockedStreamBytesMax, timers);
   }
 
   get count(): number {
@@ -164,7 +171,8 @@ export class StreamLimiter {
   }
 
   /** Unregisters a stream. Idempotent. */
-  remove(stream: LimitedStream): void {
+  remove(stream: LimitedStream & BlockedStream): void {
+    this.blocked.remove(stream);
     this.sendQueues.remove(stream);
     if (this.open.delete(stream)) this.changed(this.count);
   }

@@ -7,6 +7,7 @@ import type { Clock } from '../../../platform/time/clock.js';
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
 import type { SocketWriter } from '../../../platform/socket-write.js';
 import type { Socket } from 'node:net';
+import { ClientMemory } from './client-memory.js';
 
 const noBytes = new Uint8Array(0);
 const dateEveryMs = 500;
@@ -81,9 +82,12 @@ const droppedResponse =
 
 /** Limits the total size of buffered responses that slow clients have not read yet. */
 export class UnsentResponseLimiter {
-  private bytes = 0;
+  private readonly memory: ClientMemory;
 
-  constructor(private readonly bytesMax: number) {}
+  constructor(bytesMax: number) {
+    // The reserve exceeds a page of a listing, by which one client can overshoot the limit.
+    this.memory = new ClientMemory(bytesMax, bytesMax / 2);
+  }
 
   /**
    * Returns `response` if it is small or the memory limit for unsent responses has not been reached, so that
@@ -91,8 +95,12 @@ export class UnsentResponseLimiter {
    * @param request - The request, which has already been executed. If it may have written data, the error is
    *   `outcome-unknown`. Otherwise the error is `overloaded`.
    */
-  admit(response: HttpResponse, request: { readonly mayWrite: boolean }): HttpResponse {
-    if (response.body.length <= smallBytes || this.bytes < this.bytesMax) return response;
+  admit(
+    response: HttpResponse,
+    request: { readonly mayWrite: boolean; readonly clientName: string },
+  ): HttpResponse {
+    if (response.body.length <= smallBytes) return response;
+    if (this.memory.total < this.memory.limitFor(request.clientName)) return response;
     if (request.mayWrite) return problemResponse('outcome-unknown', droppedResponse);
     return problemResponse('overloaded', buffersFull);
   }
@@ -101,13 +109,13 @@ export class UnsentResponseLimiter {
    * Adds the bytes in a socket's write buffer to the total of buffered responses. They are subtracted when
    * the buffer has been flushed or the socket closes.
    */
-  hold(socket: Socket): void {
+  hold(socket: Socket, client: string): void {
     const held = socket.writableLength;
     if (held === 0) return;
-    this.bytes += held;
+    this.memory.add(client, held);
     const events = ['drain', 'finish', 'close'] as const;
     const release = () => {
-      this.bytes -= held;
+      this.memory.add(client, -held);
       for (const event of events) socket.off(event, release);
     };
     for (const event of events) socket.on(event, release);

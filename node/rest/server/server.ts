@@ -11,13 +11,12 @@ import { SocketWriter } from '../../../platform/socket-write.js';
 import type { Clock } from '../../../platform/time/clock.js';
 import { errorResponse } from '../../../platform/http/response.js';
 import type { Timers } from '../../ports.js';
-import type { BodyMemoryBudget } from './body.js';
+import { BodyMemoryBudget } from './body.js';
 import { Connection } from './connection.js';
 import type { ConnectionContext, ConnectionOptions } from './connection-context.js';
 import { HandshakeQueue } from './pending-handshakes.js';
 import { UnsentResponseLimiter, ResponseWriter } from './response-writer.js';
 import { StreamLimiter } from './response-stream.js';
-import { notAppliedError } from '../../service/json-fields.js';
 
 export interface HttpServerOptions extends ConnectionOptions {
   /** Handler for all requests that match none of `routes`. */
@@ -54,7 +53,6 @@ export class HttpServer {
   private readonly handshakes: HandshakeQueue;
   private readonly fallback;
   private readonly context: ConnectionContext<Connection>;
-  private bufferedBodyBytes = 0;
   private leaving = false;
   private stopSweeping: (() => void) | null = null;
   /** The number of connections accepted so far. */
@@ -212,7 +210,7 @@ export class HttpServer {
       writer: new ResponseWriter(clock, httpLimits.idleMs),
       now: () => clock.now(),
       isLeaving: () => this.leaving && !this.isStoppingListener,
-      bodyMemory: this.bodyMemory(),
+      bodyMemory: new BodyMemoryBudget(httpLimits),
       handOver: (socket, unread) => this.handOver(socket, unread),
       secure: (socket, unread) => {
         if (this.isPastGrace) socket.destroy();
@@ -222,20 +220,6 @@ export class HttpServer {
         this.connections.delete(connection);
         // Deferred, because the socket may be about to be handed over.
         if (this.onEmpty.size > 0) queueMicrotask(() => this.checkEmptied());
-      },
-    };
-  }
-
-  private bodyMemory(): BodyMemoryBudget {
-    return {
-      reserve: (bytes, isSmall) => {
-        const { bufferedBytesMax, smallBodyReserveBytes } = this.options.httpLimits;
-        if (this.bufferedBodyBytes + bytes > bufferedBytesMax + (isSmall ? smallBodyReserveBytes : 0))
-          throw notAppliedError('overloaded', 'too many request bodies are being uploaded');
-        this.bufferedBodyBytes += bytes;
-      },
-      release: (bytes) => {
-        this.bufferedBodyBytes -= bytes;
       },
     };
   }

@@ -251,6 +251,21 @@ describe('a watcher that stops reading', () => {
     expect(watch.sink.changes([change])).toBe(true);
   });
 
+  it('is reset if its unsent events exceed the memory limit', async () => {
+    const { api, timers } = await start({ httpLimits: { blockedStreamBytesMax: 1_024, writeMs: 600_000 } });
+    const { connection, serverSocket } = await api.accept();
+    connection.socket.pause();
+    connection.send('GET /v1/watch?key=key&values=true HTTP/1.1\r\nHost: a\r\n\r\n');
+    await until(() => api.store.watches.length === 1);
+    const [watch] = api.store.watches;
+    watch?.sink.live();
+    expect(watch?.sink.changes(new Array<Change>(1_024).fill(change))).toBe(false);
+    expect(serverSocket.destroyed).toBe(false);
+    timers.advance(1_000);
+    expect([serverSocket.destroyed, watch?.isStopped]).toEqual([true, true]);
+    connection.socket.destroy();
+  });
+
   itOnLinux('is disconnected after the write timeout', async () => {
     const { timers, serverSocket, watch } = await stall(200);
     await until(() => {

@@ -171,6 +171,15 @@ describe('concurrent HTTP connections', () => {
     connection.socket.destroy();
   });
 
+  it('can upload a body as large as the memory for request bodies next to a small upload', async () => {
+    const { connection, serverSocket } = await api.accept();
+    const partial = put('/v1/kv/slow', 'x'.repeat(1_000)).slice(0, -10);
+    connection.send(partial);
+    await until(() => serverSocket.bytesRead === partial.length);
+    expect((await api.put('large', 'y'.repeat(200_000))).status).toBe(201);
+    connection.socket.destroy();
+  });
+
   it('release their memory when the client disconnects during an upload', async () => {
     for (let round = 0; round < 5; round += 1) {
       const { connection, serverSocket } = await api.accept();

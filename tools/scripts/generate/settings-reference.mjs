@@ -95,6 +95,7 @@ export function limitsReference(root, crds) {
     ['Watch and response streams per worker', count(defaultHttpLimits.streamsMax), ''],
     ['Request bodies in progress per worker', size(defaultHttpLimits.bufferedBytesMax), ''],
     ['Unread responses per worker', size(defaultHttpLimits.waitingBytesMax), ''],
+    ['Unread watch events per worker', size(defaultHttpLimits.blockedStreamBytesMax), ''],
     ['Workers', ...topology('workers')],
     ['Replication factor', ...topology('replicationFactor')],
     ['Partitions (a power of two)', ...topology('partitions')],
