@@ -36,9 +36,12 @@ export function terraformEndpoint({ service, limits }: EndpointDependencies): En
       notAppliedError('value-too-large', `a state is at most ${maxStateBytes} bytes before compression`),
     accept: (head, target) => parseCommand(head, target, limits.maxKeyBytes),
     perform(command, caller, respond, body) {
-      if (command.type === 'getTerraformState') return service.execute(caller, command, formatState, respond);
-      addBody(command, body);
-      service.execute(caller, command, formatUpdate, respond);
+      if (command.type === 'getTerraformState') {
+        service.execute(caller, command, formatState, respond);
+      } else {
+        addBody(command, body);
+        service.execute(caller, command, formatUpdate, respond);
+      }
     },
   };
 }

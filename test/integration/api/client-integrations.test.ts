@@ -59,8 +59,9 @@ describe('the Keyv adapter', () => {
 });
 
 describe('the session store', () => {
-  const withCookie = (maxAge?: number) =>
-    ({ cookie: Object.assign(new session.Cookie(), maxAge === undefined ? {} : { maxAge }) }) as SessionData;
+  const withCookie = (maxAge?: number): SessionData => ({
+    cookie: Object.assign(new session.Cookie(), maxAge === undefined ? {} : { maxAge }),
+  });
 
   function call(method: string, ...args: unknown[]): Promise<unknown> {
     const store = createSessionStore(session, collection(), { ttl: 600 });

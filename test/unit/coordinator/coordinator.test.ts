@@ -375,7 +375,7 @@ describe('admission control', () => {
       workers = new CoordinatorHarness(limit);
       const ring = buildRing(1, 4, 'a');
       workers.publish({ ...ring, partitionCount: 2, partitions: [...ring.partitions, ...ring.partitions] });
-      const keys = [...'abcdefgh'].map((text) => Buffer.from(text));
+      const keys = Array.from({ length: 8 }, (_, index) => Buffer.of(97 + index));
       const [stalled, healthy] = [0, 1].map((at) => keys.find((key) => partitionOf(key, 2) === at));
       write({ key: stalled });
       workers.pass(1_000);
