@@ -16,12 +16,13 @@ export async function installIfMissing(root) {
 }
 
 /** Compares the lock file with npm's record of installed packages. */
-function packagesAreCurrent(root) {
+export function packagesAreCurrent(root) {
   const installed = readPackages(path.join(root, 'node_modules', '.package-lock.json'));
   const locked = readPackages(path.join(root, 'package-lock.json'));
   if (installed === undefined || locked === undefined) return false;
   return Object.entries(locked).every(([location, entry]) => {
-    if (location === '') return true;
+    // The root and the workspaces are used in place, so a change of their version needs no installation.
+    if (!location.includes('node_modules/')) return true;
     const found = installed[location];
     return found === undefined ? entry.optional === true : found.version === entry.version;
   });

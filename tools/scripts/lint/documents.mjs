@@ -1,6 +1,6 @@
 // Documentation checks: links, anchors and mentioned paths must exist, and commands must be safe to paste.
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkPasteSafety, shellBlocks } from './shell-commands.mjs';
 
@@ -21,7 +21,9 @@ export function checkDocuments(root) {
     encoding: 'utf8',
   })
     .split('\n')
-    .filter((file) => /\.(md|ts|mjs|yaml|tpl|txt)$/.test(file) && existsSync(path.join(root, file)));
+    .filter((file) => /\.(md|ts|mjs|yaml|tpl|txt)$/.test(file))
+    // Skips deleted files, and symbolic links, whose targets are checked in their own directory.
+    .filter((file) => lstatSync(path.join(root, file), { throwIfNoEntry: false })?.isFile());
   return files.flatMap((file) => {
     const text = readFileSync(path.join(root, file), 'utf8');
     return file.endsWith('.md') ? checkDocument(root, file, text) : mentionFaults(root, file, text);
