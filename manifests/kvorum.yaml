@@ -2351,7 +2351,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: kv
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
 spec:
   cluster: kv
@@ -2378,12 +2378,12 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: kv
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
 spec:
   workers: 4
   partitions: 256
-  image: "kvorum:0.2.0"
+  image: "kvorum:0.3.0"
   imagePullPolicy: IfNotPresent
   storage:
     size: 10Gi
@@ -2410,7 +2410,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: kv
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 spec:
@@ -2433,7 +2433,7 @@ spec:
         app.kubernetes.io/instance: kv
         app.kubernetes.io/name: kvorum
         app.kubernetes.io/part-of: kvorum
-        app.kubernetes.io/version: 0.2.0
+        app.kubernetes.io/version: 0.3.0
       annotations:
         prometheus.io/path: /metrics
         prometheus.io/port: "8080"
@@ -2482,7 +2482,7 @@ spec:
       terminationGracePeriodSeconds: 15
       containers:
         - name: operator
-          image: "kvorum:0.2.0"
+          image: "kvorum:0.3.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -2505,7 +2505,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: KVORUM_WORKER_IMAGE
-              value: "kvorum:0.2.0"
+              value: "kvorum:0.3.0"
             - name: KVORUM_HOST
               value: '::'
             - name: KVORUM_PORT
@@ -2548,7 +2548,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: kv
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 spec:
@@ -2568,7 +2568,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: kv
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 rules:
@@ -2604,7 +2604,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: kv
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 rules:
@@ -2695,7 +2695,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: kv
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 roleRef:
@@ -2716,7 +2716,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: kv
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 roleRef:
@@ -2737,7 +2737,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: kv
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 # Pods must opt in to mounting the token.
@@ -2753,7 +2753,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: kv
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 spec:
@@ -2777,7 +2777,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: kv
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
 rules:
   - apiGroups: [kvorum.dev]
@@ -2793,7 +2793,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: kv
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
 rules:
   - apiGroups: [kvorum.dev]
@@ -2808,7 +2808,7 @@ metadata:
     app.kubernetes.io/instance: kv
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/part-of: kvorum
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
   name: kvorum:default:kv:admin
 rules:
@@ -2863,7 +2863,7 @@ metadata:
     app.kubernetes.io/instance: kv
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/part-of: kvorum
-    app.kubernetes.io/version: 0.2.0
+    app.kubernetes.io/version: 0.3.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
   name: kvorum:default:kv:view
 rules:

@@ -57,6 +57,8 @@ function prepare() {
     cwd: root,
     stdio: 'inherit',
   });
+  // Changesets also writes a changelog for the client, which would contain only headings.
+  rmSync(path.join(root, 'client', 'CHANGELOG.md'), { force: true });
   const version = versionOf(path.join(root, 'cli'));
   setVersion(root, version);
   console.log(`Prepared ${version}. Review CHANGELOG.md, run npm run generate, commit, and tag v${version}.`);

@@ -24,6 +24,9 @@ const { checkVersions, versionOf } = loadScript('release/versions.mjs') as {
   checkVersions: (root: string) => string[];
   versionOf: (root: string) => string;
 };
+const { packagesAreCurrent } = loadScript('bootstrap/install.mjs') as {
+  packagesAreCurrent: (root: string) => boolean;
+};
 
 const root = path.resolve(import.meta.dirname, '../../../..');
 const releaseFiles = [
@@ -78,6 +81,13 @@ it.each([
   expect(releaseNotes(clone, version)).toContain('- Add queues.');
   expect(releaseNotes(clone, versionOf(root))).toBeDefined();
   expect(readdirSync(path.join(clone, '.changeset'))).toEqual(['config.json']);
+  expect(readdirSync(path.join(clone, 'client'))).not.toContain('CHANGELOG.md');
+});
+
+it('a new version does not cause the packages to be reinstalled', () => {
+  replaceChangesets({ 'a.md': '---\nkvorum: minor\n---\n\nAdd queues.\n' });
+  prepare();
+  expect(packagesAreCurrent(clone)).toBe(true);
 });
 
 it('the pending changesets of the repository do not raise the major version', () => {

@@ -14,6 +14,7 @@ const locations = [
   ['package-lock.json', /^ {4}"(?:cli|client)?": \{\n(?: {6}.*\n)*? {6}"version": "(.+)"/gm],
   ['charts/kvorum/Chart.yaml', /^(?:version|appVersion): (.+)$/gm],
   ['docs/how-to/install-on-kubernetes.md', inExample],
+  ['docs/how-to/install-on-kubernetes.md', /^ {4}version: (.+)$/gm],
   ['client/examples/config-reload/pod.yaml', /image: kvorum:(.+)/g],
 ];
 
