@@ -8,8 +8,11 @@ import { KvorumError } from '../errors.js';
 /** The oldest data format that this release reads. */
 export const oldestDataFormat = 2;
 
-/** The release that introduced each supported format, starting with {@link oldestDataFormat}. */
-const releases = ['0.2.0'];
+/**
+ * The release that introduced each supported format, starting with {@link oldestDataFormat}. Format 3 adds
+ * the intents and commit records of cross-partition transactions, which release 0.2.0 would ignore.
+ */
+const releases = ['0.2.0', '0.3.0'];
 
 /** Returns the latest data format that this release reads and writes. */
 export function latestDataFormat(): number {
@@ -21,16 +24,6 @@ export function minReleaseForFormat(format: number): string {
   const release = releases[format - oldestDataFormat];
   assert(release !== undefined, 'the data format must be supported', { format });
   return release;
-}
-
-/**
- * Registers an additional data format above the latest one. It exists only for tests of upgrades.
- *
- * @returns A function that removes the format again.
- */
-export function registerTestDataFormat(release: string): () => void {
-  releases.push(release);
-  return () => void releases.pop();
 }
 
 /**
@@ -76,6 +69,9 @@ export function requireDataFormat(ring: { formatVersion: number } | null, format
   if (ring === null || ring.formatVersion >= format) return;
   throw new KvorumError(
     'upgrade-not-finalized',
-    `Nothing was applied: this request needs data format ${format}, and the cluster uses format ${ring.formatVersion}. The format is raised when every worker is upgraded and --rollback-window has elapsed.`,
+    `Nothing was applied: this request needs data format ${format}, and the cluster uses format ${ring.formatVersion}. ` +
+      'The format is raised when every worker is upgraded and running, and the rollback window has ended. ' +
+      'To finalize the upgrade now and give up the rollback, set KVORUM_ROLLBACK_WINDOW=1s on the operator, ' +
+      'or start a local cluster with --rollback-window 1s.',
   );
 }

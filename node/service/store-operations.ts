@@ -163,7 +163,7 @@ export function encodeTransactionWrite(
     precondition: noWriteCondition,
     idempotencyKey,
   };
-  if (needsCurrentPrimary(transaction)) operation.capability = 'tx';
+  if (needsCurrentPrimary(transaction)) operation.capability = 'format3';
   return operation;
 }
 

@@ -7,9 +7,9 @@
  */
 import type { Limits } from '../../limits.js';
 import { planPlacement } from '../../ring/placement.js';
-import { latestDataFormat, oldestDataFormat } from '../../ring/data-format.js';
+import { oldestDataFormat } from '../../ring/data-format.js';
 import type { RingMember, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
-import { allWorkersReadLatestFormat } from './data-format-upgrade-gate.js';
+import { latestCommonDataFormat } from './data-format-upgrade-gate.js';
 import { toRingMember } from './membership.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
@@ -71,7 +71,8 @@ export class RingBootstrap {
       return { type: 'wait', waitingFor: `the remaining ${remaining} to report` };
     }
     const record = buildInitialRing(this.topology, seen, expected, known);
-    const formatVersion = allWorkersReadLatestFormat(record, workers) ? latestDataFormat() : oldestDataFormat;
+    // A worker that has not reported yet has no data to roll back, so it does not hold the format back.
+    const formatVersion = latestCommonDataFormat(expected.filter(({ runId }) => runId !== ''));
     return { type: 'create', record: { ...record, formatVersion } };
   }
 }

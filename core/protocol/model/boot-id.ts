@@ -17,11 +17,11 @@ import { isRuleEnabled } from '../../safety-rules.js';
  *
  * - `cfg`: a controller accepts reports of rejected configuration.
  * - `rpo`: a worker accepts the `prune`, `checkedMark` and `longHold` requests.
- * - `idem`: a worker reads scoped idempotency records (`idempotency.ts`).
- * - `tx`: a worker evaluates the transaction features added after 0.2.0, such as version-only reads.
- * - `formatN`: a worker reads data format N (`data-format.ts`).
+ * - `formatN`: a worker reads data format N (`data-format.ts`). A worker with `format3` also reads scoped
+ *   idempotency records (`idempotency.ts`) and evaluates the transaction features added after 0.2.0, such as
+ *   version-only reads. Neither feature requires the cluster to have enabled that format.
  */
-export type Capability = 'cfg' | 'rpo' | 'idem' | 'tx' | `format${number}`;
+export type Capability = 'cfg' | 'rpo' | `format${number}`;
 
 /**
  * Feature flags that every process advertises only for compatibility with release 0.2.0. All supported
@@ -32,9 +32,9 @@ const baselineCapabilities = ['orders', 'format2', 'ask', 'backup', 'acl'];
 
 /**
  * The optional protocol features that this release advertises to other processes, in addition to
- * `baselineCapabilities`.
+ * `baselineCapabilities`. With the longest deployment ID, these flags fill the run ID completely.
  */
-export const localCapabilities: readonly Capability[] = ['cfg', 'rpo', 'idem', 'tx'];
+export const localCapabilities: readonly Capability[] = ['cfg', 'rpo', 'format3'];
 
 const separator = '.';
 const deploymentPrefix = '@';

@@ -8,7 +8,7 @@
  *
  * An unscoped ID is the client's idempotency key itself. It is shared by the whole partition, and requests
  * are compared by CRC-32 (`requestDigest`). Primaries always read both forms, and write unscoped IDs only
- * while the cluster has a worker without the `idem` capability.
+ * while the cluster has a worker without the `format3` capability.
  *
  * HTTP strips leading spaces from header values, so a client cannot supply a scoped ID.
  */

@@ -62,7 +62,7 @@ export interface TransactionOperation {
    * - `redrive` moves a dead-lettered job back to its queue.
    *
    * Release 0.2.0 ignores the values of queue operations. Delayed appends, several appends to one queue and
-   * `redrive` require the `tx` capability.
+   * `redrive` require the `format3` capability.
    *
    * `checkpointClock` ignores its key and changes no data. It adds a log entry, which records the log time.
    */
@@ -112,7 +112,7 @@ const requestCodec = struct({
   /**
    * Preconditions of the transaction. Each requires that `key` exists, or that it does not, according to
    * `exists`. If `version` is set, only that version counts as existing. Combining a version with `exists:
-   * false` requires a primary with the `tx` capability.
+   * false` requires a primary with the `format3` capability.
    */
   conditions: list(
     struct({ key: keyCodec, version: optionalVersionCodec, exists: boolean }),

@@ -49,7 +49,7 @@ export const versionCodec = struct({ epoch: safeIntegerCodec, seq: safeIntegerCo
 export const optionalVersionCodec = optional(versionCodec);
 /**
  * Codec for the kind of a forwarded write. `headTransaction` is a transaction whose reads return no values,
- * and requires the `tx` capability.
+ * and requires the `format3` capability.
  */
 export const operationKindCodec = stringEnum(['put', 'delete', 'transaction', 'headTransaction']);
 export const consistencyCodec = stringEnum(['linearizable', 'eventual']);

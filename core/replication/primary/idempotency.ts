@@ -76,13 +76,13 @@ export function buildIdempotencyFields(
 }
 
 /**
- * Returns whether all workers support idempotency records that are scoped to a data key (the `idem`
+ * Returns whether all workers support idempotency records that are scoped to a data key (the `format3`
  * capability). A primary without that support would not find such a record, and would apply a retried write
  * twice.
  */
 function allMembersReadScopedRecords({ ring, self, peers, peerBoots }: ReplicaContext): boolean {
   return Object.keys(ring?.members ?? {}).every((id) => {
     const run = peers.get(id)?.run ?? peerBoots.latest(id);
-    return id === self.id || run === undefined || hasCapability(run.runId, 'idem');
+    return id === self.id || run === undefined || hasCapability(run.runId, 'format3');
   });
 }

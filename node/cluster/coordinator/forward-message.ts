@@ -32,7 +32,7 @@ function wireText(text: string): string {
  * Builds the message that forwards a write to another worker.
  *
  * @param headOnly - If true, the transaction's reads return only versions, without values. The peer must have
- *   the `tx` capability.
+ *   the `format3` capability.
  */
 export function toForwardWriteMessage(
   header: ForwardedRequestHeader,

@@ -149,6 +149,8 @@ CREATE TABLE runs (
   checksum INTEGER NOT NULL
 ) STRICT;`,
   },
+  // No table changes. The higher schema version makes release 0.2.0 reject the file.
+  { number: 5, dataFormat: 3, sql: '' },
 ];
 
 export const logEntriesSqlView: SqlView = { name: 'entries', sql: entriesViewSql };

@@ -91,4 +91,6 @@ SELECT replicas.partition, CAST(rows.key AS TEXT) AS key, rows.epoch || '-' || r
 FROM replicas JOIN rows ON rows.slot = replicas.slot ORDER BY replicas.partition, rows.key;
 ${replyBlocksSql}`,
   },
+  // No table changes. The higher schema version makes release 0.2.0 reject the file.
+  { number: 3, dataFormat: 3, sql: '' },
 ];

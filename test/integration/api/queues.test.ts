@@ -251,7 +251,12 @@ describe('the job queue API for retries and dead letters', () => {
     await transact({ ...job, delay: 1 });
     await transact(job, job);
     await post('/v1/redrive?key={jobs}/~dead/1~1-1');
-    expect(api.store.writes.map(({ capability }) => capability)).toEqual(['tx', 'tx', 'tx', 'tx']);
+    expect(api.store.writes.map(({ capability }) => capability)).toEqual([
+      'format3',
+      'format3',
+      'format3',
+      'format3',
+    ]);
   });
 });
 

@@ -9,7 +9,7 @@ import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { checksum } from '../../../platform/checksum.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { logMigrations } from '../../../node/storage/log/log-schema.js';
-import type { Migration } from '../../../node/storage/schema-migration.js';
+import { migrateForDataFormat, type Migration } from '../../../node/storage/schema-migration.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { tableMigrations } from '../../../node/storage/table/table-schema.js';
 import { directoryDigests } from '../../support/directory-digests.js';
@@ -63,8 +63,9 @@ describe('a log entry in a new data format', () => {
   beforeEach(() => {
     directory = createTempDirectory();
     openLater();
+    migrateForDataFormat(latestDataFormat(), log.database, logMigrations);
     log.commit([promise(1, 5), sync(1, 5), append(1, 5, [entry(5, 1)])]);
-    table.apply([{ partition: 1, entries: [entry(5, 1)] }]);
+    table.apply([{ partition: 1, entries: [entry(5, 1)] }], latestDataFormat());
   });
   afterEach(() => {
     enableAllRules();

@@ -86,6 +86,12 @@ export class ManualCluster {
     await this.ended(name);
   }
 
+  /** Stops a process gracefully. */
+  async terminate(name: string): Promise<void> {
+    this.running.get(name)?.kill('SIGTERM');
+    await this.ended(name);
+  }
+
   async ended(name: string): Promise<void> {
     const child = this.running.get(name);
     if (child === undefined) return;

@@ -3,6 +3,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { buildBaseline } from '../../support/baseline-release.js';
 import { describeWith } from '../../support/conditional-tests.js';
+import { directoryDigests } from '../../support/directory-digests.js';
 import { eventually } from './cluster.js';
 import { currentBuild, ManualCluster } from './manual-cluster.js';
 
@@ -63,10 +64,28 @@ async function restartWorker(worker: number, { isWiped = false } = {}): Promise<
   await exercise();
 }
 
-async function restartController(): Promise<void> {
+async function restartController(...settings: string[]): Promise<void> {
   await cluster.kill('controller');
-  cluster.startController();
+  cluster.startController(...settings);
   await fullyReplicated();
+}
+
+async function dataFormatOf(worker: number): Promise<number> {
+  return ((await (await send(worker, 'ring')).json()) as { formatVersion: number }).formatVersion;
+}
+
+/** Starts a process of release 0.2.0, and checks that it logs `message` and leaves its data unchanged. */
+async function expectRefusal(name: string, start: () => void, message: string): Promise<void> {
+  const isData = ([file]: [string, unknown]) => /(log\.db|table\.db|ring\.json)$/.test(file);
+  const data = () => Object.entries(directoryDigests(cluster.of(name))).filter(isData);
+  const before = data();
+  cluster.build = baseline;
+  start();
+  await eventually(message, () => Promise.resolve(cluster.logOf(name).includes(message) || undefined));
+  await cluster.kill(name);
+  cluster.build = currentBuild;
+  expect(before).not.toEqual([]);
+  expect(data()).toEqual(before);
 }
 
 describeWith('baseline release')('a cluster of release 0.2.0', () => {
@@ -97,9 +116,31 @@ describeWith('baseline release')('a cluster of release 0.2.0', () => {
     // Release 0.2.0 cannot read the scoped idempotency records that a fully upgraded cluster writes.
     for (const key of [...versions.keys()].slice(written)) retriable.delete(key);
 
+    expect(await dataFormatOf(1)).toBe(2);
+
     cluster.build = baseline;
     await restartController();
     for (const worker of workers) await restartWorker(worker);
     expect(cluster.logOf('worker-2')).not.toMatch(/store_quarantined|put aside/);
+  });
+
+  it('release 0.2.0 refuses the data of a cluster whose upgrade is finalized, and the cluster recovers', async () => {
+    retriable.clear();
+    cluster.build = currentBuild;
+    await restartController('--rollback-window', '1s');
+    for (const worker of workers) await restartWorker(worker);
+    for (const worker of workers)
+      await eventually('data format 3', async () => (await dataFormatOf(worker)) === 3 || undefined);
+    await exercise();
+
+    await cluster.terminate('worker-1');
+    await expectRefusal('worker-1', () => cluster.startWorker(1), 'newer release');
+    cluster.startWorker(1);
+    await fullyReplicated();
+    await cluster.kill('controller');
+    await expectRefusal('controller', () => cluster.startController(), 'a newer release wrote it');
+    await restartController();
+    await exercise();
+    expect(cluster.logOf('worker-1')).not.toMatch(/store_quarantined|put aside/);
   });
 });

@@ -10,7 +10,7 @@ import type {
 } from '../../../core/protocol/messages/control-message.js';
 import { decodeRing } from '../../../core/protocol/wire/ring-codec.js';
 import { formatBootId, localCapabilities } from '../../../core/protocol/model/boot-id.js';
-import { latestDataFormat, oldestDataFormat } from '../../../core/ring/data-format.js';
+import { latestDataFormat } from '../../../core/ring/data-format.js';
 import {
   commitQuorumSize,
   isSameReplicaIdentity,
@@ -52,8 +52,9 @@ export class FakeWorker {
   }
 
   private beginRun(): void {
-    const formats = this.readsFormat > oldestDataFormat ? [`format${this.readsFormat}` as const] : [];
-    this.runId = formatBootId(this.cluster.freshId(), '', [...localCapabilities, ...formats]);
+    const unsupported = `format${this.readsFormat + 1}`;
+    const capabilities = localCapabilities.filter((capability) => capability !== unsupported);
+    this.runId = formatBootId(this.cluster.freshId(), '', capabilities);
     this.store.open();
   }
 

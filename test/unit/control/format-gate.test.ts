@@ -1,18 +1,13 @@
-import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import {
-  registerTestDataFormat,
-  latestDataFormat,
-  minReleaseForFormat,
-  requireDataFormat,
-} from '../../../core/ring/data-format.js';
+import { afterEach, describe, expect, it } from '@jest/globals';
+import { latestDataFormat, minReleaseForFormat, requireDataFormat } from '../../../core/ring/data-format.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { expectFullyReplicated, expectIntact, countVoterRoles, settledCluster } from './expectations.js';
-import type { FakeCluster } from './fake-cluster.js';
+import { FakeCluster } from './fake-cluster.js';
 
 const dayMs = 60_000;
-const current = latestDataFormat();
-const next = current + 1;
-const [currentRelease, nextRelease] = [minReleaseForFormat(current), '99.0.0'];
+const next = latestDataFormat();
+const current = next - 1;
+const [currentRelease, nextRelease] = [minReleaseForFormat(current), minReleaseForFormat(next)];
 const limits = { rollbackWindowMs: dayMs };
 const small = { workers: 4, partitionCount: 8, replicationFactor: 3, limits, readsFormat: current };
 
@@ -28,19 +23,12 @@ function upgrade(cluster: FakeCluster, ids: readonly string[]): void {
   for (const id of ids) {
     cluster.worker(id).kill();
     cluster.worker(id).start({ readsFormat: next });
+    cluster.run(1_000);
     expectFullyReplicated(cluster);
   }
 }
 
-let removeTestFormat: () => void;
-
-beforeEach(() => {
-  removeTestFormat = registerTestDataFormat(nextRelease);
-});
-afterEach(() => {
-  removeTestFormat();
-  enableAllRules();
-});
+afterEach(enableAllRules);
 
 describe('a new data format', () => {
   it('is enabled from the start in a new cluster', () => {
@@ -48,10 +36,19 @@ describe('a new data format', () => {
     expect([formatOf(cluster), minRollbackVersion(cluster)]).toEqual([next, nextRelease]);
   });
 
+  it('is enabled from the start in a new cluster even if a worker starts late', () => {
+    const cluster = new FakeCluster({ ...small, readsFormat: next });
+    cluster.worker('w3').kill();
+    cluster.startController();
+    cluster.run(10_000);
+    expect(formatOf(cluster)).toBe(next);
+  });
+
   it('must be enabled before requests that depend on it are accepted', () => {
     expect(() => requireDataFormat({ formatVersion: current }, next)).toThrow(
       expect.objectContaining({ code: 'upgrade-not-finalized' }),
     );
+    expect(() => requireDataFormat({ formatVersion: current }, next)).toThrow('--rollback-window 1s');
     expect(() => requireDataFormat({ formatVersion: next }, next)).not.toThrow();
   });
 
@@ -82,9 +79,13 @@ describe('a new data format', () => {
     expect(formatOf(cluster)).toBe(current);
   });
 
-  it('is enabled too early and makes partitions unavailable when the safety rule format-gate-needs-all-workers is disabled', () => {
+  it('is enabled while a worker is down when the safety rule format-gate-needs-all-workers is disabled', () => {
     disableRule('format-gate-needs-all-workers');
-    expect(() => settledCluster(small)).toThrow('8 partitions without quorum');
+    const cluster = settledCluster(small);
+    upgrade(cluster, ['w0', 'w1', 'w2', 'w3']);
+    cluster.worker('w3').kill();
+    cluster.run(2 * dayMs);
+    expect(formatOf(cluster)).toBe(next);
   });
 
   it('once enabled, prevents replicas from being assigned to a worker of an older release', () => {

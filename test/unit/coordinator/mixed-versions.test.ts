@@ -1,4 +1,4 @@
-/** Writes that a current worker forwards to a primary of release 0.2.0, which lacks the `tx` capability. */
+/** Writes that a current worker forwards to a primary of release 0.2.0, which lacks the `format3` capability. */
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';

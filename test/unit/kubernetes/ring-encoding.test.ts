@@ -85,7 +85,7 @@ describe('the ring configuration in a ConfigMap', () => {
       { data: { 'ring.json': good.replace('"partitionCount":2', '"partitionCount":3') } },
     ],
     ['a negative epoch', { data: { 'ring.json': good.replace('"attempt":8589934592', '"attempt":-1') } }],
-    ['an unknown format', { data: { 'ring.json': good.replace('"formatVersion":3', '"formatVersion":4') } }],
+    ['an unknown format', { data: { 'ring.json': good.replace('"formatVersion":3', '"formatVersion":99') } }],
     ['an unknown field', { data: { 'ring.json': good.replace('{', '{"more":1,') } }],
     ['invalid gzip data', { binaryData: { 'ring.json.gz': 'AAAA' } }],
   ])('is rejected: %s', (_name, contents) => {

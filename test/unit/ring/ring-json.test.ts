@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { decodeRing, encodeRing } from '../../../core/protocol/wire/ring-codec.js';
-import { registerTestDataFormat, latestDataFormat } from '../../../core/ring/data-format.js';
+import { latestDataFormat } from '../../../core/ring/data-format.js';
 import {
   formatRing,
   ObsoleteRingError,
@@ -81,13 +81,9 @@ describe('the ring configuration as JSON', () => {
   });
 
   it('is rejected if a newer release wrote it in an unknown data format', () => {
-    const removeTestFormat = registerTestDataFormat('99.0.0');
-    const newer = { ...record, formatVersion: latestDataFormat() };
-    try {
-      expect(parseRing(formatRing(newer))).toEqual(newer);
-    } finally {
-      removeTestFormat();
-    }
+    const latest = { ...record, formatVersion: latestDataFormat() };
+    expect(parseRing(formatRing(latest))).toEqual(latest);
+    const newer = { ...record, formatVersion: latestDataFormat() + 1 };
     expect(() => parseRing(formatRing(newer))).toThrow('a newer release wrote it');
   });
 
