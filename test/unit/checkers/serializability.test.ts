@@ -1,3 +1,4 @@
+import { describe, expect, it } from '@jest/globals';
 import { Random } from '../../simulation/random.js';
 import { checkStrictSerializability } from '../../support/workloads/checkers/serializability.js';
 import type { KeyRead, KeyWrite, TransactionRecord } from '../../support/workloads/transaction-history.js';
@@ -72,7 +73,7 @@ function serialHistory(random: Random, length: number, keyCount: number): Transa
 }
 
 describe('strict serializability checker', () => {
-  test.each<[string, RegExp, ...string[]]>([
+  it.each<[string, RegExp, ...string[]]>([
     ['a write cycle (G0)', cycle, '0-9 w:x=a@1 w:y=a@2', '0-9 w:x=b@2 w:y=b@1'],
     ['an aborted read (G1a)', /T1 was aborted/, '0-9 aborted w:x=a', '0-9 r:x=a@1'],
     ['an intermediate read (G1b)', /has the value final/, '0-9 w:x=final@1', '0-9 r:x=draft@1'],
@@ -127,7 +128,7 @@ describe('strict serializability checker', () => {
     expect(check(...lines)).toMatch(finding);
   });
 
-  test.each<[string, ...string[]]>([
+  it.each<[string, ...string[]]>([
     [
       'concurrent calls in the reverse order of their starts',
       initial,
@@ -145,14 +146,14 @@ describe('strict serializability checker', () => {
     expect(check(...lines)).toBeUndefined();
   });
 
-  test('accepts random serial executions with overlapping calls and lost responses', () => {
+  it('accepts random serial executions with overlapping calls and lost responses', () => {
     for (let seed = 1; seed <= 300; seed += 1) {
       const history = serialHistory(new Random(seed, 'history'), 60, 3 + (seed % 4));
       expect([seed, checkStrictSerializability(history)]).toEqual([seed, undefined]);
     }
   });
 
-  test('finds one stale read among 100,000 operations', () => {
+  it('finds one stale read among 100,000 operations', () => {
     const history = serialHistory(new Random(1, 'history'), 34_000, 20);
     expect(checkStrictSerializability(history)).toBeUndefined();
     const old = history.find(({ outcome, reads }) => outcome === 'committed' && reads.some(({ row }) => row));
