@@ -17,8 +17,8 @@ export interface DumpOptions {
   skipLeased?: true;
 }
 
-/** Reports a key that has a lease, has flags, or cannot be stored. `message` names the key. */
-export type DumpReporter = (kind: 'leased' | 'flagged' | 'invalid', message: string) => void;
+/** Reports a key that has a lease, has flags, or cannot be stored, or a warning about the whole dump. */
+export type DumpReporter = (kind: 'leased' | 'flagged' | 'invalid' | 'warning', message: string) => void;
 
 type Input = AsyncIterable<Uint8Array>;
 
@@ -51,9 +51,11 @@ export async function* convertDump(
   report: DumpReporter,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const splitter = new RecordSplitter(options.format === 'etcd' ? 2 : 1);
-  let count = 0;
+  let [count, hasValues] = [0, false];
   for await (const chunk of input) {
-    const rows = splitter.push(chunk).map((record) => convertRecord(record, (count += 1), options, report));
+    const batch = splitter.push(chunk);
+    hasValues ||= batch.some((record) => record.includes('"value"'));
+    const rows = batch.map((record) => convertRecord(record, (count += 1), options, report));
     yield Buffer.from(rows.join(''));
   }
   const envelope = splitter.end() as { header?: unknown; kvs?: unknown; count?: unknown } | null;
@@ -63,6 +65,8 @@ export async function* convertDump(
   const total = options.format === 'etcd' ? Number(envelope?.count ?? 0) : count;
   if (total !== count)
     throw new InvalidDumpError(`The dump contains ${count} of ${total} keys; create it without --limit.`);
+  if (count > 0 && !hasValues)
+    report('warning', 'all values are empty; was the dump created with --keys-only?');
 }
 
 /** Returns the line for a record, or an empty string if the record is omitted. */

@@ -73,7 +73,7 @@ async function runImport(name: string, options: ImportCommandOptions): Promise<C
   const partial = format !== undefined || options.partial;
   const counts = { leased: 0, flagged: 0, invalid: 0 };
   const report: DumpReporter = (kind, message) => {
-    counts[kind] += 1;
+    if (kind !== 'warning') counts[kind] += 1;
     printNotice(message);
   };
   const input = readInput(name);
@@ -107,7 +107,7 @@ async function runImport(name: string, options: ImportCommandOptions): Promise<C
 /** Prints the result of an import. `dump` has the numbers of keys that the conversion of a dump reported. */
 async function reportImport(
   result: ImportResult,
-  dump: Record<Parameters<DumpReporter>[0], number> | undefined,
+  dump: Record<'leased' | 'flagged' | 'invalid', number> | undefined,
   options: ImportCommandOptions,
 ): Promise<void> {
   const { rows, expired, ownerMissing, conflicts, created, replaced, unchanged } = result;

@@ -59,6 +59,11 @@ describe('the conversion of a dump', () => {
     expect([rows, ...reports]).toEqual(['', expect.stringContaining(problem)]);
   });
 
+  it('warns about an etcd dump that has only keys', async () => {
+    const { reports } = await convert('etcd', etcd.replace(',"value":"MQ=="', ''));
+    expect(reports).toEqual([expect.stringContaining('--keys-only')]);
+  });
+
   it('does not interpret JSON syntax inside a key', async () => {
     const key = '"flags": 5}] \\ufffd \\';
     const rows = `${JSON.stringify({ key, valueBase64: '' })}\n`;
