@@ -4,6 +4,7 @@ import { problemResponse, type HttpResponse } from '../../../platform/http/respo
 import { notAppliedError } from '../../service/json-fields.js';
 import type { CommandResultOf } from '../../service/operation-registry.js';
 import {
+  maxLockBytes,
   maxStateBytes,
   parseLockId,
   type GetStateCommand,
@@ -18,7 +19,6 @@ import { formatTransactionFailure } from './transaction-response.js';
 
 type StateCommand = GetStateCommand | UpdateStateCommand;
 
-const maxLockBytes = 64 * 1024;
 const lockedStatus = 423;
 const actions: Record<string, UpdateStateCommand['action']> = {
   POST: 'put',
@@ -56,6 +56,9 @@ function parseCommand(head: RequestHead, { path, query }: PathAndQuery, maxKeyBy
   // A stray slash or an unset variable would otherwise select another state, which is empty.
   if (name.split('/').includes(''))
     throw notAppliedError('malformed-key', 'the name of a state cannot start or end with /, or contain //');
+  // Other backends lock at `NAME/lock`. Here that would lock another state, and fail the run only when it saves.
+  if (/\/(un)?lock$/.test(name))
+    throw notAppliedError('malformed-key', 'use the same address for a state and its lock');
   if (head.contentEncoding !== null)
     throw notAppliedError('unsupported-media-type', 'Content-Encoding is not supported');
   const stateKey = validateKey(Buffer.from(`terraform/{${name}}/state`), maxKeyBytes);
@@ -69,9 +72,14 @@ function addBody(command: UpdateStateCommand, body: Uint8Array): void {
   const { action } = command;
   command.body = body;
   if (action === 'put' && body.length === 0) throw notAppliedError('malformed-body', 'the state is empty');
+  const bodyLockId = parseLockId(body);
+  const changesState = action === 'put' || action === 'delete';
+  // With `lock_method = "POST"` or `unlock_method = "DELETE"`, locking would destroy the state.
+  if (changesState && bodyLockId !== null)
+    throw notAppliedError('malformed-body', 'a lock requires the methods LOCK and UNLOCK');
   // `terraform force-unlock` sends no body.
-  if (action === 'put' || action === 'delete' || (action === 'unlock' && body.length === 0)) return;
-  command.lockId = body.length > maxLockBytes ? null : parseLockId(body);
+  if (changesState || (action === 'unlock' && body.length === 0)) return;
+  command.lockId = bodyLockId;
   if (command.lockId === null)
     throw notAppliedError(
       'malformed-body',
@@ -103,6 +111,8 @@ function formatUpdate(_command: UpdateStateCommand, result: UpdateStateResult): 
       return storedJsonResponse(lockedStatus, Buffer.from(result.holder));
     case 'lockLost':
       return problemResponse('precondition-failed', 'Nothing was applied: the lock has been released.');
+    case 'superseded':
+      return problemResponse('precondition-failed', 'Nothing was applied: a later state has been written.');
     case 'tooLarge': {
       const sizes = `${result.bytes} bytes as stored, and the limit is ${result.limit} (--max-value-bytes)`;
       return problemResponse('value-too-large', `Nothing was applied: the value is ${sizes}.`);

@@ -5,7 +5,7 @@
 import { Buffer } from 'node:buffer';
 import { gunzip, gzip } from 'node:zlib';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
-import type { NotAppliedOutcome, Version } from '../../../core/protocol/model/operation.js';
+import type { NotAppliedOutcome, Row } from '../../../core/protocol/model/operation.js';
 import { transactionDataFormat } from '../../../core/protocol/model/transaction.js';
 import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
@@ -15,9 +15,13 @@ import { runTransactionOperation, type TransactionResult } from './transaction.j
 
 /** Maximum size of a state before compression, in bytes. */
 export const maxStateBytes = 32 * 2 ** 20;
-/** Maximum number of states that a process compresses or decompresses at once, which bounds its memory use. */
-const maxZlibCalls = 8;
-let zlibCalls = 0;
+/** Maximum size of lock information. It must fit in a transaction beside a state of the maximum size. */
+export const maxLockBytes = 4 * 1024;
+/** Maximum total size of the states that a process compresses or decompresses at once. */
+const maxZlibBytes = 40 * 2 ** 20;
+const zlibContextBytes = 256 * 1024;
+const maxWriteAttempts = 8;
+let zlibBytes = 0;
 
 export interface GetStateCommand {
   type: 'getTerraformState';
@@ -49,10 +53,13 @@ export type UpdateStateResult =
   | { type: 'locked'; holder: Uint8Array }
   /** The caller's lock has been released. */
   | { type: 'lockLost' }
+  /** The caller has already written a state with a higher serial number under this lock. */
+  | { type: 'superseded' }
   | { type: 'tooLarge'; bytes: number; limit: number };
 
-/** Returns the `ID` field of Terraform's lock information, or null if it has none or is not JSON. */
+/** Returns the `ID` field of Terraform's lock information, or null if `info` is not valid as such. */
 export function parseLockId(info: Uint8Array): string | null {
+  if (info.length > maxLockBytes) return null;
   try {
     const { ID: id } = JSON.parse(Buffer.from(info).toString()) as { ID?: unknown };
     return typeof id === 'string' && id !== '' ? id : null;
@@ -71,7 +78,10 @@ export const getStateOperation: Operation<GetStateCommand, GetStateResult | NotA
       if (result.type === 'notApplied') return done(result);
       if (result.type !== 'found') return done({ type: 'missing' });
       // The value is copied, because it is valid only during this call.
-      runZlib(gunzip, Buffer.from(result.row.value), done, (state) =>
+      const value = Buffer.from(result.row.value);
+      // gzip data ends with its uncompressed size.
+      const stateBytes = value.length < 4 ? 0 : value.readUInt32LE(value.length - 4);
+      runZlib(gunzip, value, stateBytes, done, (state) =>
         done(state === null || state.length === 0 ? { type: 'invalid' } : { type: 'found', state }),
       );
     });
@@ -83,7 +93,9 @@ export const updateStateOperation: Operation<UpdateStateCommand, UpdateStateResu
   dataFormat: transactionDataFormat,
 
   permissions(command): RequiredPermission[] {
-    return [...permissionsOfWrite(toWrite(command, command.body)), { verb: 'read', keys: command.lockKey }];
+    const { action, lockId, lockKey: keys, body } = command;
+    const rewrite = action === 'put' && lockId !== null ? [{ verb: 'write', keys } as const] : [];
+    return [...permissionsOfWrite(toWrite(command, body)), { verb: 'read', keys }, ...rewrite];
   },
 
   run(command, caller, context, done) {
@@ -92,37 +104,50 @@ export const updateStateOperation: Operation<UpdateStateCommand, UpdateStateResu
       if (value !== null && value.length <= limit) writeUnderLock(command, value, caller, context, done);
       else done({ type: 'tooLarge', bytes: (value ?? command.body).length, limit });
     };
-    if (command.action === 'put') runZlib(gzip, command.body, done, store);
+    if (command.action === 'put') runZlib(gzip, command.body, command.body.length, done, store);
     else store(command.body);
   },
 };
 
-/** Compresses or decompresses off the event loop. The output is null if the input is invalid or too large. */
+/**
+ * Compresses or decompresses off the event loop. The output is null if the input is invalid or too large.
+ *
+ * @param stateBytes - The uncompressed size. Decompression fails if the output exceeds it.
+ */
 function runZlib(
   convert: typeof gzip,
   input: Uint8Array,
+  stateBytes: number,
   rejected: (outcome: NotAppliedOutcome) => void,
   done: (output: Uint8Array | null) => void,
 ): void {
-  if (zlibCalls >= maxZlibCalls)
+  if (stateBytes === 0 || stateBytes > maxStateBytes) return done(null);
+  const cost = Math.max(input.length, stateBytes) + zlibContextBytes;
+  if (zlibBytes + cost > maxZlibBytes)
     return rejected(notAppliedOutcome('overloaded', 'too many Terraform states are being processed'));
-  zlibCalls += 1;
-  convert(input, { maxOutputLength: maxStateBytes }, (error, output) => {
-    zlibCalls -= 1;
+  zlibBytes += cost;
+  // With a single chunk, zlib does not copy the output.
+  const options = convert === gunzip ? { maxOutputLength: stateBytes, chunkSize: stateBytes + 64 } : {};
+  convert(input, options, (error, output) => {
+    zlibBytes -= cost;
     done(error === null ? output : null);
   });
 }
 
-function toWrite({ action, stateKey, lockKey }: UpdateStateCommand, value: Uint8Array): Write {
-  const key = action === 'lock' || action === 'unlock' ? lockKey : stateKey;
-  if (action === 'unlock' || action === 'delete') return { type: 'delete', key, condition: noWriteCondition };
-  const contentType = action === 'lock' ? 'application/json' : 'application/gzip';
+function toPut(key: Uint8Array, value: Uint8Array, contentType: string): Write {
   return { type: 'put', key, value, contentType, condition: noWriteCondition, expiry: null };
+}
+
+function toWrite({ action, stateKey, lockKey }: UpdateStateCommand, value: Uint8Array): Write {
+  if (action === 'lock') return toPut(lockKey, value, 'application/json');
+  if (action === 'put') return toPut(stateKey, value, 'application/gzip');
+  return { type: 'delete', key: action === 'unlock' ? lockKey : stateKey, condition: noWriteCondition };
 }
 
 /** Returns the result that the current lock dictates, or null if the command may write. */
 function checkLock(
-  { action, lockId }: UpdateStateCommand,
+  action: UpdateStateCommand['action'],
+  lockId: string | null,
   holder: Uint8Array | null,
 ): UpdateStateResult | null {
   if (holder === null) {
@@ -134,7 +159,19 @@ function checkLock(
   return action === 'lock' ? { type: 'alreadyDone' } : null;
 }
 
-/** Reads and checks the lock, and then writes on the condition that the lock has not changed. */
+/** Returns the serial number of a state, or 0 if it has none. It precedes all nested fields, even if encrypted. */
+function parseSerial(state: Uint8Array): number {
+  const start = Buffer.from(state.subarray(0, 1_024)).toString();
+  return Number(/^\s*\{[^{[]*"serial"\s*:\s*(\d{1,15})\b/.exec(start)?.[1] ?? 0);
+}
+
+/**
+ * Reads and checks the lock, and then writes on the condition that the lock has not changed.
+ *
+ * The holder's `put` also rewrites the lock, with the serial number of the state in its content type. An earlier
+ * `put` that was delayed then fails the condition, or the comparison of the serial numbers. They are not compared
+ * across locks, because `state push -force` may lower them.
+ */
 function writeUnderLock(
   command: UpdateStateCommand,
   value: Uint8Array,
@@ -142,22 +179,30 @@ function writeUnderLock(
   context: OperationContext,
   done: (result: UpdateStateResult) => void,
 ): void {
-  const key = command.lockKey;
-  const write = (version: Version | null) => {
-    const conditions = [{ key, version, exists: version !== null }];
-    const transaction = { conditions, writes: [toWrite(command, value)], reads: [], idempotencyKey: '' };
-    runTransactionOperation.run({ type: 'transaction', ...transaction }, caller, context, (result) => {
-      const lock = result.type === 'rejected' && result.cause === 'condition' ? result.rows?.[0] : undefined;
-      if (lock === undefined) return done(result);
-      const verdict = checkLock(command, lock.version === null ? null : lock.value);
-      done(verdict ?? notAppliedOutcome('unavailable', 'the lock changed during the request'));
+  const { action, lockKey: key } = command;
+  const attempt = (lockId: string | null, lock: Row | null, attemptsLeft: number) => {
+    const verdict = checkLock(action, lockId, lock?.value ?? null);
+    if (verdict !== null) return done(verdict);
+    if (attemptsLeft === 0) return done(notAppliedOutcome('unavailable', 'the lock keeps changing'));
+    const writes = [toWrite(command, value)];
+    if (action === 'put' && lock !== null) {
+      const serial = parseSerial(command.body);
+      if (serial < Number(/serial=(\d+)/.exec(lock.contentType)?.[1] ?? 0))
+        return done({ type: 'superseded' });
+      writes.push(toPut(key, lock.value, `application/json; serial=${serial}`));
+    }
+    const conditions = [{ key, version: lock?.version ?? null, exists: lock !== null }];
+    // A forced unlock releases only the lock that it found first.
+    const holderId = lock === null ? lockId : parseLockId(lock.value);
+    const transaction = { type: 'transaction' as const, conditions, writes, reads: [], idempotencyKey: '' };
+    runTransactionOperation.run(transaction, caller, context, (result) => {
+      const row = result.type === 'rejected' && result.cause === 'condition' ? result.rows?.[0] : undefined;
+      if (row === undefined) return done(result);
+      attempt(holderId, row.version === null ? null : { ...row, version: row.version }, attemptsLeft - 1);
     });
   };
   getKeyOperation.run(createGetCommand(key), caller, context, (result) => {
-    if (result.type === 'notApplied') return done(result);
-    const lock = result.type === 'found' ? result.row : null;
-    const verdict = checkLock(command, lock?.value ?? null);
-    if (verdict === null) write(lock?.version ?? null);
-    else done(verdict);
+    if (result.type === 'notApplied') done(result);
+    else attempt(command.lockId, result.type === 'found' ? result.row : null, maxWriteAttempts);
   });
 }

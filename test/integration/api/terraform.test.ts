@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import type { AccessVerb } from '../../../core/access/permissions.js';
+import type { AccessGrant } from '../../../platform/access/policy-parser.js';
 import { generateToken, hashToken } from '../../../platform/access/static-token.js';
 import { admin, SecuredApi } from '../authorization/secured-api.js';
 
@@ -23,6 +24,21 @@ async function send(method: string, name: string, body: string | null = null, to
 }
 
 const ok = { status: 200, text: '' };
+
+/** Sends a request, and delays its write, which follows its check of the lock. Returns a function that lets it finish. */
+async function sendDelayed(...request: Parameters<typeof send>) {
+  const { store } = secured;
+  const write = store.write.bind(store);
+  const response = send(...request);
+  const delayed = await new Promise<Parameters<typeof write>>((resolve) => {
+    store.write = (...args) => resolve(args);
+  });
+  store.write = write;
+  return () => {
+    write(...delayed);
+    return response;
+  };
+}
 
 describe('Terraform state', () => {
   it('is written only by the holder of the lock, and every request can be retried', async () => {
@@ -49,18 +65,69 @@ describe('Terraform state', () => {
 
   it('is not written if the lock changes between its check and the write', async () => {
     await send('LOCK', 'a', lock('1'));
-    const { store } = secured;
-    const held: (() => void)[] = [];
-    store.held = held;
-    const write = send('POST', 'a?ID=1', '{}');
-    while (held.length === 0) await new Promise(setImmediate);
-    store.held = null;
+    const finish = await sendDelayed('POST', 'a?ID=1', '{}');
     await send('UNLOCK', 'a');
     await send('LOCK', 'a', lock('2'));
-    for (const respond of held) respond();
-    expect(await write).toEqual({ status: 423, text: lock('2') });
+    expect(await finish()).toEqual({ status: 423, text: lock('2') });
     expect(await send('GET', 'a')).toMatchObject({ status: 404 });
   });
+
+  it('is not overwritten by a delayed write of the same holder, but by any write under a new lock', async () => {
+    const state = (serial: number) => JSON.stringify({ version: 4, serial, outputs: { serial: 99 } });
+    await send('LOCK', 'a', lock('1'));
+    const finishEarlier = await sendDelayed('POST', 'a?ID=1', state(9));
+    const finishRetry = await sendDelayed('POST', 'a?ID=1', state(10));
+    expect(await send('POST', 'a?ID=1', state(10))).toEqual(ok);
+    expect(await finishRetry()).toEqual(ok);
+    expect(await finishEarlier()).toMatchObject({ status: 412 });
+    expect(await send('LOCK', 'a', lock('1'))).toEqual(ok);
+    expect(await send('POST', 'a?ID=1', state(9))).toMatchObject({ status: 412 });
+    expect((await send('GET', 'a')).text).toBe(state(10));
+    await send('UNLOCK', 'a', lock('1'));
+    await send('LOCK', 'a', lock('2'));
+    expect(await send('POST', 'a?ID=2', state(3))).toEqual(ok);
+  });
+
+  it.each([lock('1'), null])('keeps a later lock if the UNLOCK with the body %s is delayed', async (body) => {
+    await send('LOCK', 'a', lock('1'));
+    const finish = await sendDelayed('UNLOCK', 'a', body);
+    await send('UNLOCK', 'a');
+    await send('LOCK', 'a', lock('2'));
+    expect(await finish()).toEqual({ status: 423, text: lock('2') });
+  });
+
+  it('is unlocked even if the holder writes during the request', async () => {
+    await send('LOCK', 'a', lock('1'));
+    const finish = await sendDelayed('UNLOCK', 'a');
+    await send('POST', 'a?ID=1', '{}');
+    expect(await finish()).toEqual(ok);
+    expect(await send('LOCK', 'a', lock('2'))).toEqual(ok);
+  });
+
+  it('is written when its name, lock and size are all at their limits', async () => {
+    const name = 'n'.repeat(1_024 - 'terraform/{}/state'.length);
+    expect(await send('LOCK', name, '{"ID":"1"}'.padEnd(4_097))).toMatchObject({ status: 400 });
+    expect(await send('LOCK', name, '{"ID":"1"}'.padEnd(4_096))).toEqual(ok);
+    const request = { method: 'POST', body: randomBytes(2 ** 20 - 400), headers: basic(admin) };
+    expect((await secured.api.fetch(`/v1/terraform/${name}?ID=1`, request)).status).toBe(200);
+  });
+
+  it.each([
+    { bytes: 50_000, readers: 30, served: 30 },
+    { bytes: 21 * 2 ** 20, readers: 3, served: 1 },
+  ])(
+    'of $bytes bytes is served to $served of $readers readers at once',
+    async ({ bytes, readers, served }) => {
+      await send('POST', 'a', 'x'.repeat(bytes));
+      const { store } = secured;
+      store.held = [];
+      const reads = Array.from({ length: readers }, () => send('GET', 'a'));
+      while (store.held.length < readers) await new Promise(setImmediate);
+      store.release();
+      const statuses = (await Promise.all(reads)).map(({ status }) => status);
+      expect(statuses.filter((status) => status !== 429)).toEqual(Array(served).fill(200));
+    },
+  );
 
   it('may exceed the value size limit until it is compressed, and is kept if the next is too large', async () => {
     const state = JSON.stringify({ padding: 'x'.repeat(3_000_000) });
@@ -71,7 +138,8 @@ describe('Terraform state', () => {
   });
 
   it('is not reported as missing if it is unavailable or was overwritten', async () => {
-    for (const value of ['text', '', gzipSync('')]) {
+    const understated = Buffer.concat([gzipSync('x'.repeat(1_000)), gzipSync('x')]);
+    for (const value of ['text', '', gzipSync(''), understated]) {
       await secured.api.put('terraform/{a}/state', value, { Authorization: `Bearer ${admin}` });
       expect(await send('GET', 'a')).toMatchObject({ status: 409 });
     }
@@ -106,6 +174,9 @@ describe('Terraform state', () => {
     ['POST', 'a}/b', '{}'],
     ['POST', '', '{}'],
     ['POST', 'a'.repeat(1_020), '{}'],
+    ['POST', 'a', lock('1')],
+    ['DELETE', 'a', lock('1')],
+    ['LOCK', 'a/lock', lock('1')],
     ['LOCK', 'a', ''],
     ['LOCK', 'a', 'null'],
     ['UNLOCK', 'a', '{"ID":""}'],
@@ -140,6 +211,18 @@ describe('access to Terraform state', () => {
       expect(await send(method, 'shop/a', body, token)).toMatchObject({ status: 403 });
     }
     expect(await send(method, 'shop/a', body, tokenWith(required))).toMatchObject({ status: 200 });
+  });
+
+  it('requires write permission on the lock for a POST with a lock ID', async () => {
+    const token = generateToken();
+    const rules: AccessGrant['rules'] = [
+      { keys: ['terraform/{a}/*'], verbs: ['read'] },
+      { keys: ['terraform/{a}/state'], verbs: ['write'] },
+    ];
+    secured.adopt([{ name: 'a', subjects: [{ tokenSha256: hashToken(token) }], rules, limits: null }]);
+    expect(await send('POST', 'a', '{}', token)).toEqual(ok);
+    await send('LOCK', 'a', lock('1'));
+    expect(await send('POST', 'a?ID=1', '{}', token)).toMatchObject({ status: 403 });
   });
 
   it('is the only use of Basic authentication', async () => {
