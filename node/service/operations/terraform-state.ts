@@ -15,7 +15,7 @@ import { runTransactionOperation, type TransactionResult } from './transaction.j
 
 /** Maximum size of a state before compression, in bytes. */
 export const maxStateBytes = 32 * 2 ** 20;
-/** Maximum size of lock information. It must fit in a transaction beside a state of the maximum size. */
+/** Maximum size of lock information. A transaction must fit it and a state of the maximum size. */
 export const maxLockBytes = 4 * 1024;
 /** Maximum total size of the states that a process compresses or decompresses at once. */
 const maxZlibBytes = 40 * 2 ** 20;
