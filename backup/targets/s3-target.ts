@@ -27,18 +27,18 @@ const defaultRegion = 'us-east-1';
 const permanentErrorCodes = new Set([
   ...['AccessDenied', 'InvalidAccessKeyId', 'SignatureDoesNotMatch', 'NoSuchBucket', 'InvalidBucketName'],
   ...['CredentialsProviderError', 'RequestTimeTooSkewed', 'AccountProblem', 'PermanentRedirect'],
+  ...['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired'],
 ]);
 
 export class S3Target implements BackupTarget {
   readonly description: string;
   private client: S3Client;
-  private readonly prefix: string;
+  private resolvedPrefix: Promise<string> | undefined;
 
   constructor(private readonly location: S3Location) {
     // Suppress the SDK's Node.js deprecation warning, which a user who restores a cluster cannot act on.
     process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
     this.description = describeTarget({ s3: location });
-    this.prefix = location.prefix === '' ? '' : `${location.prefix}/`;
     this.client = this.createClient({ connectionTimeout: connectTimeoutMs, socketTimeout: idleTimeoutMs });
   }
 
@@ -51,25 +51,59 @@ export class S3Target implements BackupTarget {
       ...(endpoint === '' ? {} : { endpoint, forcePathStyle: true }),
       maxAttempts,
       requestHandler,
+      // The client passes this option to the provider chain, which otherwise reads ~/.aws only once per process.
+      ...{ ignoreCache: true },
       // Some servers reject the SDK's default checksum headers. Uploads are verified by reading them back.
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
     });
   }
 
-  private object(name: string) {
-    return { Bucket: this.location.bucket, Key: this.prefix + name };
+  /** Returns the prefix of all object names, which is empty or ends with a slash. */
+  private prefix(): Promise<string> {
+    return (this.resolvedPrefix ??= this.resolvePrefix().catch((error: unknown) => {
+      this.resolvedPrefix = undefined;
+      throw error;
+    }));
+  }
+
+  /**
+   * Removes redundant slashes and dots from the configured prefix. Some servers reject such names, and others
+   * store the object under the normalized name, where a listing of the configured prefix does not find it.
+   * Release 0.2.0 did not normalize the prefix, so it is used unchanged if it already contains objects.
+   */
+  private async resolvePrefix(): Promise<string> {
+    const { bucket, prefix } = this.location;
+    const literal = prefix === '' ? '' : `${prefix}/`;
+    const normalized = path.posix.normalize(`/${literal}`).slice(1);
+    if (literal === normalized) return normalized;
+    const command = new ListObjectsV2Command({ Bucket: bucket, Prefix: literal, MaxKeys: 1 });
+    try {
+      const { Contents: [first] = [] } = await this.request(`cannot list ${literal}`, (s3) =>
+        s3.send(command),
+      );
+      return first?.Key?.startsWith(literal) === true ? literal : normalized;
+    } catch (error) {
+      const { kind, cause } = error as TargetError;
+      const isInvalidName = kind !== 'refused' && httpStatusOf(cause) === 400;
+      if (isInvalidName) return normalized;
+      throw error;
+    }
+  }
+
+  private async object(name: string) {
+    return { Bucket: this.location.bucket, Key: (await this.prefix()) + name };
   }
 
   async put(name: string, content: Uint8Array): Promise<void> {
-    const input = { ...this.object(name), Body: content, ContentLength: content.length };
+    const input = { ...(await this.object(name)), Body: content, ContentLength: content.length };
     const command = new PutObjectCommand(input);
-    await this.request(`cannot write ${name}`, () => this.client.send(command));
+    await this.request(`cannot write ${name}`, (s3) => s3.send(command));
   }
 
   async get(name: string): Promise<Readable> {
-    const command = new GetObjectCommand(this.object(name));
-    const { Body: body } = await this.request(`cannot read ${name}`, () => this.client.send(command));
+    const command = new GetObjectCommand(await this.object(name));
+    const { Body: body } = await this.request(`cannot read ${name}`, (s3) => s3.send(command));
     if (body === undefined)
       throw new TargetError('unreachable', `${this.description}: S3 returned no body for ${name}`);
     const chunks = readBody(body as Readable, `${this.description}: cannot read ${name}`);
@@ -77,31 +111,37 @@ export class S3Target implements BackupTarget {
   }
 
   async *list(prefix: string): AsyncIterable<StoredFile> {
+    const root = await this.prefix();
     let next: string | undefined;
     do {
-      const input = { Bucket: this.location.bucket, Prefix: this.prefix + prefix, ContinuationToken: next };
+      const input = { Bucket: this.location.bucket, Prefix: root + prefix, ContinuationToken: next };
       const command = new ListObjectsV2Command(input);
-      const page = await this.request(`cannot list ${prefix}`, () => this.client.send(command));
+      const page = await this.request(`cannot list ${prefix}`, (s3) => s3.send(command));
       for (const { Key: key = '', Size: bytes = 0, LastModified: changedAt } of page.Contents ?? [])
-        yield { name: key.slice(this.prefix.length), bytes, changedAtMs: changedAt?.getTime() ?? 0 };
+        yield { name: key.slice(root.length), bytes, changedAtMs: changedAt?.getTime() ?? 0 };
       next = page.IsTruncated === true ? page.NextContinuationToken : undefined;
     } while (next !== undefined);
   }
 
   async delete(name: string): Promise<void> {
-    const command = new DeleteObjectCommand(this.object(name));
-    await this.request(`cannot delete ${name}`, () => this.client.send(command));
+    const command = new DeleteObjectCommand(await this.object(name));
+    await this.request(`cannot delete ${name}`, (s3) => s3.send(command));
   }
 
-  private async request<T>(action: string, call: () => Promise<T>): Promise<T> {
-    try {
-      return await call();
-    } catch (error) {
-      const failure = toTargetError(error, `${this.description}: ${action}`);
-      // Reload the credentials, which may be rotated while this process runs for months. Reuse the request
-      // handler, so that in-flight and later requests keep its connections.
-      if (failure.kind === 'refused') this.client = this.createClient(this.client.config.requestHandler);
-      throw failure;
+  /**
+   * Sends a request. If the server rejects it, reloads the credentials and sends it once more, because they may
+   * have been rotated during a backup or while the log archiver runs for months.
+   */
+  private async request<T>(action: string, send: (client: S3Client) => Promise<T>): Promise<T> {
+    for (let isRetry = false; ; isRetry = true) {
+      try {
+        return await send(this.client);
+      } catch (error) {
+        const failure = toTargetError(error, `${this.description}: ${action}`);
+        if (failure.kind !== 'refused' || isRetry) throw failure;
+        // Reuse the request handler, so that in-flight and later requests keep its connections.
+        this.client = this.createClient(this.client.config.requestHandler);
+      }
     }
   }
 }
@@ -115,18 +155,25 @@ async function* readBody(body: Readable, action: string): AsyncIterable<Buffer> 
   }
 }
 
+function httpStatusOf(error: unknown): number {
+  return (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode ?? 0;
+}
+
 function toTargetError(error: unknown, action: string): TargetError {
   const { name, message } = error as Error;
-  const status = (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode ?? 0;
+  const status = httpStatusOf(error);
   const isMissing = name === 'NoSuchKey' || (status === 404 && name !== 'NoSuchBucket');
   const isPermanent = permanentErrorCodes.has(name) || status === 401 || status === 403;
   const kind: TargetErrorKind = isMissing ? 'missing' : isPermanent ? 'refused' : 'unreachable';
   return new TargetError(kind, `${action}: ${message === '' ? name : message}`, { cause: error });
 }
 
+/** The environment variables that {@link loadCredentials} has set. */
+let loadedVariables: string[] = [];
+
 /**
  * Loads S3 credentials from a directory, such as a mounted Secret. Each file named `AWS_*` sets the
- * environment variable of the same name.
+ * environment variable of the same name. If a file has been removed, its variable is unset.
  *
  * The files are read whenever a process opens the backup target, so credentials can be rotated without
  * restarting workers.
@@ -134,7 +181,8 @@ function toTargetError(error: unknown, action: string): TargetError {
 function loadCredentials(): void {
   const directory = process.env[backupCredentialsVariable] ?? '';
   if (directory === '' || !existsSync(directory)) return;
-  for (const name of readdirSync(directory))
-    if (/^AWS_[A-Z_]+$/.test(name))
-      process.env[name] = readFileSync(path.join(directory, name), 'utf8').trim();
+  for (const name of loadedVariables) Reflect.deleteProperty(process.env, name);
+  loadedVariables = readdirSync(directory).filter((name) => /^AWS_[A-Z_]+$/.test(name));
+  for (const name of loadedVariables)
+    process.env[name] = readFileSync(path.join(directory, name), 'utf8').trim();
 }

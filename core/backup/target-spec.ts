@@ -39,7 +39,7 @@ export function parseTarget(text: string): TargetSpec | null {
   const [location = '', query = ''] = text.slice('s3://'.length).split('?', 2);
   const slashAt = location.indexOf('/');
   const bucket = slashAt < 0 ? location : location.slice(0, slashAt);
-  const prefix = slashAt < 0 ? '' : location.slice(slashAt + 1).replace(/\/+$/, '');
+  const prefix = slashAt < 0 ? '' : location.slice(slashAt + 1).replace(/\/$/, '');
   const options = new Map(query.split('&').map((option) => parseOption(option)));
   const known = [...options.keys()].every((name) => ['', 'endpoint', 'region'].includes(name));
   if (!known || !/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(bucket)) return null;
@@ -56,11 +56,13 @@ function parseOption(text: string): [name: string, value: string] {
 export function formatTarget(spec: TargetSpec): string {
   if ('folder' in spec) return spec.folder;
   if ('claim' in spec) return JSON.stringify(spec);
-  const { region, endpoint } = spec.s3;
+  const { prefix, region, endpoint } = spec.s3;
   const options = Object.entries({ endpoint, region }).flatMap(([name, text]) =>
     text === '' ? [] : `${name}=${text}`,
   );
-  return describeTarget(spec) + (options.length === 0 ? '' : `?${options.join('&')}`);
+  // `parseTarget` removes one trailing slash.
+  const location = describeTarget(spec) + (prefix.endsWith('/') ? '/' : '');
+  return location + (options.length === 0 ? '' : `?${options.join('&')}`);
 }
 
 /** Returns a human-readable description of the target. */

@@ -28,6 +28,10 @@ export class S3Server {
   readonly objects = new Map<string, StoredObject>();
   /** The only access key that the server accepts. */
   accessKey = 'test-key';
+  /** The only session token that the server accepts. A request may also have none. */
+  sessionToken = '';
+  /** Whether object names with `//` are rejected, as MinIO does. */
+  rejectsEmptySegments = false;
   requests = 0;
 
   private constructor(private readonly server: Server) {}
@@ -71,6 +75,10 @@ export class S3Server {
     const url = new URL(request.url ?? '/', this.endpoint);
     const isKnown = request.headers.authorization?.includes(`Credential=${this.accessKey}/`) === true;
     if (!isKnown) return fail(response, 403, 'InvalidAccessKeyId');
+    const token = request.headers['x-amz-security-token'] ?? this.sessionToken;
+    if (token !== this.sessionToken) return fail(response, 400, 'ExpiredToken');
+    if (this.rejectsEmptySegments && decodeURIComponent(url.pathname + url.search).includes('//'))
+      return fail(response, 400, 'XMinioInvalidObjectName');
     if (this.shouldInject('busy')) return fail(response, 503, 'SlowDown');
     const key = decodeURIComponent(url.pathname.slice(1));
     if (key.split('/')[0] === 'absent') return fail(response, 404, 'NoSuchBucket');

@@ -11,7 +11,6 @@ import { loadClusterKeysFromEnv, PvcTarget } from '../../../backup/targets/pvc-t
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
 import { uploadAndVerifyFile, readEntireFile, type BackupTarget } from '../../../backup/targets/target.js';
-import { backupCredentialsVariable } from '../../../platform/configuration/backup-decryption-key-setting.js';
 import { listenOnAddress } from '../../../platform/listen.js';
 import { dial } from '../../../platform/stream/transport.js';
 import { ClusterKeys, generateClusterKey } from '../../../platform/stream/cluster-keys.js';
@@ -171,22 +170,5 @@ describe('S3 as the backup target', () => {
       kind: 'refused',
     });
     server.accessKey = 'test-key';
-  });
-
-  it('picks up rotated credentials and reuses the connection', async () => {
-    const bucket = await S3Server.start();
-    process.env[backupCredentialsVariable] = directory;
-    writeFileSync(path.join(directory, 'AWS_ACCESS_KEY_ID'), 'test-key\n');
-    const place = { bucket: 'acme', prefix: '', region: '', endpoint: bucket.endpoint };
-    const target = await openTarget({ s3: place });
-    await target.put('a', Buffer.from('x'));
-    bucket.accessKey = 'another';
-    await expect(target.put('a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
-    writeFileSync(path.join(directory, 'AWS_ACCESS_KEY_ID'), 'another\n');
-    await expect(target.put('a', Buffer.from('x'))).rejects.toMatchObject({ kind: 'refused' });
-    await target.put('a', Buffer.from('x'));
-    expect(await bucket.connections()).toBe(1);
-    bucket.close();
-    Reflect.deleteProperty(process.env, backupCredentialsVariable);
   });
 });

@@ -45,6 +45,16 @@ describeWith('versitygw')('versitygw', () => {
 
   targetCases(open, () => directory);
 
+  it.each(['slash/', '/slash', 'slash//twice'])('lists the files under the prefix %s', async (prefix) => {
+    const target = await openTarget({
+      s3: { bucket: 'acme', prefix, region: '', endpoint: gateway.endpoint },
+    });
+    await target.put(`${count}/a`, Buffer.from('x'));
+    const names: string[] = [];
+    for await (const { name } of target.list(`${count}/`)) names.push(name);
+    expect(names).toEqual([`${count}/a`]);
+  });
+
   it('a backup can be stored on a real S3-compatible server and restored completely', async () => {
     const source = new BackupHarness(20_000, [], await open());
     try {
