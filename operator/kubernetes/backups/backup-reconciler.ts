@@ -51,6 +51,7 @@ export interface BackupReconcilerOptions extends ReconcileLoopOptions {
 const retryMs = 10_000;
 const queued = 'Waiting for another backup to finish.';
 const noTarget = 'The KvorumCluster has no backup target: set spec.backup.target.';
+const neverDue = 'schedule: the expression matches no future date';
 const interrupted = 'The backup was interrupted by an operator restart or failover.';
 
 export class BackupReconciler {
@@ -174,7 +175,7 @@ export class BackupReconciler {
         }
       }
       const nextMs = nextScheduledTime(cron, timeZone, wall);
-      const message = this.options.tests?.problemOf(schedule) ?? '';
+      const message = nextMs === null ? neverDue : (this.options.tests?.problemOf(schedule) ?? '');
       await this.writeSchedule(schedule, { lastMs: due ?? undefined, nextMs, message });
     } catch (error) {
       await this.writeSchedule(schedule, { nextMs: null, message: `schedule: ${(error as Error).message}` });

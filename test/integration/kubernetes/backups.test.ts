@@ -323,6 +323,15 @@ describe('KvorumBackupSchedule', () => {
     expect(backups.surveys).toHaveLength(2);
   });
 
+  it.each(['0 3 30 2 *', '0 0 3 * * * 2025'])('reports that the schedule %s never runs', async (schedule) => {
+    create('KvorumBackupSchedule', 'never', { schedule });
+    startReconciler();
+    await time.run(10_000);
+    const status = api.find(`${group}/kvorumbackupschedules`, 'never')?.status;
+    expect(status).toMatchObject({ message: 'schedule: the expression matches no future date' });
+    expect(names()).toEqual([]);
+  });
+
   it('runs in its configured time zone, and creates only one backup after several missed runs', async () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', timeZone: 'Europe/Berlin' });
     await time.run(49.5 * hourMs);
