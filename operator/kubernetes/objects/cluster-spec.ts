@@ -215,17 +215,27 @@ export function replicationFactorOf(spec: ClusterSpec, ring: RingRecord | null):
   return desiredReplicationFactor({ chosen, workers, before: ring?.replicationFactor ?? 0 });
 }
 
-const decimalSuffixes = ['', 'k', 'M', 'G', 'T', 'P', 'E'];
+const decimalSuffixes = ['n', 'u', 'm', '', 'k', 'M', 'G', 'T', 'P', 'E'];
 const binarySuffixes = ['', 'Ki', 'Mi', 'Gi', 'Ti', 'Pi', 'Ei'];
 
-/** Parses a Kubernetes quantity such as `10Gi` into bytes. Returns null if it is invalid. */
+/**
+ * Parses a Kubernetes quantity such as `10Gi`, `250m` or `2e9`. Returns null if it is invalid or negative. The
+ * API server may change the notation: it returns `1.1Gi` as `1181116006400m`.
+ */
 export function parseQuantity(text: string): number | null {
-  const [, amount, suffix = ''] = /^(\d+(?:\.\d+)?)([kMGTPE]|[KMGTPE]i)?$/.exec(text) ?? [];
+  const [, amount, suffix = ''] =
+    /^\+?(\d+(?:\.\d*)?|\.\d+)([numkMGTPE]|[KMGTPE]i|[eE][+-]?\d+)?$/.exec(text) ?? [];
   if (amount === undefined) return null;
-  const suffixes = suffix.endsWith('i') ? binarySuffixes : decimalSuffixes;
-  const exponent = suffixes.indexOf(suffix);
+  if (suffix.endsWith('i')) return Number(amount) * 1_024 ** binarySuffixes.indexOf(suffix);
+  const index = decimalSuffixes.indexOf(suffix);
   // Multiplying by a power of ten is inexact: 16.1G must equal 16100M, which the API server returns for it.
-  return suffix.endsWith('i') ? Number(amount) * 1_024 ** exponent : Number(`${amount}e${3 * exponent}`);
+  return Number(index < 0 ? amount + suffix : `${amount}e${3 * index - 9}`);
+}
+
+/** Parses a volume size, rounded up to whole bytes. Returns null if it is not a valid quantity. */
+export function parseVolumeBytes(text: string): number | null {
+  const bytes = parseQuantity(text);
+  return bytes === null ? null : Math.ceil(bytes);
 }
 
 export function ownerReference({ name, uid }: Pick<KvorumCluster, 'name' | 'uid'>): OwnerReference {

@@ -135,7 +135,5 @@ export function backupPodResources(
 
 /** Returns the numeric value of a resource quantity, such as `250m` or `1Gi`. */
 export function amountOf(quantity: string | number = 0): number {
-  const text = String(quantity);
-  const fractions: Partial<Record<string, number>> = { n: 1e-9, u: 1e-6, m: 1e-3 };
-  return parseQuantity(text) ?? Number.parseFloat(text) * (fractions[text.slice(-1)] ?? 1);
+  return parseQuantity(String(quantity)) ?? Number.NaN;
 }

@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isTerminating, nameOf, uidOf, type VolumeClaim } from '../api/api-objects.js';
-import { parseQuantity } from '../objects/cluster-spec.js';
+import { parseVolumeBytes } from '../objects/cluster-spec.js';
 import { parsePvcOrdinal, workerName } from '../objects/object-names.js';
 import type { ObservedCluster, ObservedState } from '../objects/observed-state.js';
 import { desiredPvcAnnotations } from '../objects/pvc-annotations.js';
@@ -98,9 +98,8 @@ function planDrainedPvcs(observation: ObservedState, view: ObservedCluster): Unu
 }
 
 function requestsSize({ spec }: VolumeClaim, size: string): boolean {
-  const requested = parseQuantity(spec?.resources?.requests?.storage ?? '');
-  // The API server may write the size in a notation that the spec does not allow.
-  return requested === null || requested === parseQuantity(size);
+  const requested = parseVolumeBytes(spec?.resources?.requests?.storage ?? '');
+  return requested === null || requested === parseVolumeBytes(size);
 }
 
 function identify(claim: VolumeClaim) {

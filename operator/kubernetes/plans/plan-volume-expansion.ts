@@ -1,6 +1,6 @@
 /** Plans volume expansion, and describes the volumes that differ from `spec.storage`. */
 import { isTerminating, nameOf, type VolumeClaim } from '../api/api-objects.js';
-import { parseQuantity } from '../objects/cluster-spec.js';
+import { parseVolumeBytes } from '../objects/cluster-spec.js';
 import { clusterObjectNames, parsePvcOrdinal } from '../objects/object-names.js';
 import type { ObservedState } from '../objects/observed-state.js';
 
@@ -13,11 +13,11 @@ export interface VolumeExpansion {
 
 export function planVolumeExpansion(observation: ObservedState): VolumeExpansion[] {
   const to = observation.cluster.spec.storage.size;
-  const wanted = parseQuantity(to);
+  const wanted = parseVolumeBytes(to);
   if (wanted === null) return [];
   return claimsInUse(observation).flatMap((claim) => {
     const from = requestOf(claim);
-    const now = parseQuantity(from) ?? wanted;
+    const now = parseVolumeBytes(from) ?? wanted;
     // Kubernetes allows lowering the request of an expansion that has not succeeded.
     const isCorrection = now > wanted && capacityOf(claim) < wanted;
     return now < wanted || isCorrection ? [{ claim: nameOf(claim), from, to }] : [];
@@ -28,7 +28,7 @@ export function planVolumeExpansion(observation: ObservedState): VolumeExpansion
 export function pendingExpansions(observation: ObservedState): string[] {
   const { size } = observation.cluster.spec.storage;
   return claimsInUse(observation)
-    .filter((claim) => capacityOf(claim) < (parseQuantity(size) ?? 0))
+    .filter((claim) => capacityOf(claim) < (parseVolumeBytes(size) ?? 0))
     .map((claim) => {
       const { capacity, conditions = [] } = claim.status ?? {};
       const details = conditions.map(({ type = '', message = type }) => ` (${message})`).join('');
@@ -45,7 +45,7 @@ export function volumeWarnings(observation: ObservedState): string[] {
     if (isTerminating(claim)) return [`${subject} is being deleted, and will be replaced with its pod`];
     if (className !== '' && actualClass !== className)
       return [`${subject} keeps the StorageClass "${actualClass}"; only new volumes use "${className}"`];
-    const isOversized = (parseQuantity(requestOf(claim)) ?? 0) > (parseQuantity(size) ?? Infinity);
+    const isOversized = (parseVolumeBytes(requestOf(claim)) ?? 0) > (parseVolumeBytes(size) ?? Infinity);
     return isOversized ? [`${subject} cannot shrink from ${requestOf(claim)} to ${size}`] : [];
   });
 }
@@ -64,5 +64,5 @@ function requestOf(claim: VolumeClaim): string {
 }
 
 function capacityOf(claim: VolumeClaim): number {
-  return parseQuantity(claim.status?.capacity?.storage ?? '') ?? Infinity;
+  return parseVolumeBytes(claim.status?.capacity?.storage ?? '') ?? Infinity;
 }

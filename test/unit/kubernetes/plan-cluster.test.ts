@@ -125,6 +125,23 @@ describe('volumes', () => {
     expect(growth).toEqual([{ claim: 'data-kv-worker-0', from: '10Gi', to: '20Gi' }]);
   });
 
+  it.each([
+    ['1.1Gi', '1181116006400m'],
+    ['1.0001Gi', '1073849198183m'],
+    ['2G', '2e9'],
+  ])('of %s can be expanded although the API server returns %s', (size, stored) => {
+    const stateWith = (requested: string) =>
+      buildObservedState({
+        spec: { storage: { size: requested } },
+        workers: [{}],
+        claims: [claim(0, { size: stored })],
+      });
+    expect(planCluster(stateWith(size)).expansions).toEqual([]);
+    expect(volumeWarnings(stateWith(size))).toEqual([]);
+    const expansion = { claim: 'data-kv-worker-0', from: stored, to: '20Gi' };
+    expect(planCluster(stateWith('20Gi')).expansions).toEqual([expansion]);
+  });
+
   it('are never shrunk, and are reported when they exceed the requested size', () => {
     const claims = [claim(0), claim(1, { size: '20Gi' })];
     const reported = (size: string) =>
