@@ -37,6 +37,7 @@ export const errorKinds = {
   'malformed-header': { title: 'Invalid request header', status: 400, ...caller },
   'malformed-body': { title: 'Invalid request body', status: 400, ...caller },
   'unexpected-body': { title: 'Request body not allowed', status: 400, ...caller },
+  'too-many-partitions': { title: 'Transaction spans too many partitions', status: 400, ...caller },
   unauthenticated: { title: 'Authentication required', status: 401, ...caller },
   forbidden: { title: 'Permission denied', status: 403, ...caller },
   'tls-required': { title: 'TLS required', status: 403, ...caller },
@@ -52,6 +53,7 @@ export const errorKinds = {
   // The original request was applied, but the lock or claim that it acquired has been lost since.
   'ttl-expired': { title: 'Key or job claim has expired', status: 409, ...caller, applied: 'unknown' },
   'hash-tag-mismatch': { title: 'Keys must share a hash tag', status: 409, ...caller },
+  'owner-has-dependents': { title: 'Owner key has dependent keys', status: 409, ...caller },
   'history-compacted': { title: 'Requested version has been compacted', status: 410, ...caller },
   'precondition-failed': { title: 'Precondition failed', status: 412, ...caller },
   'value-too-large': { title: 'Value too large', status: 413, ...caller },

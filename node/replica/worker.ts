@@ -26,6 +26,7 @@ import { hasReadLease, isServingPrimary } from '../../core/replication/primary/r
 import { ReplicaStats } from '../../core/replication/state/replica-stats.js';
 import type { Replica } from '../../core/replication/state/replica.js';
 import { isRuleEnabled } from '../../core/safety-rules.js';
+import type { OpenTransactions } from '../../core/replication/transactions/transaction-stats.js';
 import { CheckpointScheduler } from './checkpoint-scheduler.js';
 import { ControllerRelay } from './controller-relay.js';
 import { EffectRunner } from './effect-runner.js';
@@ -163,6 +164,11 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
       const { leader } = replica;
       return leader !== null && isServingPrimary(replica) && hasReadLease(context, replica, leader);
     }).length;
+  }
+
+  /** Returns the intents and commit records in the partitions that this worker leads. */
+  openTransactions(): OpenTransactions {
+    return { intents: [], commitRecords: 0 };
   }
 
   get controllerCount(): number {

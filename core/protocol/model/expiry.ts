@@ -65,6 +65,11 @@ export function expiryRecordKey(key: Uint8Array): Uint8Array {
   return buildInternalKey(byKey, '', key);
 }
 
+/** Returns whether `name` is the internal key of an expiry record. */
+export function isExpiryRecordKey(name: Uint8Array): boolean {
+  return name[0] === 0 && name[1] === byKey;
+}
+
 /** Returns the internal key of the expiry index entry for `key` at log time `at`. */
 export function expiryIndexKey(at: number, key: Uint8Array): Uint8Array {
   return buildInternalKey(byDeadline, String(at).padStart(digits, '0'), key);

@@ -25,8 +25,12 @@ import {
 
 /** The minimum data format version that a cluster must have enabled to accept transactions. */
 export const transactionDataFormat = 2;
+/** The minimum data format version for transactions whose keys do not share a hash tag. */
+export const crossPartitionDataFormat = 3;
 /** Maximum number of conditions, of operations and of reads in one transaction. */
 export const transactionItemsMax = 1_000;
+/** Maximum number of partitions that the keys of one transaction may belong to. */
+export const transactionPartitionsMax = 128;
 /**
  * Number of bytes by which a transaction request may exceed the maximum value size. It leaves room for the
  * key and for operations such as setting a TTL.

@@ -6,6 +6,7 @@
  *                           └───first follower──▶ durable on a follower ──┴▶ quorum ──reply──▶ response
  */
 import { BucketHistogram, latencyBuckets } from '../../histogram.js';
+import { TransactionStats } from '../transactions/transaction-stats.js';
 import type { LeaderState } from './leader.js';
 
 const msPerSecond = 1_000;
@@ -34,6 +35,7 @@ export class ReplicaStats {
   snapshotsInstalled = 0;
   snapshotsAborted = 0;
   jobsDeadLettered = 0;
+  readonly transactions = new TransactionStats();
   /** If true, write outcomes include their phase timestamps, for tracing. */
   keepsTimes = false;
   /**
