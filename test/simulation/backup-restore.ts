@@ -216,6 +216,7 @@ export class BackupRestore extends ClusterRollback {
       const entries = Array.from({ length: atSeq }, (_, index) =>
         entryInEpoch(present(this.committed.get(partition)?.get(index + 1)), epoch),
       );
+      this.world.transactions.entriesWritten(partition, entries);
       source.apply([{ partition, entries }], latestDataFormat());
       const { handle } = source.openSnapshot(partition);
       const { rows, last } = source.readSnapshot(handle, Infinity);

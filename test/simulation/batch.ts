@@ -5,6 +5,7 @@
 import { Worker, isMainThread, parentPort } from 'node:worker_threads';
 import { applyMutation, faultProfileOf, type Mutation } from './mutations.js';
 import { runSeed, type SeedResult } from './run.js';
+import { transactionWorkload } from './transaction-profile.js';
 
 export interface SeedJob {
   seed: number;
@@ -12,13 +13,15 @@ export interface SeedJob {
   mutation: Mutation | null;
   /** Whether the mutation itself is also applied. */
   isApplied: boolean;
+  /** Restricts a seed without a mutation to one workload. */
+  workload?: 'transactions' | undefined;
 }
 
 export function runJob(
-  { seed, mutation, isApplied }: SeedJob,
+  { seed, mutation, isApplied, workload }: SeedJob,
   trace?: (line: string) => void,
 ): Promise<SeedResult> {
-  if (mutation === null) return runSeed({ seed, trace });
+  if (mutation === null) return runSeed({ seed, trace, adapt: workload && transactionWorkload });
   return runSeed({
     seed,
     adapt: faultProfileOf(mutation),

@@ -27,7 +27,9 @@ export class ConsistentCuts {
       run.controller.takeCut((outcome) => {
         const isTaken = 'positions' in outcome;
         this.world.coverage.count(isTaken ? 'consistent cut taken' : 'consistent cut failed');
-        if (isTaken) this.taken.push(outcome);
+        if (!isTaken) return;
+        this.taken.push(outcome);
+        this.world.transactions.cutTaken(outcome.positions.map(({ seq }) => seq));
       }),
     );
   }

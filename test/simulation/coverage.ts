@@ -6,7 +6,7 @@
 /** Minimum batch size, in seeds, at which every fault and branch must occur at least once. */
 export const coverageSeedsMin = 500;
 
-export const faults = [
+const faults = [
   'message lost',
   'message duplicated',
   'message reordered',
@@ -71,14 +71,13 @@ export const faults = [
   'application paused',
   'application suspended',
   'application cut off',
-  'restart of an idle cluster',
   'storage: shipping',
   'storage: model',
   'run without faults',
 ] as const;
 
 /** Branches of the code under test that only faults trigger. */
-export const branches = [
+const branches = [
   'worker: serving',
   'worker: stepped down',
   'worker: replica deleted',
@@ -104,6 +103,15 @@ export const branches = [
   'controller: quorum_lost',
   'controller: sent through another worker',
 ] as const;
+
+/** Branches of cross-partition transactions. */
+const transactionBranches = ['data format raised', 'http: 403'] as const;
+
+/** Returns the faults and branches that a long batch must reach. */
+export function expectedCoverage(workload: 'transactions' | undefined): string[] {
+  const common = [...faults, ...branches, ...transactionBranches];
+  return workload === undefined ? [...common, 'restart of an idle cluster'] : common;
+}
 
 export class Coverage {
   readonly counts = new Map<string, number>();

@@ -71,6 +71,7 @@ export class SimulatedLogArchive {
       restorePoint.number > restorePoint.first ? 'restore point written' : 'log archive restarted',
     );
     this.restorePoints.push(restorePoint);
+    this.world.transactions.cutTaken(restorePoint.partitions.map(([, seq]) => seq));
     const own = this.restorePoints.filter(
       ({ number }) => number >= restorePoint.first && number <= restorePoint.number,
     );

@@ -3,9 +3,9 @@
  * `--fault-profiles` runs the targeted fault profiles, and `--mutations` applies each mutation in turn and
  * reports the seed that detects it.
  */
-import { Command, InvalidArgumentError } from 'commander';
-import { runJob } from './batch.js';
-import { branches, coverageSeedsMin, faults } from './coverage.js';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { runJob, type SeedJob } from './batch.js';
+import { coverageSeedsMin, expectedCoverage } from './coverage.js';
 import { findMutations, mutationName, type Mutation } from './mutations.js';
 import { failuresShownMax, runJobs } from './progress.js';
 import { distinctFaultProfiles } from './fault-profiles.js';
@@ -22,6 +22,7 @@ interface Options {
   seeds?: number;
   from: number;
   seed?: number;
+  workload?: SeedJob['workload'];
   trace: boolean;
   faultProfiles: boolean;
   mutations: boolean;
@@ -52,7 +53,10 @@ function mutationsNamed(text: string): Mutation[] {
 async function replay(seed: number, options: Options): Promise<boolean> {
   const [mutation = null] = options.rule === undefined ? [] : mutationsNamed(options.rule);
   const trace = options.trace ? (line: string) => console.log(line) : undefined;
-  const result = await runJob({ seed, mutation, isApplied: options.mutate }, trace);
+  const result = await runJob(
+    { seed, mutation, isApplied: options.mutate, workload: options.workload },
+    trace,
+  );
   console.log(`seed ${seed}: ${result.events} events, ${result.calls} calls, event hash ${result.digest}`);
   if (result.failure !== null) console.log(`FAILED ${result.failure.found}: ${result.failure.reason}`);
   return result.failure === null;
@@ -60,14 +64,15 @@ async function replay(seed: number, options: Options): Promise<boolean> {
 
 /** Runs seeds with their own random profiles, which may inject any fault that the cluster must tolerate. */
 async function runMany(options: Options): Promise<boolean> {
-  const { from, seeds = 200 } = options;
+  const { from, seeds = 200, workload } = options;
   const jobs = Array.from({ length: seeds }, (_, index) => ({
     seed: from + index,
     mutation: null,
     isApplied: false,
+    workload,
   }));
   const { passed, failed, coverage } = await runJobs(jobs, options);
-  const expected = [...faults, ...branches];
+  const expected = expectedCoverage(workload);
   const missing = seeds >= coverageSeedsMin ? coverage.missing(expected) : [];
   console.log(`Coverage:\n${coverage.table(expected)}`);
   if (missing.length > 0) console.log(`FAILED coverage: never occurred: ${missing.join(', ')}`);
@@ -138,6 +143,9 @@ const program = new Command('simulate')
   )
   .option('--from <seed>', 'first seed to run', parseCount, 1)
   .option('--seed <seed>', 'replay one seed and print its event hash', parseCount)
+  .addOption(
+    new Option('--workload <name>', 'run only this workload, in shorter seeds').choices(['transactions']),
+  )
   .option('--trace', 'with --seed: print a trace of the events', false)
   .option('--fault-profiles', 'run the fault profile of each mutation with all safety rules enabled', false)
   .option('--mutations', 'disable each safety rule in turn and search for a seed that detects it', false)

@@ -95,6 +95,8 @@ export interface Profile extends ClockProfile {
   faultWeights: Partial<Record<FaultKind, number>>;
   /** Whether the access policy changes continually. */
   changesAccess: boolean;
+  /** Whether the cluster starts with data format 2 and is upgraded during the run. */
+  upgrades: boolean;
   /** Whether each worker's wall clock jumps once by several hours. */
   clocksJump: boolean;
   /** The targeted fault to inject (see `TargetedFaults`); null for random faults only. */
@@ -222,6 +224,8 @@ export function addVariety(profile: Profile, random: Random): void {
   profile.clocksJump = random.chance(0.5);
   if (random.chance(0.2)) forgetful(profile.limits, random);
   if (profile.replicationFactor > 2 && random.chance(0.2)) profile.lasting = random.pick(permanentFaults);
+  profile.upgrades = !profile.restoresAll && !profile.losesMost && random.derive('upgrade').chance(0.1);
+  if (profile.upgrades) profile.limits.rollbackWindowMs = 100;
 }
 
 /** Restores from a backup, and disables faults that would amount to a second disaster during the restore. */
@@ -303,6 +307,7 @@ export function swarmProfile(random: Random): Profile {
     slowLinkChance: 0,
     faultWeights: faultless ? {} : swarmWeights(random),
     changesAccess: false,
+    upgrades: false,
     clocksJump: false,
     plot: null,
     lasting: null,

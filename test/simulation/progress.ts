@@ -41,11 +41,12 @@ export async function runJobs(
   return { passed: progress.passed, failed: progress.failed, coverage };
 }
 
-function printFailure({ mutation }: SeedJob, { seed, failure }: SeedResult): void {
+function printFailure({ mutation, workload }: SeedJob, { seed, failure }: SeedResult): void {
   if (failure === null) return;
   const faultProfile = mutation === null ? '' : ` --rule '${mutationName(mutation)}' --no-mutate`;
+  const only = workload === undefined ? '' : ` --workload ${workload}`;
   console.log(`seed ${seed} FAILED ${failure.found}: ${failure.reason}`);
-  console.log(`  replay: npm run simulate -- --seed ${seed}${faultProfile} --trace`);
+  console.log(`  replay: npm run simulate -- --seed ${seed}${faultProfile}${only} --trace`);
 }
 
 function seconds(ms: number): string {

@@ -140,6 +140,7 @@ class SeedRun {
     if (profile.faultless) applications.setHealthy(true);
     else applications.startFaults();
     nemesis.start();
+    if (profile.upgrades) world.upgrade.begin();
     if (profile.restoresAll) world.restoration.begin(profile.chaosMs, () => nemesis.forgetImages());
     if (profile.losesMost) world.disaster.begin(profile.chaosMs, () => nemesis.rest());
     await this.pass(profile.chaosMs);
@@ -292,6 +293,7 @@ class SeedRun {
       'relaxed reads',
       checkRelaxedReads(history, (partition, version) => invariants.isCommitted(partition, version)),
     );
+    world.transactions.check(world.applications.workloads.history);
     verdict('equal replicas', checkEqualReplicas(partitions));
     verdict(
       'acknowledged writes',

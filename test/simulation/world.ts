@@ -16,6 +16,7 @@ import { Disaster } from './disaster.js';
 import type { HistoryCall } from './checkers/history.js';
 import { ConsistentCuts } from './consistent-cuts.js';
 import { ProtocolInvariants } from './checkers/protocol-invariants.js';
+import { TransactionInvariants } from './checkers/transaction-invariants.js';
 import { Machine } from './machine.js';
 import { Network } from './network.js';
 import type { SentMessage } from './targeted-faults.js';
@@ -30,6 +31,7 @@ import { ModelEngine } from './storage/model-engine.js';
 import { SqliteEngine } from './storage/sqlite-engine.js';
 import { SimulatedDisk } from './storage/simulated-disk.js';
 import type { StorageEngine } from './storage/storage-engine.js';
+import { Upgrade } from './upgrade.js';
 import { WorkerNode, type WorkerRun } from './worker-node.js';
 
 export interface WorldOptions {
@@ -63,6 +65,8 @@ export class World {
   readonly restoration: ClusterRollback;
   readonly applications: Applications;
   readonly disaster = new Disaster(this);
+  readonly upgrade = new Upgrade(this);
+  readonly transactions: TransactionInvariants;
   readonly access: AccessChanges;
   readonly cuts: ConsistentCuts;
   readonly logArchive = new SimulatedLogArchive(this);
@@ -88,6 +92,7 @@ export class World {
     this.random = random;
     this.coverage = coverage;
     this.scheduler = new Scheduler(3_000_000, trace);
+    this.transactions = new TransactionInvariants(this);
     this.cuts = new ConsistentCuts(this);
     this.restoration = profile.fromBackup ? new BackupRestore(this) : new ClusterRollback(this);
     this.network = new Network(this.scheduler, random.fork('network'), coverage, profile.network);
@@ -127,7 +132,7 @@ export class World {
   }
 
   newRunId(deploymentId = this.deploymentId): string {
-    return formatBootId(this.random.hex(16), deploymentId, localCapabilities);
+    return formatBootId(this.random.hex(16), deploymentId, this.upgrade.capabilities);
   }
 
   newEngine(): StorageEngine {
@@ -233,7 +238,9 @@ export class World {
       }
       for (const [partition, entries] of touched) {
         this.invariants.logWritten(engine.storeId, partition, engine.logView(partition), entries);
+        this.transactions.entriesWritten(partition, entries);
       }
+      this.transactions.recordCommits();
     };
     disk.onApply = (batches) => {
       for (const { partition, entries } of batches) {
@@ -297,6 +304,8 @@ export class World {
   private ringSwapped(before: RingRecord | null, after: RingRecord): void {
     if (before === null) this.restoration.onRingCreated(after);
     this.invariants.ringSwapped(before, after);
+    this.transactions.recordCommits();
+    this.upgrade.ringChanged(before, after);
     this.onRing(before, after);
     this.disaster.ringChanged(before, after);
     this.restoration.ringChanged(before, after);

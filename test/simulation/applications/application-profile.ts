@@ -46,6 +46,7 @@ const features: Processes[] = [
   { session: 3 },
   { batcher: 2, watcher: 1 },
   { counter: 2, transfer: 2 },
+  { transactor: 3, bystander: 1 },
   { exporter: 1, rateLimit: 2, register: 1 },
 ];
 

@@ -1,5 +1,6 @@
 /** Runs the shared workloads on the real client against the simulated cluster, and injects client-side faults. */
 import { findViolations } from '../../support/workloads/checkers/index.js';
+import { guardedPrefixes } from '../../support/workloads/keys.js';
 import { Workloads, type Environment } from '../../support/workloads/workloads.js';
 import type { Random } from '../random.js';
 import { SimulationFailure } from '../scheduler.js';
@@ -76,9 +77,14 @@ export class Applications implements Environment {
   /** @throws SimulationFailure for the first violation in the history. */
   check(): void {
     const { history } = this.workloads;
-    const { coverage } = this.world;
+    const { coverage, profile } = this.world;
     const [error] = history.unexpectedErrors;
     if (error !== undefined) throw new SimulationFailure('client error', error);
+    const accepted = history.writes.filter(({ outcome }) => outcome === 'applied');
+    if (profile.changesAccess && accepted.some(({ key }) => key.startsWith(guardedPrefixes.forbidden)))
+      throw new SimulationFailure('authorization', 'a transaction wrote a key that no policy allows');
+    for (const { outcome, writes } of history.transactions)
+      coverage.count(`transaction ${writes.length === 0 ? 'without writes' : 'with writes'}: ${outcome}`);
     if (!this.isCheckable) return;
     coverage.count('application history checked');
     coverage.count('lock or claim held', history.holds.length);

@@ -1,5 +1,6 @@
 /** The network between applications and workers: an in-memory `fetch`, and the faults that it injects. */
 import type { Fetch, FetchInit } from '../../../client/src/transport/fetch.js';
+import { applicationToken } from '../access-changes.js';
 import type { Random } from '../random.js';
 import type { WorkerRun } from '../worker-node.js';
 import type { World } from '../world.js';
@@ -74,7 +75,9 @@ export class Transport {
       exchange.inject(host.isCutOff ? 'silence' : 'bad gateway');
       return exchange;
     }
-    const request = formatRequest(place, target, init);
+    const headers = { ...init.headers };
+    if (profile.changesAccess) headers.Authorization = `Bearer ${applicationToken}`;
+    const request = formatRequest(place, target, { ...init, headers });
     scheduler.mix(request.length);
     let delayMs = world.network.delay(host.name, place);
     let fault: ResponseFault | null = null;

@@ -104,6 +104,11 @@ export class ProtocolInvariants {
     return this.canonicalLog(partition).committedEpochs.get(version.seq) === version.epoch;
   }
 
+  /** Returns the versions of the committed entries, in log order. */
+  committedVersions(partition: number): Version[] {
+    return [...this.canonicalLog(partition).committedEpochs].map(([seq, epoch]) => ({ epoch, seq }));
+  }
+
   ringSwapped(before: RingRecord | null, after: RingRecord): void {
     const problem = checkRingChange(before, after);
     if (problem !== undefined) fail(problem);

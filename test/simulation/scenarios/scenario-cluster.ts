@@ -68,6 +68,7 @@ function scenarioProfile(sizes: Map<string, number>): Profile {
     clockSetAt: neverSet,
     slowLinkChance: 0,
     changesAccess: false,
+    upgrades: false,
     clocksJump: false,
     faultWeights: {},
     plot: null,

@@ -3,6 +3,7 @@
  * checkers. All times are milliseconds on one true clock, not on the clocks of the applications.
  */
 import type { Version } from '../../../core/protocol/model/operation.js';
+import type { TransactionRecord } from './transaction-history.js';
 
 /** The clocks of workers may run this much faster or slower than true time. */
 export const driftMax = 0.01;
@@ -33,8 +34,12 @@ export interface Write extends Interval {
   /** `nothing` and `unknown` are the `applied` field of the error. `absent`: a delete found no key. */
   outcome: 'applied' | 'absent' | 'nothing' | 'unknown';
   version?: Version;
+  /** The amount of an increment. Defaults to 1. */
+  by?: number;
   /** The result of an increment. */
   count?: number;
+  /** The transaction that this write is part of. */
+  transaction?: TransactionRecord;
 }
 
 export interface Row {
@@ -106,6 +111,7 @@ export interface Delivery {
 export class History {
   readonly writes: Write[] = [];
   readonly reads: Read[] = [];
+  readonly transactions: TransactionRecord[] = [];
   readonly rejections: Rejection[] = [];
   /** A range delete that failed has no end. */
   readonly rangeDeletes: (Interval & { prefix: string })[] = [];

@@ -5,7 +5,7 @@ import { parseVersion, type Delivery } from './history.js';
 import { prefixes } from './keys.js';
 import { workUnder } from './locks.js';
 
-const workQueue = `${prefixes.queues}{work}/`;
+export const workQueue = `${prefixes.queues}{work}/`;
 const manualQueue = `${prefixes.queues}{manual}/`;
 /** A low limit, so that short runs move jobs to the dead-letter queue. */
 const retries = { maxAttempts: 2, retryAfter: 0.1, maxRetryAfter: 0.4 };

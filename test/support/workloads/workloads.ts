@@ -14,6 +14,7 @@ import { prefixes, registerGroups } from './keys.js';
 import { useLock } from './locks.js';
 import { claimManually, consumeJobs, produce } from './queues.js';
 import { readExpiry, useSession } from './sessions.js';
+import { takeSnapshot, useSharedKeys, useTransactions } from './transactions.js';
 import { follow, keepMirror, type View } from './watchers.js';
 import {
   callConcurrently,
@@ -49,6 +50,9 @@ const writers = {
   consumer: [consumeJobs, 1],
   claimer: [claimManually, 2],
   batcher: [callConcurrently, 3],
+  transactor: [useTransactions, 2],
+  snapshotter: [takeSnapshot, 1],
+  bystander: [useSharedKeys, 1],
 } as const;
 
 /** The number of processes of each kind. */
@@ -68,6 +72,7 @@ const watchedPrefixes = [
   ...registerGroups,
   prefixes.registers,
   prefixes.cache,
+  prefixes.shared,
   prefixes.all,
 ];
 /** No key under these prefixes is permanent. */

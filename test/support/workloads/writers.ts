@@ -63,9 +63,8 @@ export function incrementRateLimit(actor: Actor): Promise<unknown> {
 }
 
 /** Transfers an amount between two accounts in a transaction, and records the balances that it read. */
-export function transfer(actor: Actor): Promise<unknown> {
+export function transfer(actor: Actor, bank = `${prefixes.accounts}{bank}/`): Promise<unknown> {
   const { random, kv, history } = actor;
-  const bank = `${prefixes.accounts}{bank}/`;
   const accounts = [`${bank}a`, `${bank}b`];
   const amount = random.integer(1, 9);
   const [key, value] = [`${bank}last-transfer`, actor.unique()];

@@ -3,6 +3,7 @@ import type { Finding } from '../../../simulation/checkers/history.js';
 import type { History } from '../history.js';
 import { checkAttempts, checkClaims, checkNoLostJob } from './jobs.js';
 import { checkExclusion } from './locks.js';
+import { checkTransactions } from './transactions.js';
 import { checkBoundedLateness, checkDependentKeys, checkNeverDropped, checkNeverEarly } from './ttl.js';
 import { checkFinalViews, checkWatchCompleteness, checkWatchFreshness, checkWatchOrder } from './watch.js';
 import { checkApplied, checkBalances, checkCounters, checkRangeDeletes, checkRegisters } from './writes.js';
@@ -24,6 +25,7 @@ const checkers: Record<string, (history: History, now: number) => Finding> = {
   'job attempts': checkAttempts,
   counters: checkCounters,
   transactions: checkBalances,
+  serializability: checkTransactions,
   'range delete': checkRangeDeletes,
   linearizability: checkRegisters,
 };

@@ -32,7 +32,9 @@ export function checkApplied(history: History): Finding {
 
 /** Checks that a permanent counter includes each acknowledged increment once, and no rejected increment. */
 export function checkCounters({ writes, finalState }: History): Finding {
-  const increments = writes.filter(({ kind, ttlMs }) => kind === 'increment' && ttlMs === undefined);
+  const increments = writes.filter(
+    ({ kind, ttlMs, by = 1 }) => kind === 'increment' && ttlMs === undefined && by === 1,
+  );
   for (const [key, calls] of groupByKey(increments)) {
     const results = calls.filter(({ outcome }) => outcome === 'applied').map(({ count }) => count);
     if (new Set(results).size < results.length) return `two increments of ${key} returned the same number`;
