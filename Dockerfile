@@ -49,6 +49,7 @@ WORKDIR /image
 RUN for file in dist/packages/*.js; do node "$file" || exit 1; done \
  && node dist/node/main.js --help >/dev/null \
  && node dist/operator/main.js --help >/dev/null \
+ && node dist/platform/default-signals.js \
  && node dist/backup/index.js \
  && node dist/cli/main.js --help >/dev/null \
  && node dist/cli/main.js start --help >/dev/null \
@@ -69,6 +70,8 @@ LABEL org.opencontainers.image.title="kvorum" \
       org.opencontainers.image.revision="${REVISION}"
 WORKDIR /app
 ENV NODE_ENV=production
+# Programs run as PID 1, which ignores SIGTERM until it has a handler. This module installs one before they load.
+ENV NODE_OPTIONS=--import=/app/dist/platform/default-signals.js
 COPY --from=build /image ./
 COPY LICENSE ./
 COPY --from=build /programs /usr/local/bin
@@ -80,8 +83,7 @@ COPY charts/kvorum/crds charts/kvorum/crds
 # The user `node` of the base image, by number: Kubernetes can only check a number against runAsNonRoot.
 USER 1000:1000
 EXPOSE 8080
-# The worker and the operator handle SIGTERM, so they can run as PID 1. There is no HEALTHCHECK: probe /livez, /readyz
-# and /startupz over HTTP.
+# There is no HEALTHCHECK: probe /livez, /readyz and /startupz over HTTP.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["image-entrypoint.sh"]
 CMD ["node", "--max-semi-space-size=32", "--heap-growing-percent=100", "dist/node/main.js"]

@@ -6,6 +6,7 @@ export default {
         '{node,operator,tools/bench,ui,test}/**/main.ts',
         'node/{unquarantine-main,backup/child,backup/claim-program}.ts',
         'node/storage/{log/log-reader,log/log-writer,table/table-writer}.ts',
+        'platform/default-signals.ts',
         'tools/bench/programs/*.ts',
         'tools/scripts/*.mjs',
         'tools/scripts/release/bundle-cli.mjs',

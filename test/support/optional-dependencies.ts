@@ -36,6 +36,9 @@ export function unshareOptions(): string[] | null {
   return ways.find((options) => succeeds('unshare', ...options, '--', ...mount)) ?? null;
 }
 
+/** The `unshare` options that run a command as PID 1. */
+export const pidNamespaceOptions = ['--user', '--map-root-user', '--pid', '--fork'];
+
 function succeeds(program: string, ...programArguments: string[]): boolean {
   return spawnSync(program, programArguments, { stdio: 'ignore' }).status === 0;
 }
@@ -71,6 +74,10 @@ const dependencies = {
   linux: { isHere: () => process.platform === 'linux', from: 'a machine with Linux' },
   nginx: { isHere: () => succeeds('nginx', '-v'), from: 'apt-get install nginx-light' },
   opentofu: { isHere: () => succeeds('tofu', 'version'), from: 'micromamba install opentofu' },
+  'PID namespaces': {
+    isHere: () => succeeds('unshare', ...pidNamespaceOptions, 'true'),
+    from: 'Linux with unshare and unprivileged user namespaces',
+  },
   prometheus: {
     isHere: () => succeeds('prometheus', '--version') && succeeds('promtool', '--version'),
     from: 'apt-get install prometheus',

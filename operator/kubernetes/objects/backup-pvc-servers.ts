@@ -21,8 +21,8 @@ export interface BackupPvcServer {
 const directory = '/backups';
 const volume = 'backups';
 /**
- * The server exits 8 seconds after SIGTERM. As PID 1 it ignores a SIGTERM that arrives while it is still starting, and
- * its replacement then waits for the whole grace period.
+ * The server exits 8 seconds after SIGTERM. The 0.2.0 image ignores a SIGTERM that arrives while the server is still
+ * starting, and its replacement then waits for the whole grace period.
  */
 const terminationGracePeriodSeconds = 10;
 const defaultResources = { requests: { cpu: '10m', memory: '64Mi' }, limits: { memory: '256Mi' } };
