@@ -147,7 +147,7 @@ export class BackupCatalog {
     if (requested.backup !== '' || requested.at !== undefined) return null;
     const newer = choose
       .listReadableBackups(this.scope(requested).timelines)
-      .find(({ manifest }) => manifest.outcome === 'partial' && manifest.begunAtMs > wallMs);
+      .find(({ manifest }) => manifest.outcome === 'partial' && manifest.startedAtMs > wallMs);
     if (newer === undefined) return null;
     const selection = `select it with --backup ${this.backupSelector(newer)}`;
     return `the partial backup ${newer.manifest.id} is newer than this recovery point and is not used; ${selection}`;

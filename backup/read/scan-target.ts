@@ -54,7 +54,7 @@ export async function scanBackupTarget(target: BackupTarget, prefix = ''): Promi
       else skip('it has no backup files or usable manifest');
     }
   }
-  backups.sort((a, b) => b.manifest.begunAtMs - a.manifest.begunAtMs);
+  backups.sort((a, b) => b.manifest.startedAtMs - a.manifest.startedAtMs);
   return { backups, unreadable, restorePoints, warnings };
 }
 

@@ -72,7 +72,7 @@ export async function pruneBackups(
       const neededFromMs = logRetentionCutoffMs(kept, windowMs, log);
       for (const name of planLogDeletion(log.files, neededFromMs)) await target.delete(name);
     }
-    kept.sort((a, b) => b.begunAtMs - a.begunAtMs);
+    kept.sort((a, b) => b.startedAtMs - a.startedAtMs);
     const backups = kept.slice(0, maxReportedBackups).map(toBackupSummary);
     return { ...report, reason: '', backups, expired: expired.slice(0, maxReportedBackups) };
   } catch (error) {
@@ -104,9 +104,9 @@ async function listLogArchive(
 }
 
 function toBackupSummary(manifest: Manifest): BackupSummary {
-  const { id, outcome, begunAtMs, endedAtMs, keepUntilMs, mark } = manifest;
+  const { id, outcome, startedAtMs, endedAtMs, keepUntilMs, mark } = manifest;
   const markMs = mark?.wallMs ?? null;
-  return { id, outcome, begunAtMs, endedAtMs, keepUntilMs, markMs, bytes: totalBackupBytes(manifest) };
+  return { id, outcome, startedAtMs, endedAtMs, keepUntilMs, markMs, bytes: totalBackupBytes(manifest) };
 }
 
 async function listBackupDirectories(target: BackupTarget, prefix: string): Promise<BackupDirectory[]> {

@@ -54,7 +54,7 @@ export interface BackupMachineOptions {
   release: string;
   clusterId: string;
   life: string;
-  begunAtMs: number;
+  startedAtMs: number;
   keepUntilMs: number;
   encryption?: Pick<Manifest, 'recipients'>;
   /** Monotonic time at which the backup fails if it has not completed, in milliseconds. */
@@ -69,7 +69,7 @@ export interface BackupProgress {
   phase: BackupPhase;
   /** Message that describes the latest problem, or '' if there is none. */
   reason: string;
-  begunAtMs: number;
+  startedAtMs: number;
   /** Wall-clock completion time, or 0 while the backup is in progress. */
   endedAtMs: number;
   /** Wall-clock time of the consistent cut, or null if none has been taken yet. */
@@ -173,9 +173,9 @@ export class BackupStateMachine {
   }
 
   progress(): BackupProgress {
-    const { id, begunAtMs } = this.options;
+    const { id, startedAtMs } = this.options;
     return {
-      ...{ id, phase: this.phase, reason: this.reason, begunAtMs, endedAtMs: this.endedAtMs },
+      ...{ id, phase: this.phase, reason: this.reason, startedAtMs, endedAtMs: this.endedAtMs },
       markMs: this.cut?.wallMs ?? null,
       partitions: this.partitionStates.length,
       archived: this.count('archived') + this.count('finished'),
@@ -299,7 +299,7 @@ export class BackupStateMachine {
   }
 
   private buildManifest(wallMs: number, { record }: BackupSourceSelectionInput): Manifest {
-    const { release, clusterId, life, id, begunAtMs, keepUntilMs, encryption } = this.options;
+    const { release, clusterId, life, id, startedAtMs, keepUntilMs, encryption } = this.options;
     const cutPositions = new Map(this.cut?.positions.map((position) => [position.partition, position]));
     const positions = this.partitionStates.flatMap(({ position }, partition) =>
       position === null ? [] : [cutPositions.get(partition) ?? position],
@@ -309,7 +309,7 @@ export class BackupStateMachine {
       ...{ release, clusterId, life, id, ...encryption },
       outcome: this.noCutReason === '' ? 'good' : 'partial',
       reason: this.noCutReason,
-      ...{ begunAtMs, endedAtMs: wallMs, keepUntilMs },
+      ...{ startedAtMs, endedAtMs: wallMs, keepUntilMs },
       dataFormat: record.formatVersion,
       partitionCount: record.partitionCount,
       highestEpoch: highestRingVersionOrEpoch(record),

@@ -107,7 +107,7 @@ const published = struct({ run: identifierCodec, reason: ascii(512) });
 const summary = struct({
   id,
   outcome: stringEnum(['good', 'partial']),
-  begunAtMs: timeCodec,
+  startedAtMs: timeCodec,
   endedAtMs: timeCodec,
   keepUntilMs: timeCodec,
   markMs: optional(timeCodec),

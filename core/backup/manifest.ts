@@ -54,7 +54,7 @@ export interface Manifest {
   /** Reason why the backup is partial, or '' if it is complete. */
   reason: string;
   /** Start time on the controller's wall clock, in milliseconds since the Unix epoch. */
-  begunAtMs: number;
+  startedAtMs: number;
   endedAtMs: number;
   /**
    * Time until which the backup is retained regardless of the retention policy, in milliseconds since the
@@ -85,6 +85,8 @@ export interface Manifest {
 }
 
 export const manifestFormatVersion = 1;
+/** The name of `startedAtMs` in a manifest file. It is part of the format, which release 0.2.0 also reads. */
+const storedStartField = 'begunAtMs';
 const partitionsMax = 65_536;
 
 const isPartitionNumber: JsonValidator = (value) =>
@@ -116,7 +118,7 @@ const manifestChecks: Record<string, JsonValidator> = {
   id: isString,
   outcome: isOneOf('good', 'partial'),
   reason: isString,
-  begunAtMs: isTimestamp,
+  [storedStartField]: isTimestamp,
   endedAtMs: isTimestamp,
   keepUntilMs: Number.isFinite,
   dataFormat: isNonNegativeInteger,
@@ -139,19 +141,23 @@ const schema = {
   format: manifestFormatVersion,
   checks: manifestChecks,
   uncheckedMembers: [
-    ...['format', 'release', 'clusterId', 'life', 'id', 'outcome', 'reason', 'begunAtMs', 'endedAtMs'],
+    ...['format', 'release', 'clusterId', 'life', 'id', 'outcome', 'reason', storedStartField, 'endedAtMs'],
     ...['keepUntilMs', 'dataFormat', 'partitionCount', 'highestEpoch', 'mark', 'partitions', 'files'],
   ],
 };
 
 /** Returns the content of a manifest file, including its checksum. */
-export function encodeManifest(manifest: Manifest): Uint8Array {
-  return encodeMetadata(manifest, 1);
+export function encodeManifest({ startedAtMs, ...fields }: Manifest): Uint8Array {
+  return encodeMetadata({ [storedStartField]: startedAtMs, ...fields }, 1);
 }
 
 /** Parses a manifest file. @throws InvalidMetadataError if it is corrupt or has an unsupported format. */
 export function parseManifest(text: string): Manifest {
-  return parseMetadata(text, schema) as Manifest;
+  const { [storedStartField]: startedAtMs, ...fields } = parseMetadata(text, schema) as Record<
+    string,
+    unknown
+  >;
+  return { ...fields, startedAtMs } as Manifest;
 }
 
 /** Returns the total size of a backup's files. */

@@ -53,7 +53,7 @@ export interface RetentionPolicy extends RetentionCounts {
   groups?: BackupRetentionGroup[];
 }
 
-export type RetentionCandidate = Pick<Manifest, 'id' | 'outcome' | 'begunAtMs' | 'keepUntilMs'> &
+export type RetentionCandidate = Pick<Manifest, 'id' | 'outcome' | 'startedAtMs' | 'keepUntilMs'> &
   Partial<Pick<Manifest, 'mark'>>;
 
 /** A contiguous range of the log archive. */
@@ -105,9 +105,9 @@ export function planRetention(
   archive: ArchivedLogRanges = { endMs: wallMs, ranges: [] },
 ): string[] {
   const past = backups.filter(
-    ({ begunAtMs }) => begunAtMs <= wallMs || !isRuleEnabled('retention-counts-past'),
+    ({ startedAtMs }) => startedAtMs <= wallMs || !isRuleEnabled('retention-counts-past'),
   );
-  const newestFirst = past.sort((a, b) => b.begunAtMs - a.begunAtMs);
+  const newestFirst = past.sort((a, b) => b.startedAtMs - a.startedAtMs);
   const kept = new Set(selectedBy(policy, newestFirst));
   for (const { ids, keep } of policy.groups ?? []) {
     const members = new Set(ids);
@@ -122,15 +122,15 @@ export function planRetention(
     for (const base of futureBases(successful, logMs, archive)) kept.add(base);
   }
   // A partial backup is useful only until there is a newer successful one.
-  const isUseful = ({ outcome, begunAtMs }: RetentionCandidate) =>
-    outcome === 'partial' && begunAtMs > (latestSuccessful?.begunAtMs ?? -Infinity);
+  const isUseful = ({ outcome, startedAtMs }: RetentionCandidate) =>
+    outcome === 'partial' && startedAtMs > (latestSuccessful?.startedAtMs ?? -Infinity);
   return newestFirst
     .filter((backup) => !kept.has(backup) && !isUseful(backup) && backup.keepUntilMs <= wallMs)
     .map(({ id }) => id);
 }
 
 const isSuccessful = ({ outcome }: RetentionCandidate) => outcome === 'good';
-const cutTimeOf = ({ mark, begunAtMs }: RetentionCandidate) => mark?.wallMs ?? begunAtMs;
+const cutTimeOf = ({ mark, startedAtMs }: RetentionCandidate) => mark?.wallMs ?? startedAtMs;
 
 function selectedBy(keep: RetentionCounts, newestFirst: readonly RetentionCandidate[]): RetentionCandidate[] {
   const counted = newestFirst.filter(
@@ -140,7 +140,7 @@ function selectedBy(keep: RetentionCounts, newestFirst: readonly RetentionCandid
   for (const period of periods) {
     const seen = new Set<number>();
     for (const backup of counted) {
-      const at = retentionPeriodIndex(backup.begunAtMs, period);
+      const at = retentionPeriodIndex(backup.startedAtMs, period);
       if (seen.size >= keep[period] || seen.has(at)) continue;
       seen.add(at);
       selected.push(backup);
@@ -204,9 +204,9 @@ export function logRetentionCutoffMs(
   logMs: number,
   archive: ArchivedLogRanges,
 ): number {
-  const successful = backups.filter(isSuccessful).sort((a, b) => b.begunAtMs - a.begunAtMs);
+  const successful = backups.filter(isSuccessful).sort((a, b) => b.startedAtMs - a.startedAtMs);
   const bases = isRuleEnabled('base-backup-retained') ? basesOfWindow(successful, logMs, archive) : [];
-  return Math.min(archive.endMs - logMs, ...bases.map(({ begunAtMs }) => begunAtMs));
+  return Math.min(archive.endMs - logMs, ...bases.map(({ startedAtMs }) => startedAtMs));
 }
 
 export interface StoredLogFile {

@@ -163,7 +163,7 @@ function selectScopeByName(timelines: Timeline[], name: string): CandidateTimeli
 export function listReadableBackups(timelines: readonly Timeline[]): StoredBackup[] {
   return timelines
     .flatMap(({ backups }) => backups)
-    .sort((a, b) => b.manifest.begunAtMs - a.manifest.begunAtMs);
+    .sort((a, b) => b.manifest.startedAtMs - a.manifest.startedAtMs);
 }
 
 /**
@@ -240,7 +240,7 @@ function findSkippedBackup(
 ): string | null {
   if (point?.wallMs === atMs) return null;
   // Directory names have a resolution of one second.
-  const afterMs = (point?.backup.manifest.begunAtMs ?? -Infinity) - 1_000;
+  const afterMs = (point?.backup.manifest.startedAtMs ?? -Infinity) - 1_000;
   const skipped = timelines
     .flatMap(({ unreadable }) => unreadable)
     .find(({ startedAtMs }) => startedAtMs === null || (startedAtMs > afterMs && startedAtMs <= atMs));

@@ -103,7 +103,10 @@ export function matchesTimelineSelector({ id, clusterId, backups }: Timeline, se
 export function timelineTimeRange(timeline: Timeline): { fromMs: number; toMs: number } {
   const { backups, unreadable, restorePoints } = timeline;
   const times = [
-    ...backups.flatMap(({ manifest }) => [manifest.begunAtMs, manifest.mark?.wallMs ?? manifest.begunAtMs]),
+    ...backups.flatMap(({ manifest }) => [
+      manifest.startedAtMs,
+      manifest.mark?.wallMs ?? manifest.startedAtMs,
+    ]),
     ...unreadable.flatMap(({ startedAtMs }) => startedAtMs ?? []),
     ...restorePoints.map(({ wallMs }) => wallMs),
   ];

@@ -92,8 +92,8 @@ export function addBackupRoutes(app: Express, options: BackupRoutesOptions, logg
  * manifest.
  */
 function toBackupJson(backup: (BackupProgress | BackupSummary) & { archived?: number }): object {
-  const { begunAtMs, endedAtMs, markMs, archived, ...others } = backup;
-  const times = { startedAtMs: begunAtMs, completedAtMs: endedAtMs, recoveryPointMs: markMs };
+  const { endedAtMs, markMs, archived, ...others } = backup;
+  const times = { completedAtMs: endedAtMs, recoveryPointMs: markMs };
   return { ...others, ...times, partitionsCompleted: archived };
 }
 

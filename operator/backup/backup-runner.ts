@@ -133,7 +133,7 @@ export class BackupRunner {
     const id = formatBackupId(new Date(wallMs).toISOString());
     if (this.progress(id) !== null) return { refused: 'Another backup was started in the same second.' };
     const destination = { id, run: randomId(), ...this.destinationOf(target) };
-    const times = { begunAtMs: wallMs, keepUntilMs, deadline: now + timeoutMs };
+    const times = { startedAtMs: wallMs, keepUntilMs, deadline: now + timeoutMs };
     const cut = new ConsistentCutAdapter(this.options.takeCut);
     this.target = destination.target;
     this.location = locationOf(target);
@@ -197,11 +197,11 @@ export class BackupRunner {
     if (run?.isFinished !== true) return;
     this.run = null;
     const progress = run.progress();
-    const { id, phase, reason, bytes, begunAtMs, endedAtMs } = progress;
+    const { id, phase, reason, bytes, startedAtMs, endedAtMs } = progress;
     this.recent.unshift(progress);
     this.recent.length = Math.min(this.recent.length, maxRecent);
     this.options.stats.recordBackup(progress, this.affectsHealth(this.location));
-    this.options.log('backup finished', { id, phase, reason, bytes, tookMs: endedAtMs - begunAtMs });
+    this.options.log('backup finished', { id, phase, reason, bytes, tookMs: endedAtMs - startedAtMs });
   }
 
   handleReport(worker: WorkerId, report: BackupReport): void {

@@ -98,8 +98,10 @@ export class BackupScheduler {
     if (this.isCaughtUp) return;
     this.isCaughtUp = true;
     const wall = this.timers.wall();
-    const successful = backups.filter(({ outcome, begunAtMs }) => outcome === 'good' && begunAtMs <= wall);
-    const latestMs = Math.max(0, ...successful.map(({ begunAtMs }) => begunAtMs));
+    const successful = backups.filter(
+      ({ outcome, startedAtMs }) => outcome === 'good' && startedAtMs <= wall,
+    );
+    const latestMs = Math.max(0, ...successful.map(({ startedAtMs }) => startedAtMs));
     const missed = nextScheduledTime(this.schedule.cron, null, latestMs);
     if (missed !== null && missed <= wall && this.runningId === '') this.dueAt = missed;
   }

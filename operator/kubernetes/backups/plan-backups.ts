@@ -122,7 +122,7 @@ export function buildBackupStatus(
   before: BackupStatus,
   wallMs: number,
 ): StatusUpdate<BackupStatus> {
-  const { id, phase, reason, markMs, begunAtMs, endedAtMs, partitions, archived, bytes } = progress;
+  const { id, phase, reason, markMs, startedAtMs, endedAtMs, partitions, archived, bytes } = progress;
   const condition = (type: string, isTrue: boolean): Required<Condition> => {
     const status = endedAtMs === 0 ? 'Unknown' : isTrue ? 'True' : 'False';
     const fields = { type, status, reason: phase, message: reason, observedGeneration: 1 };
@@ -130,7 +130,7 @@ export function buildBackupStatus(
   };
   return {
     ...{ id, phase, message: reason, recoveryPoint: optionalTime(markMs ?? 0) },
-    ...{ startedAt: optionalTime(begunAtMs), completedAt: optionalTime(endedAtMs) },
+    ...{ startedAt: optionalTime(startedAtMs), completedAt: optionalTime(endedAtMs) },
     progress: `${archived}/${partitions}`,
     size: `${(bytes / 1e6).toFixed(1)} MB`,
     // `Complete`: all partitions are included at one consistent cut. `Verified`: it was read back from the

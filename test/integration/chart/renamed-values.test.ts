@@ -7,6 +7,7 @@ import { repositoryRoot } from '../../support/code-blocks.js';
 import { mergePatch } from '../../support/fake-api/fake-objects.js';
 import { helmProgram } from '../../support/optional-dependencies.js';
 import { describeWith } from '../../support/conditional-tests.js';
+import { previousLoopbackField } from '../../support/previous-names.js';
 
 /** Renders the chart with the given `cluster` values. Returns the spec of each object by kind. */
 function render(cluster: unknown): Record<string, unknown> {
@@ -33,7 +34,7 @@ const previousSpec = {
   acceptLoss: '0a1b-2c3d',
   reads: 'confirmed',
   rebalance: { maxConcurrentCopies: 2 },
-  clients: { auth: 'observe', names: ['kv.example'], localDoor: false },
+  clients: { auth: 'observe', names: ['kv.example'], [previousLoopbackField]: false },
   backup: { target: claim, log: { every: '30s', keep: '14d' } },
   restore: { target: claim, identity: key, store: 'shop/kv', backup: 'b', at: time },
 };
@@ -55,7 +56,7 @@ const previousDefaults = {
   acceptLoss: '',
   reads: 'lease',
   rebalance: { maxConcurrentCopies: 8 },
-  clients: { names: [], localDoor: true, ownNamespace: true },
+  clients: { names: [], [previousLoopbackField]: true, ownNamespace: true },
 };
 
 describeWith('helm')('renamed Helm values', () => {
@@ -71,8 +72,8 @@ describeWith('helm')('renamed Helm values', () => {
   });
 
   it('the Helm chart fails if a renamed value is set differently under its old and its new name', () => {
-    expect(() => render({ clients: { localDoor: false, allowUnauthenticatedLoopback: true } })).toThrow(
-      'cluster.clients.localDoor was renamed to cluster.clients.allowUnauthenticatedLoopback',
-    );
+    expect(() =>
+      render({ clients: { [previousLoopbackField]: false, allowUnauthenticatedLoopback: true } }),
+    ).toThrow('cluster.clients.localDoor was renamed to cluster.clients.allowUnauthenticatedLoopback');
   });
 });

@@ -30,7 +30,7 @@ class BackupsAtHand {
   start(request: BackupRequest): { id: string } {
     this.requests.push(request);
     const id = `2026-${this.requests.length}`;
-    const times = { begunAtMs: startOfTime, endedAtMs: 0, markMs: null };
+    const times = { startedAtMs: startOfTime, endedAtMs: 0, markMs: null };
     this.current = { id, phase: 'Running', reason: '', partitions: 8, archived: 3, bytes: 1e6, ...times };
     this.known.set(id, this.current);
     return { id };

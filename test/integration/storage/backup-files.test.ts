@@ -13,6 +13,7 @@ import { LogTailFileBuilder } from '../../../node/backup/log-tail-file.js';
 import { TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { BackupHarness } from './backup-harness.js';
 import { bytesOf, entry, textOf } from './entries.js';
+import { manifestJson } from '../../support/manifest-json.js';
 
 const opened: BackupHarness[] = [];
 
@@ -100,7 +101,7 @@ async function backUp(source: BackupHarness, next: (below: number) => number): P
   clients.areDone = true;
   await writing;
   const manifest = source.manifest(positions, finished?.files ?? []);
-  const content = Buffer.from(JSON.stringify(manifest));
+  const content = Buffer.from(JSON.stringify(manifestJson(manifest)));
   expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
   return positions;
 }
@@ -305,7 +306,7 @@ describe('a worker that backs up a partition', () => {
     const rejection = await publishManifest(
       source.target,
       source.backupDirectory,
-      Buffer.from(JSON.stringify(longer)),
+      Buffer.from(JSON.stringify(manifestJson(longer))),
     );
     expect(rejection).toContain('is missing from');
     expect(await listBackups(source.target)).toEqual([]);
@@ -321,7 +322,11 @@ describe('a worker that backs up a partition', () => {
     const positions = new Map([[0, 3]]);
     const withoutTail = source.manifest(positions, []);
     expect(finished?.files).toHaveLength(1);
-    await publishManifest(source.target, source.backupDirectory, Buffer.from(JSON.stringify(withoutTail)));
+    await publishManifest(
+      source.target,
+      source.backupDirectory,
+      Buffer.from(JSON.stringify(manifestJson(withoutTail))),
+    );
     await expect(restoredState(source, 0)).rejects.toThrow('Entries 2 to 3 of partition 0 are missing');
   });
 

@@ -116,7 +116,7 @@ export class BackupHarness implements BackupReplicaSource {
     const rows = this.reports.flatMap((report) => (report.type === 'archived' ? report.files : []));
     return {
       ...{ format: 1, release: '0', clusterId: 'c', life: 'life', id: place.id, outcome: 'good', reason: '' },
-      ...{ begunAtMs: 1, endedAtMs: 2, keepUntilMs: 0, dataFormat: 2, partitionCount: this.logs.size },
+      ...{ startedAtMs: 1, endedAtMs: 2, keepUntilMs: 0, dataFormat: 2, partitionCount: this.logs.size },
       ...{ highestEpoch: epoch, mark: { wallMs: 1 } },
       partitions: [...positions].map(([partition, seq]) => ({ partition, epoch, seq })),
       files: [...rows, ...tail],

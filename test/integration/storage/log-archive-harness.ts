@@ -14,6 +14,7 @@ import { openPointInTime } from '../../support/backup-listing.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
 import { BackupHarness } from './backup-harness.js';
 import { textOf } from './entries.js';
+import { manifestJson } from '../../support/manifest-json.js';
 
 const place = { run: 'r', target: '', directory: 'c/life', branch: 0 };
 
@@ -120,7 +121,7 @@ export class LogArchiveHarness {
     const [finished] = await source.report('finished');
     const positions = new Map([...source.logs].map(([partition, log]) => [partition, log.length]));
     const manifest = source.manifest(positions, finished?.files ?? []);
-    const content = Buffer.from(JSON.stringify(manifest));
+    const content = Buffer.from(JSON.stringify(manifestJson(manifest)));
     expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
   }
 

@@ -1,10 +1,12 @@
 /** Test cases that every kind of backup target must pass. */
 import { expect, it } from '@jest/globals';
+import type { Manifest } from '../../../core/backup/manifest.js';
 import { deletionGracePeriodMs, emptyRetentionCounts } from '../../../core/backup/retention.js';
 import { BackupReader } from '../../../backup/read/backup-reader.js';
 import { findBackups, listBackups } from '../../support/backup-listing.js';
 import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import { readEntireFile, type BackupTarget } from '../../../backup/targets/target.js';
+import { manifestJson } from '../../support/manifest-json.js';
 
 /** Defines the shared test cases. `open` must return an empty target. */
 export function targetCases(open: () => Promise<BackupTarget>, workDirectory: () => string): void {
@@ -78,10 +80,26 @@ async function namesIn(target: BackupTarget, prefix: string): Promise<string[]> 
   return names.sort();
 }
 
-function manifestOf(id: string, begunAtMs: number): string {
-  const file = { name: 'p000-1-x.sqlite.gz', kind: 'partition', partitions: [0], bytes: 4, rows: 1, seq: 1 };
-  return JSON.stringify({
-    ...{ format: 1, release: '0', clusterId: 'c', life: 'life', id, outcome: 'good', reason: '', begunAtMs },
+function manifestOf(id: string, startedAtMs: number): string {
+  const file = {
+    name: 'p000-1-x.sqlite.gz',
+    kind: 'partition' as const,
+    partitions: [0],
+    bytes: 4,
+    rows: 1,
+    seq: 1,
+  };
+  const manifest: Manifest = {
+    ...{
+      format: 1,
+      release: '0',
+      clusterId: 'c',
+      life: 'life',
+      id,
+      outcome: 'good',
+      reason: '',
+      startedAtMs,
+    },
     ...{
       endedAtMs: 2,
       keepUntilMs: 0,
@@ -91,5 +109,6 @@ function manifestOf(id: string, begunAtMs: number): string {
       mark: { wallMs: 1 },
     },
     ...{ partitions: [{ partition: 0, epoch: 1, seq: 1 }], files: [{ ...file, sha256: '0'.repeat(64) }] },
-  });
+  };
+  return JSON.stringify(manifestJson(manifest));
 }

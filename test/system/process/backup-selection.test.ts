@@ -92,7 +92,7 @@ it('`kvorum verify` only warns about a partial backup, but fails if that backup 
 it('a restore warns if an incomplete backup is newer than the point in time being restored', async () => {
   const id = formatBackupId(formatTimestamp(lastRestorePoint.wallMs + 300_000));
   const times = {
-    begunAtMs: lastRestorePoint.wallMs + 300_000,
+    startedAtMs: lastRestorePoint.wallMs + 300_000,
     endedAtMs: lastRestorePoint.wallMs + 301_000,
   };
   const empty = { mark: null, partitions: [], files: [] };

@@ -55,7 +55,7 @@ class Scenario {
           release: '0',
           clusterId: 'c',
         },
-        ...{ life: 'life', begunAtMs: 1, keepUntilMs: 0, deadline: 1e9, cut, ...change },
+        ...{ life: 'life', startedAtMs: 1, keepUntilMs: 0, deadline: 1e9, cut, ...change },
       },
       partitionCount,
       0,

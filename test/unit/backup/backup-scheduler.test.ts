@@ -9,7 +9,7 @@ import { ManualTimers } from '../../support/manual-timers.js';
 
 const startMs = Date.UTC(2026, 0, 1, 3, 0);
 const minuteMs = 60_000;
-const madeAt = (begunAtMs: number) => ({ outcome: 'good', begunAtMs }) as BackupSummary;
+const madeAt = (startedAtMs: number) => ({ outcome: 'good', startedAtMs }) as BackupSummary;
 
 it('the backup scheduler starts backups on schedule, and deletes old backups only after a new one succeeds', () => {
   const timers = new ManualTimers(startMs);

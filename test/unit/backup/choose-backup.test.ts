@@ -23,7 +23,7 @@ interface StateDescription {
 function backupOf(timeline: string, second: number, changes: Partial<Manifest>): StoredBackup {
   const [clusterId, life] = timeline.split('/');
   const manifest = {
-    ...{ id: String(second), clusterId, life, release: '9', begunAtMs: second * 1_000, highestEpoch: 1 },
+    ...{ id: String(second), clusterId, life, release: '9', startedAtMs: second * 1_000, highestEpoch: 1 },
     ...{ mark: { wallMs: second * 1_000 }, partitionCount: 0, partitions: [], ...changes },
   } as Manifest;
   return { directory: `${timeline}/backups/${second}`, manifest };

@@ -13,6 +13,7 @@ import { verifyTarget } from '../../../backup/verify/verify-target.js';
 import { restorePointFileName } from '../../../core/backup/target-layout.js';
 import { sha256Hex, TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { failedMutations } from '../../support/json-mutations.js';
+import { manifestJson } from '../../support/manifest-json.js';
 
 const file = {
   name: 'p000-1-a.sqlite.gz.age',
@@ -23,7 +24,7 @@ const file = {
 };
 const manifest: Manifest = {
   ...{ format: 1, release: '0', clusterId: 'c', life: 'l', id: 'i', outcome: 'good', reason: 'K\u00e4se' },
-  ...{ begunAtMs: 1, endedAtMs: 2, keepUntilMs: 0, dataFormat: 2, partitionCount: 1, highestEpoch: 9 },
+  ...{ startedAtMs: 1, endedAtMs: 2, keepUntilMs: 0, dataFormat: 2, partitionCount: 1, highestEpoch: 9 },
   ...{ mark: { wallMs: 1 }, partitions: [{ partition: 0, epoch: 1, seq: 1 }] },
   files: [{ ...file, kind: 'partition', seq: 1 }],
 };
@@ -42,7 +43,7 @@ function targetWith(kind: keyof typeof paths, text: string): BackupTarget {
   const files = new Map([
     [`c/l/backups/i/${file.name}`, 'x'],
     [`c/l/log/${file.name}`, 'x'],
-    [paths.manifest, JSON.stringify(manifest)],
+    [paths.manifest, JSON.stringify(manifestJson(manifest))],
     [paths.mark, JSON.stringify(restorePoint)],
     [paths[kind], text],
   ]);
@@ -61,17 +62,19 @@ function targetWith(kind: keyof typeof paths, text: string): BackupTarget {
 describe.each([
   {
     kind: 'manifest' as const,
-    document: manifest,
+    value: manifest,
+    document: manifestJson(manifest),
     encoded: encodeManifest(manifest),
     parse: parseManifest,
   },
   {
     kind: 'mark' as const,
+    value: restorePoint,
     document: restorePoint,
     encoded: encodeRestorePoint(restorePoint, 'c/l'),
     parse: parseRestorePoint,
   },
-])('$kind', ({ kind, document, encoded, parse }) => {
+])('$kind', ({ kind, value, document, encoded, parse }) => {
   const original = parse(textOf(encoded));
 
   /** Returns whether the text is rejected. Any error other than InvalidMetadataError fails the test. */
@@ -86,8 +89,8 @@ describe.each([
   }
 
   it('backup metadata can be read with and without a checksum', () => {
-    expect(original).toMatchObject({ ...document });
-    expect(parse(JSON.stringify(document))).toEqual(document);
+    expect(original).toMatchObject({ ...value });
+    expect(parse(JSON.stringify(document))).toEqual(value);
   });
 
   it('backup metadata is written in format 1, with a standard CRC-32 of its compact JSON', () => {

@@ -10,6 +10,7 @@ import type { RetentionCounts } from '../../../core/backup/retention.js';
 import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import { TargetError, type StoredFile, type BackupTarget } from '../../../backup/targets/target.js';
 import { retentionPolicy } from '../../../operator/kubernetes/backups/plan-backups.js';
+import { manifestJson } from '../../support/manifest-json.js';
 
 export class MemoryTarget implements BackupTarget {
   readonly description = 'memory';
@@ -120,12 +121,12 @@ export class ModelCluster {
 
   backUp(owner: string | null, isSuccessful: boolean, keepUntilMs = 0): void {
     const { target } = this;
-    const begunAtMs = (target.wallMs += minuteMs);
+    const startedAtMs = (target.wallMs += minuteMs);
     const atMs = (target.wallMs += minuteMs);
     const seq = (this.seq += 1);
-    const id = formatBackupId(new Date(begunAtMs).toISOString());
+    const id = formatBackupId(new Date(startedAtMs).toISOString());
     const manifest: Manifest = {
-      ...{ format: 1, release: '0', clusterId: 'c', life: 'l', id, reason: '', begunAtMs, endedAtMs: atMs },
+      ...{ format: 1, release: '0', clusterId: 'c', life: 'l', id, reason: '', startedAtMs, endedAtMs: atMs },
       ...{ keepUntilMs, dataFormat: 2, partitionCount: 1, highestEpoch: 1 },
       outcome: isSuccessful ? 'good' : 'partial',
       mark: isSuccessful ? { wallMs: atMs } : null,
@@ -137,7 +138,7 @@ export class ModelCluster {
       `${this.directory}/backups/${id}/manifest.json`,
     ];
     target.write(rows);
-    target.write(manifestFile, Buffer.from(JSON.stringify(manifest)));
+    target.write(manifestFile, Buffer.from(JSON.stringify(manifestJson(manifest))));
     const backup = { id, atMs, seq, isGood: isSuccessful, owner, keepUntilMs, files: [rows, manifestFile] };
     this.backups.push(backup);
     if (owner !== null) this.objects.push(backup);

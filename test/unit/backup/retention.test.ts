@@ -21,17 +21,17 @@ const dayMs = 86_400_000;
 const start = Date.UTC(2026, 0, 1, 3, 17);
 
 const backup = (day: number, outcome: 'good' | 'partial' = 'good', keepUntilMs = 0): RetentionCandidate => {
-  return { id: `day-${day}`, outcome, begunAtMs: start + day * dayMs, keepUntilMs };
+  return { id: `day-${day}`, outcome, startedAtMs: start + day * dayMs, keepUntilMs };
 };
 
 const someBackups = fc.uniqueArray(
   fc.record({
     id: fc.uuid(),
     outcome: fc.constantFrom('good' as const, 'good' as const, 'partial' as const),
-    begunAtMs: fc.integer({ min: start, max: start + 800 * dayMs }),
+    startedAtMs: fc.integer({ min: start, max: start + 800 * dayMs }),
     keepUntilMs: fc.constant(0),
   }),
-  { selector: ({ begunAtMs }) => begunAtMs, maxLength: 60 },
+  { selector: ({ startedAtMs }) => startedAtMs, maxLength: 60 },
 );
 const count = fc.integer({ min: 0, max: 5 });
 const someKeep: fc.Arbitrary<RetentionCounts> = fc.record({
@@ -46,7 +46,7 @@ function left(backups: readonly RetentionCandidate[], keep: RetentionCounts): Re
 }
 
 const newestGood = (backups: readonly RetentionCandidate[]) =>
-  backups.filter(({ outcome }) => outcome === 'good').sort((a, b) => b.begunAtMs - a.begunAtMs)[0];
+  backups.filter(({ outcome }) => outcome === 'good').sort((a, b) => b.startedAtMs - a.startedAtMs)[0];
 
 describe('backup retention', () => {
   it('keeps daily, weekly and monthly backups according to the policy', () => {
@@ -121,11 +121,11 @@ describe('backup retention', () => {
           const gone = new Set(planRetention(backups, keep, now, logMs));
           const stay = backups.filter(({ id }) => !gone.has(id));
           const fromMs = logRetentionCutoffMs(stay, logMs, { endMs: now, ranges: [] });
-          const isBase = ({ outcome, begunAtMs }: RetentionCandidate) =>
-            outcome === 'good' && begunAtMs <= now - logMs;
+          const isBase = ({ outcome, startedAtMs }: RetentionCandidate) =>
+            outcome === 'good' && startedAtMs <= now - logMs;
           // Every point in the window that was restorable before must still be restorable.
           if (!backups.some(isBase)) return;
-          expect(stay.some((found) => isBase(found) && found.begunAtMs >= fromMs)).toBe(true);
+          expect(stay.some((found) => isBase(found) && found.startedAtMs >= fromMs)).toBe(true);
         }),
       );
     checkAll();

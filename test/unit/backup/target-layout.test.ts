@@ -8,10 +8,11 @@ import {
   parseRestorePointFileName,
   timelineDirectory,
 } from '../../../core/backup/target-layout.js';
-import { parseManifest } from '../../../core/backup/manifest.js';
+import { parseManifest, type Manifest, type BackupFile } from '../../../core/backup/manifest.js';
 import { InvalidMetadataError } from '../../../core/backup/metadata-encoding.js';
 import { describeTarget, parseTarget, validateTargetSpec } from '../../../core/backup/target-spec.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+import { manifestJson } from '../../support/manifest-json.js';
 
 afterEach(() => enableAllRules());
 
@@ -58,7 +59,7 @@ it('backup target locations are parsed, formatted and validated', () => {
 });
 
 it('a truncated or invalid backup manifest is rejected with a descriptive message', () => {
-  const file = {
+  const file: BackupFile = {
     name: 'a.gz',
     kind: 'tail',
     partitions: [0],
@@ -67,12 +68,14 @@ it('a truncated or invalid backup manifest is rejected with a descriptive messag
     rows: 1,
     seq: 0,
   };
-  const manifest = {
+  const manifest: Manifest = {
     ...{ format: 1, release: '0', clusterId: 'c', life: 'l', id: 'i', outcome: 'good', reason: '' },
-    ...{ begunAtMs: 1, endedAtMs: 2, keepUntilMs: 0, dataFormat: 2, partitionCount: 1, highestEpoch: 9 },
+    ...{ startedAtMs: 1, endedAtMs: 2, keepUntilMs: 0, dataFormat: 2, partitionCount: 1, highestEpoch: 9 },
     ...{ mark: { wallMs: 1 }, partitions: [{ partition: 0, epoch: 1, seq: 1 }], files: [file] },
   };
-  const text = JSON.stringify(manifest);
+  const stored = manifestJson(manifest);
+  const text = JSON.stringify(stored);
+  expect(text).toContain('"begunAtMs":1');
   expect(parseManifest(text)).toEqual(manifest);
   const rejection = (changed: string) => {
     try {
@@ -83,7 +86,7 @@ it('a truncated or invalid backup manifest is rejected with a descriptive messag
     }
   };
   expect(rejection(text.slice(0, -1))).toContain('truncated');
-  expect(rejection(JSON.stringify({ ...manifest, format: 2 }))).toContain('format 2');
-  expect(rejection(JSON.stringify({ ...manifest, files: [{ ...file, name: '../a' }] }))).toContain('files');
-  expect(rejection(JSON.stringify({ ...manifest, mark: {} }))).toContain('mark');
+  expect(rejection(JSON.stringify({ ...stored, format: 2 }))).toContain('format 2');
+  expect(rejection(JSON.stringify({ ...stored, files: [{ ...file, name: '../a' }] }))).toContain('files');
+  expect(rejection(JSON.stringify({ ...stored, mark: {} }))).toContain('mark');
 });

@@ -11,6 +11,7 @@ import { parseKvorumCluster, parseQuantity } from '../../../operator/kubernetes/
 import { workerSettings } from '../../../node/config.js';
 import { readConfiguration } from '../../../platform/configuration/configuration.js';
 import { buildCluster } from '../../support/cluster-builder.js';
+import { previousLoopbackVariable } from '../../support/previous-names.js';
 
 interface Container {
   command: string[];
@@ -155,7 +156,7 @@ describe('the Kubernetes objects that the operator generates for a cluster', () 
     // A worker of release 0.2.0 reads only these names.
     expect(environment).toMatchObject({
       KVORUM_WAIT_FOR_ACCESS: 'true',
-      KVORUM_LOCAL_DOOR: 'true',
+      [previousLoopbackVariable]: 'true',
       KVORUM_READS: 'confirmed',
       KVORUM_HEARTBEAT: '300ms',
       KVORUM_SUSPICION: '1200ms',

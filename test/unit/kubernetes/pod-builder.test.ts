@@ -9,6 +9,7 @@ import { desiredPod } from '../../../operator/kubernetes/objects/desired-pod.js'
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { buildCluster } from '../../support/cluster-builder.js';
 import { buildObservedState } from './observed-state-builder.js';
+import { previousLoopbackVariable } from '../../support/previous-names.js';
 
 const kinds = ['worker', 'server', 'job'] as const;
 
@@ -153,7 +154,7 @@ describe('an unsafe override', () => {
 
   it('cannot enable unauthenticated access through extraEnvFrom', () => {
     const { env } = containerOf(podsOf({ clients: { allowUnauthenticatedLoopback: false } }).worker);
-    for (const name of ['KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK', 'KVORUM_LOCAL_DOOR'])
+    for (const name of ['KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK', previousLoopbackVariable])
       expect(env).toContainEqual({ name, value: 'false' });
   });
 

@@ -16,6 +16,7 @@ import {
 } from '../../../operator/kubernetes/schemas/renamed-fields.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
 import { pruned } from '../../support/fake-api/fake-pruning.js';
+import { previousLoopbackField } from '../../support/previous-names.js';
 
 const time = '2026-12-18T14:03:00.000Z';
 const times = ['01', '02', '03', '04'].map((day) => `2026-12-${day}T00:00:00Z`);
@@ -37,7 +38,7 @@ const cases: {
         acceptLoss: '0a1b-2c3d',
         reads: 'confirmed',
         rebalance: { maxConcurrentCopies: 2 },
-        clients: { auth: 'observe', names: ['kv.example'], localDoor: false },
+        clients: { auth: 'observe', names: ['kv.example'], [previousLoopbackField]: false },
         backup: { target: claim, log: { every: '30s', keep: '14d' } },
         restore: { target: claim, identity: key, store: 'shop/kv', backup: 'b', at: time },
       },
@@ -153,7 +154,7 @@ describe('the operator’s saved copy of the spec', () => {
   });
 
   it('does not override a field that the custom resource sets under its deprecated name', () => {
-    const object = objectOf({ clients: { localDoor: true }, backup: { target: claim } }, 2, {});
+    const object = objectOf({ clients: { [previousLoopbackField]: true }, backup: { target: claim } }, 2, {});
     expect(updateLastCompleteSpec(record, object, 4).retained).toEqual({});
   });
 });

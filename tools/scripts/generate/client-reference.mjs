@@ -31,33 +31,37 @@ export function clientReference(root) {
   };
   const exports = Object.entries(groups).flatMap(([heading, nodes]) => [
     `## ${heading}`,
-    ...nodes.flatMap((node) => section(node, `### ${node.name.text}`)),
+    ...nodes.flatMap((node) => section(checker, node, `### ${node.name.text}`)),
   ]);
   return pageWithSections(root, 'docs/reference/typescript-client.md', { exports: exports.join('\n\n') });
 }
 
 /** Returns the paragraphs that describe a declaration, followed by those of its methods. */
-function section(node, heading) {
+function section(checker, node, heading) {
   const members = (node.members ?? []).filter(
     (member) => member.name && !(ts.getCombinedModifierFlags(member) & ts.ModifierFlags.Private),
   );
   const methods = members.filter(ts.isFunctionLike);
-  const properties = members.filter((member) => !methods.includes(member) && member.type).map(propertyRow);
+  const properties = members
+    .filter((member) => !methods.includes(member) && member.type)
+    .map((member) => propertyRow(checker, member));
   const { summary, tags } = documentation(node);
   const notes = tags.filter(({ name }) => name !== 'example').map((tag) => `- ${tagText(tag)}`);
   return [
     heading,
-    fenced(signature(node)),
+    fenced(signature(checker, node)),
     summary,
     notes.join('\n'),
     properties.length > 0 && table(['Property', 'Type', 'Description'], properties),
     ...tags.filter(({ name }) => name === 'example').map(({ text }) => `Example:\n\n${fenced(text)}`),
-    ...methods.flatMap((method) => section(method, `#### ${node.name.text}.${method.name.getText()}`)),
+    ...methods.flatMap((method) =>
+      section(checker, method, `#### ${node.name.text}.${method.name.getText()}`),
+    ),
   ].filter(Boolean);
 }
 
 /** Returns the source of a declaration without its body, members and parameter defaults. */
-function signature(node) {
+function signature(checker, node) {
   const list = (nodes) => nodes.map((one) => oneLine(one.getText())).join(', ');
   const name = node.name.getText() + (node.typeParameters ? `<${list(node.typeParameters)}>` : '');
   const type = node.type ? `: ${oneLine(node.type.getText())}` : '';
@@ -69,7 +73,7 @@ function signature(node) {
   if (!node.parameters) return `const ${name}${type}`;
   const parameters = node.parameters.map((parameter) => {
     const label = ts.isIdentifier(parameter.name) ? parameter.name.text : 'options';
-    const optional = parameter.questionToken || parameter.initializer ? '?' : '';
+    const optional = checker.isOptionalParameter(parameter) ? '?' : '';
     const inferred = ts.isNumericLiteral(parameter.initializer ?? parameter) ? 'number' : 'string';
     return `${label}${optional}: ${oneLine(parameter.type?.getText() ?? inferred)}`;
   });
@@ -77,10 +81,11 @@ function signature(node) {
   return line.length <= 100 ? line : `${name}(\n${parameters.map((one) => `  ${one},\n`).join('')})${type}`;
 }
 
-function propertyRow(member) {
+function propertyRow(checker, member) {
   const { summary, tags } = documentation(member);
   const type = oneLine(member.type.getText()).replace(/ \| undefined$/, '');
-  const name = member.name.getText() + (member.questionToken ? '?' : '');
+  const isOptional = checker.getSymbolAtLocation(member.name).flags & ts.SymbolFlags.Optional;
+  const name = member.name.getText() + (isOptional ? '?' : '');
   return [code(name), code(type), oneLine([summary, ...tags.map(tagText)].join(' ')).trim()];
 }
 

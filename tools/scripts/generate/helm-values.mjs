@@ -22,8 +22,16 @@ const renames = [
   { path: 'cluster.clients.grantNamespaceAccess', previous: 'ownNamespace' },
 ];
 
-/** The defaults of chart 0.2.0, which `helm upgrade --reuse-values` passes on although no user has set them. */
-const previousDefaults = { reads: 'lease', maxConcurrentCopies: 8, localDoor: true, ownNamespace: true };
+/**
+ * The defaults of chart 0.2.0, by the current name of the value. `helm upgrade --reuse-values` passes them on
+ * although no user has set them.
+ */
+const previousDefaults = {
+  readMode: 'lease',
+  maxConcurrentTransfers: 8,
+  allowUnauthenticatedLoopback: true,
+  grantNamespaceAccess: true,
+};
 
 /** Returns an object schema in which only the fields in `required` are required. */
 const section = (required, optional = {}) => z.object(optional).partial().extend(required);
@@ -193,7 +201,7 @@ export function helmValuesFiles() {
   const table = renames.toReversed().map(({ path, previous, values: spellings = {} }) => {
     const parent = path.split('.').slice(1);
     const name = parent.pop();
-    return { parent, name, previous, values: spellings, previousDefault: previousDefaults[previous] };
+    return { parent, name, previous, values: spellings, previousDefault: previousDefaults[name] };
   });
   const defaults = parse(
     readFileSync(new URL('../../../charts/kvorum/values.yaml', import.meta.url), 'utf8'),
