@@ -2,7 +2,8 @@
 import { isUtf8 } from 'node:buffer';
 import { buffer } from 'node:stream/consumers';
 import { InvalidArgumentError, type Command } from 'commander';
-import { requestJson, asHttpCollection } from '../../client/src/transport/json-request.js';
+import { sendTransaction } from '../../client/src/operations/transaction-request.js';
+import { asHttpCollection } from '../../client/src/transport/json-request.js';
 import { increment, listKeys } from '../../client/src/index.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { readInput } from '../input-file.js';
@@ -56,9 +57,8 @@ async function incr(key: string, by: number, options: IncrOptions): Promise<Comm
 /** Sends the JSON in `file` to `/v1/txn` and prints the response. */
 async function txn(file: string, options: ConnectionOptions): Promise<CommandOutcome> {
   const content = parseJsonObject(await readText(file), file);
-  const call = { method: 'POST', target: '/v1/txn', content, field: 'rows' } as const;
   const store = asHttpCollection(createClient(options));
-  await writeJson(await withSlowOperationNotice(() => requestJson<object>(store, call)));
+  await writeJson(await withSlowOperationNotice(() => sendTransaction(store, { content })));
   return 'done';
 }
 
@@ -101,7 +101,7 @@ export function addMultiKeyCommands(program: Command, action: CommandActionFacto
     .action(action('write', incr));
   program
     .command('txn')
-    .description('run an atomic transaction on keys with the same {tag}')
+    .description('check, read and write several keys in one atomic transaction')
     .argument('<FILE>', 'JSON file with the request body of /v1/txn, or - for stdin')
     .action(action('write', txn));
 }

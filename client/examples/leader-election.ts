@@ -31,7 +31,7 @@ async function lead(lock: Lock): Promise<void> {
 
 /**
  * Writes a report, guarded by the lock's fencing token, because a paused process may have lost the lock
- * without noticing. Both keys share a hash tag, so the transaction checks the token atomically.
+ * without noticing. The transaction checks the token atomically. The shared hash tag only makes it faster.
  */
 function writeReport({ token, signal }: Lock): Promise<number> {
   const write = async (t: Transaction<string>) => {

@@ -52,6 +52,7 @@ export type {
   RetryOptions,
 } from './operations/queue.js';
 export { renew, type RenewOptions } from './operations/renew-ttl.js';
+export { snapshot } from './operations/snapshot.js';
 export type { StandardSchema } from './standard-schema.js';
 export type { Token } from './transport/token-source.js';
 export { transaction, type Transaction } from './recipes/transaction.js';

@@ -1,6 +1,5 @@
 /** `increment`: atomic counters. */
 import type { Collection } from '../collection.js';
-import { KvorumError, OutOfBoundsError } from '../errors.js';
 import { asHttpCollection } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -45,11 +44,6 @@ export async function increment(
     .filter(([, number]) => number !== undefined)
     .map((pair) => `&${pair.join('=')}`);
   const target = store.keyTarget(key) + parameters.join('');
-  try {
-    const { body } = await store.send({ ...callOptions, method: 'POST', target });
-    return (JSON.parse(new TextDecoder().decode(body)) as { value: number }).value;
-  } catch (error) {
-    if (!(error instanceof KvorumError) || error.code !== 'out-of-bounds') throw error;
-    throw new OutOfBoundsError(error.message, error);
-  }
+  const { body } = await store.send({ ...callOptions, method: 'POST', target });
+  return (JSON.parse(new TextDecoder().decode(body)) as { value: number }).value;
 }

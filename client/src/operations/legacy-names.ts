@@ -20,6 +20,8 @@ const legacyFields = {
   type: 'contentType',
   after: 'nextAfter',
   safe: 'toleratesReplicaLoss',
+  numbers: 'incrementResults',
+  appended: 'enqueued',
 };
 
 /**
@@ -55,4 +57,10 @@ export function renameLegacyRowFields(row: Fields): Fields {
 export function renameLegacyResponseFields(response: Fields): void {
   for (const row of [response, ...Object.values(response).flat()])
     if (typeof row === 'object' && row !== null) renameLegacyRowFields(row as Fields);
+}
+
+/** Returns a transaction operation with the names of release 0.2.0. */
+export function toLegacyOperation(operation: object): object {
+  const { op, valueBase64: base64, contentType: type, ...others } = operation as Fields;
+  return { op: op === 'enqueue' ? 'append' : op, base64, type, ...others };
 }

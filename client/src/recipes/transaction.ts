@@ -1,25 +1,23 @@
-/**
- * `transaction`: serializable transactions on keys with one hash tag, using optimistic concurrency control.
- */
+/** `transaction`: strictly serializable transactions on any keys, using optimistic concurrency control. */
 import { bytes } from '../codecs.js';
 import type { Collection, Entry, WriteOptions } from '../collection.js';
-import { ConflictError, invalidRequestError } from '../errors.js';
 import {
-  requestJson,
-  requestJsonWrite,
-  rowValueBytes,
-  writeOptionsToJson,
-  encodeRowValue,
-  asHttpCollection,
-  type JsonRow,
-} from '../transport/json-request.js';
+  ConflictError,
+  InvalidRequestError,
+  InvalidValueError,
+  OutOfBoundsError,
+  invalidRequestError,
+} from '../errors.js';
+import { snapshot } from '../operations/snapshot.js';
+import { sendTransaction } from '../operations/transaction-request.js';
+import { writeOptionsToJson, encodeRowValue, asHttpCollection } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import { sleep } from '../transport/timeout.js';
 import { createTimeoutCountdown, type CallOptions } from '../transport/transport.js';
 
 /**
  * The handle passed to the callback of {@link transaction}. Writes are buffered until the callback returns.
- * All keys must share a `{tag}`, and each may be written at most once.
+ * Each key may be written at most once.
  */
 export interface Transaction<Value> {
   /**
@@ -30,7 +28,7 @@ export interface Transaction<Value> {
    * @throws {@link InvalidRequestError} if the transaction has already written the key.
    * @throws {@link InvalidValueError} if the codec cannot decode the value.
    * @example
-   * const state = await t.get('{order-7}:state');
+   * const state = await t.get('orders/7/state');
    */
   get(key: string): Promise<Entry<Value> | undefined>;
   /**
@@ -43,7 +41,7 @@ export interface Transaction<Value> {
    *   {@link ConflictError}.
    * @throws {@link InvalidRequestError} if the transaction has already written the key.
    * @example
-   * t.put('{order-7}:state', 'paid');
+   * t.put('orders/7/state', 'paid');
    */
   put(key: string, value: Value, options?: WriteOptions): void;
   /**
@@ -52,7 +50,7 @@ export interface Transaction<Value> {
    * @param key - The key to delete.
    * @throws {@link InvalidRequestError} if the transaction has already written the key.
    * @example
-   * t.delete('{order-7}:cart');
+   * t.delete('orders/7/cart');
    */
   delete(key: string): void;
   /**
@@ -61,21 +59,21 @@ export interface Transaction<Value> {
    * @param key - The counter's key.
    * @param by - The integer to add. Defaults to 1.
    * @param options - `min`, `max`, and a `ttl` in seconds that applies only if the counter is created. If a
-   *   bound is violated, {@link transaction} throws an error with the code `out-of-bounds`.
+   *   bound is violated, {@link transaction} throws an {@link OutOfBoundsError}.
    * @throws {@link InvalidRequestError} if the transaction has already written the key.
    * @example
-   * t.increment('{order-7}:items', -1, { min: 0 });
+   * t.increment('orders/7/items', -1, { min: 0 });
    */
   increment(key: string, by?: number, options?: CounterOptions): void;
   /**
    * Adds a job to a queue on commit, after the jobs of earlier calls.
    *
-   * @param queue - The queue's prefix, with the transaction's `{tag}`.
+   * @param queue - The queue's prefix. It must contain a `{tag}`.
    * @param value - The job.
    * @param options - `delay` is the number of seconds before the job can be claimed. Defaults to 0.
    * @throws {@link InvalidRequestError} if `queue` is not a well-formed string.
    * @example
-   * t.enqueue('{order-7}/mails/', 'receipt');
+   * t.enqueue('{mails}/', 'receipt');
    */
   enqueue(queue: string, value: Value, options?: { delay?: number | undefined }): void;
 }
@@ -94,33 +92,37 @@ interface Write<Value> extends WriteOptions, Omit<CounterOptions, 'ttl'> {
   by?: number;
 }
 
-interface ResponseBody {
-  version?: string;
-  rows: (JsonRow & { absent?: true })[];
-}
-
-const writeCall = { method: 'POST', target: '/v1/txn', field: 'rows' } as const;
-const readCall = { ...writeCall, isRead: true };
-const conflictPauseMs = 20;
+const firstPauseMs = 20;
+const maxPauseMs = 500;
+/** Errors of a commit that a callback can cause by computing its writes from inconsistent reads. */
+const inputErrors = [InvalidRequestError, InvalidValueError, OutOfBoundsError];
 
 /**
  * Runs `work` and then commits its writes atomically. If a key that it read has changed in the meantime,
  * `work` runs again, so it must have no other side effects.
  *
+ * Transactions are strictly serializable. A run of `work` can see keys from different points in time, but its
+ * writes, result and error are then discarded. The keys may be in up to 128 partitions. A transaction is
+ * faster if its keys share a `{tag}`. To only read known keys, use {@link snapshot}.
+ *
  * @param collection - The collection that contains the keys.
- * @param work - Reads and writes keys through the {@link Transaction}. All keys must share a `{tag}`.
+ * @param work - Reads and writes keys through the {@link Transaction}.
  * @param options - Abort signal, and the timeout in milliseconds for all attempts together.
  * @returns The result of the run of `work` that committed.
  * @throws {@link ConflictError} if conflicts persist until the timeout, or a write's own condition is not
  *   met.
- * @throws {@link InvalidRequestError} with the code `hash-tag-mismatch` if the keys do not share a tag.
+ * @throws {@link OutOfBoundsError} if an increment would violate its `min` or `max`.
+ * @throws {@link InvalidRequestError} if a limit is exceeded, or with the code `owner-has-dependents` if the
+ *   keys do not share a tag and a deleted key has dependent keys.
+ * @throws {@link UnsupportedError} if the keys do not share a tag and the upgrade from 0.2.0 is not finalized.
  * @throws {@link UnknownOutcomeError} if the transaction may or may not have committed, or may have deleted
  *   dependent keys without their owner.
  * @throws Any error that `work` throws, provided that its reads were consistent. Otherwise `work` runs again.
  * @example
  * await transaction(kv, async (t) => {
- *   if ((await t.get('{order-7}:state'))?.value !== 'open') return;
- *   t.put('{order-7}:state', 'paid');
+ *   if ((await t.get('emails/ada@example.com')) !== undefined) throw new Error('The address is in use');
+ *   t.put('emails/ada@example.com', '42');
+ *   t.put('users/42', 'Ada');
  * });
  */
 export async function transaction<Value, Result>(
@@ -133,23 +135,20 @@ export async function transaction<Value, Result>(
   const callOptions = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
   let known: Reads = new Map();
   let unexplainedConflicts = 0;
-  for (;;) {
+  for (let conflicts = 0, startedAt = performance.now(); ; conflicts += 1) {
     const attempt = new Attempt(store, known, callOptions);
-    let outcome: { result: Result } | { error: unknown };
+    let outcome: Outcome<Result>;
     try {
-      outcome = { result: await work(attempt) };
+      outcome = await attempt.run(work);
     } catch (error) {
-      outcome = { error };
-    }
-    try {
-      await ('result' in outcome ? attempt.commit() : attempt.validateReads());
-    } catch (error) {
-      const pauseMs = Math.random() * conflictPauseMs;
-      if (!(error instanceof ConflictError) || pauseMs >= remainingMs()) throw error;
-      if (attempt.reads.size === 0) throw error;
-      await sleep(pauseMs, signal);
-      // Reread all keys atomically, so that the next run starts from a consistent snapshot.
-      known = await readAll(store, attempt.reads, callOptions());
+      if (!(error instanceof ConflictError) || attempt.reads.size === 0) throw error;
+      // A commit that is cut off by the deadline has an unknown outcome, so leave time for a whole attempt.
+      const spareMs = remainingMs() - (performance.now() - startedAt);
+      if (spareMs < firstPauseMs) throw error;
+      // The pause grows to reduce contention, and shrinks near the deadline to favor the oldest callers.
+      await sleep(Math.random() * Math.min(firstPauseMs * 2 ** conflicts, maxPauseMs, spareMs / 8), signal);
+      startedAt = performance.now();
+      known = await readAgain(store, attempt.reads, callOptions());
       // One conflict with unchanged reads can be a key that was created and deleted in between.
       const isUnexplained = attempt.hasOwnConditions && (await haveSameVersions(attempt.reads, known));
       unexplainedConflicts = isUnexplained ? unexplainedConflicts + 1 : 0;
@@ -160,6 +159,8 @@ export async function transaction<Value, Result>(
     return outcome.result;
   }
 }
+
+type Outcome<Result> = { result: Result } | { error: unknown };
 
 /**
  * The reads of a transaction, by key. Values are kept encoded, so that a key's version is known even if its
@@ -231,14 +232,37 @@ class Attempt<Value> implements Transaction<Value> {
   }
 
   /**
-   * Checks that the transaction's reads form a consistent snapshot, and throws a `ConflictError` if a key has
-   * changed since it was read. Failed reads are ignored. With fewer than two reads, no check is needed.
+   * Runs `work` and commits its writes. Returns its result or error only if its reads were consistent, and
+   * otherwise throws a `ConflictError`.
    */
-  async validateReads(): Promise<void> {
+  async run<Result>(work: (t: Transaction<Value>) => Result | Promise<Result>): Promise<Outcome<Result>> {
+    let result: Result;
+    try {
+      result = await work(this);
+    } catch (error) {
+      await this.validateReads();
+      return { error };
+    }
+    try {
+      await this.commit();
+    } catch (error) {
+      if (inputErrors.some((kind) => error instanceof kind)) await this.validateReads();
+      throw error;
+    }
+    return { result };
+  }
+
+  /**
+   * Checks that the transaction's reads form a consistent snapshot, and throws a `ConflictError` if a key has
+   * changed since it was read. Failed reads are ignored. No check is needed for a single read, or for reads
+   * that all come from one snapshot, so concurrent writers cannot starve a read-only transaction.
+   */
+  private async validateReads(): Promise<void> {
+    if ([...this.reads.keys()].every((key) => this.known.has(key))) return;
     const results = await Promise.allSettled(this.conditions());
     const conditions = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
     if (conditions.length < 2) return;
-    await requestJson(this.store, { ...this.callOptions(), ...readCall, content: { if: conditions } });
+    await sendTransaction(this.store, { ...this.callOptions(), content: { if: conditions } });
   }
 
   private conditions(): Promise<{ key: string; version?: string; absent?: boolean }>[] {
@@ -249,7 +273,7 @@ class Attempt<Value> implements Transaction<Value> {
   }
 
   /** Commits the writes. A read-only transaction still validates that its reads were consistent. */
-  async commit(): Promise<void> {
+  private async commit(): Promise<void> {
     const { store, writes, enqueues } = this;
     const conditions = await Promise.all(this.conditions());
     if (writes.size + enqueues.length === 0) return this.validateReads();
@@ -260,30 +284,36 @@ class Attempt<Value> implements Transaction<Value> {
       operations.push({ ...write, key: store.prefix + write.key, ...row });
     }
     const content = { if: conditions, do: operations };
-    // A conflict does not prove that an earlier attempt of a deletion left all dependent keys in place.
+    // A conflict does not prove that an earlier attempt of a deletion left all dependent keys in place. Nor
+    // does it rule out an earlier attempt if the unmet condition can be met again later.
     const hasDelete = operations.some(({ op }) => op === 'delete');
     const hasVersionCondition =
-      !hasDelete && conditions.length > 0 && conditions.every((each) => 'version' in each);
-    const call = { ...this.callOptions(), ...writeCall, content, hasVersionCondition };
-    const keys = [...writes.keys()];
-    await requestJsonWrite<ResponseBody>(store, keys, call, ({ version }) => keys.map(() => version));
+      !hasDelete &&
+      !this.hasOwnConditions &&
+      conditions.length > 0 &&
+      conditions.every((each) => 'version' in each);
+    const sessionKeys = [...writes.keys()];
+    await sendTransaction(store, { ...this.callOptions(), content, hasVersionCondition, sessionKeys });
   }
 }
 
-async function readAll(
+/**
+ * Reads the keys of a failed attempt as one snapshot, from which the next attempt starts. Returns no reads if
+ * the values are too large for one response.
+ */
+async function readAgain(
   store: HttpCollection<unknown>,
   reads: Reads,
   callOptions: CallOptions,
 ): Promise<Reads> {
   const keys = [...reads.keys()];
-  const content = { read: keys.map((key) => store.prefix + key) };
-  const { rows } = await requestJson<ResponseBody>(store, { ...callOptions, ...readCall, content });
-  const known: Reads = new Map();
-  for (const [at, key] of keys.entries()) {
-    const { absent = false, version = '', ...row } = rows[at] ?? { key, absent: true };
-    known.set(key, Promise.resolve(absent ? undefined : { key, value: rowValueBytes(row), version }));
+  try {
+    const entries = await snapshot(store.collection('', bytes), keys, callOptions);
+    return new Map(keys.map((key, at) => [key, Promise.resolve(entries[at])]));
+  } catch (error) {
+    if (error instanceof InvalidRequestError && error.code === 'body-too-large') return new Map();
+    throw error;
   }
-  return known;
 }
 
 async function haveSameVersions(before: Reads, after: Reads): Promise<boolean> {

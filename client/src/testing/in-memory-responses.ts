@@ -31,22 +31,30 @@ const statusByCode = {
   'malformed-body': 400,
   'malformed-key': 400,
   'malformed-query': 400,
+  'too-many-partitions': 400,
   'key-not-found': 404,
   'unknown-path': 404,
   'hash-tag-mismatch': 409,
   'not-an-integer': 409,
   'out-of-bounds': 409,
+  'owner-has-dependents': 409,
   'history-compacted': 410,
   'precondition-failed': 412,
+  'body-too-large': 413,
   'value-too-large': 413,
 };
 
 export type ErrorCode = keyof typeof statusByCode;
 
-/** Builds an error response, with `version` as its ETag if given. */
-export function problemResponse(code: ErrorCode, detail: string, version = ''): FakeHttpResponse {
+/** Builds an error response, with `version` as its ETag if given, and `fields` added to its body. */
+export function problemResponse(
+  code: ErrorCode,
+  detail: string,
+  version = '',
+  fields: object = {},
+): FakeHttpResponse {
   const status = statusByCode[code];
-  return { ...okResponse({ code, detail, status, applied: 'nothing' }, version), status };
+  return { ...okResponse({ code, detail, status, applied: 'nothing', ...fields }, version), status };
 }
 
 /** Returns the error response for an invalid key, or undefined if the key is valid. */

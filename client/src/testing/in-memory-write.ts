@@ -1,6 +1,14 @@
 /** The conditions, expiry options and renewals of the in-memory store, shared by all of its write paths. */
-import { problemResponse, type FakeHttpResponse, type ErrorCode } from './in-memory-responses.js';
-import type { FakeStoreRow } from './in-memory-table.js';
+import { decodeBase64 } from '../transport/base64.js';
+import {
+  problemResponse,
+  toBytes,
+  validateKey,
+  type ErrorCode,
+  type FakeHttpResponse,
+  type IncrementArguments,
+} from './in-memory-responses.js';
+import type { FakeStoreRow, FakeStoreTable } from './in-memory-table.js';
 
 /** A write, in the form of a batch operation. */
 export interface FakeStoreWrite {
@@ -13,10 +21,20 @@ export interface FakeStoreWrite {
   owner?: string | undefined;
 }
 
+/** An operation of a batch or a transaction. */
+export interface FakeStoreOperation extends Partial<IncrementArguments>, FakeStoreWrite {
+  value?: string;
+  valueBase64?: string;
+  contentType?: string;
+  delay?: number;
+}
+
 type Expiry = Pick<FakeStoreRow, 'expiresAtMs' | 'owner'>;
 
 const maxTtlSeconds = 315_360_000;
-const tagOf = (key: string) => /\{[^}]+\}/.exec(key)?.[0];
+
+/** Returns the hash tag of a key, with its braces: the text from the first `{` to the next `}`, unless empty. */
+export const tagOf = (key: string): string | undefined => /^[^{]*(\{[^}]+\})/.exec(key)?.[1];
 
 /**
  * Validates the `ttl` and `owner` options of a write. Returns an error response, or undefined if they are
@@ -81,4 +99,43 @@ export function extendTtl(
   const left = Math.max(seconds, ((row[field] ?? now) - now) / 1_000);
   row[field] = now + 1_000 * left;
   return field === 'expiresAtMs' ? { expiresIn: left } : { claimExpiresIn: left };
+}
+
+/** Returns the error response for the first operation with an invalid key or expiry, if there is one. */
+export function validateOperations(operations: readonly FakeStoreOperation[]): FakeHttpResponse | undefined {
+  return operations
+    .map((operation) => validateKey(operation.key) ?? validateExpiry(operation, 'malformed-body'))
+    .find((found) => found !== undefined);
+}
+
+/**
+ * Returns whether the in-memory store can apply a write. The write's conditions must be met. If the write
+ * sets `owner`, that key must exist and must not have an owner itself.
+ *
+ * @param transaction - All writes of the same transaction, which may create or delete the owner key.
+ */
+export function isWritable(
+  table: FakeStoreTable,
+  write: FakeStoreOperation,
+  transaction: readonly FakeStoreOperation[] = [],
+): boolean {
+  if (findFailedPrecondition(write, table.get(write.key)) !== undefined) return false;
+  if (write.owner === undefined) return true;
+  const stored = table.get(write.owner);
+  const written = transaction.find(({ key }) => key === write.owner);
+  return written === undefined
+    ? canOwnDependentKeys(stored)
+    : written.op !== 'delete' && canOwnDependentKeys(expiryAfterWrite(written, stored));
+}
+
+/** Returns the row that an operation stores. `before` is the row that it replaces. */
+export function buildRow(
+  operation: FakeStoreOperation,
+  version: string,
+  before?: FakeStoreRow,
+): FakeStoreRow {
+  const { op, value, valueBase64 = '', contentType: type = '' } = operation;
+  const contentType = op === 'increment' ? (before?.contentType ?? '') : type;
+  const bytes = toBytes(value ?? decodeBase64(valueBase64));
+  return { value: bytes, contentType, version, ...expiryAfterWrite(operation, before) };
 }

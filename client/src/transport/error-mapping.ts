@@ -3,6 +3,7 @@ import {
   AccessError,
   ConflictError,
   InvalidRequestError,
+  OutOfBoundsError,
   UnavailableError,
   UnknownOutcomeError,
   UnsupportedError,
@@ -58,6 +59,7 @@ export function toClientError(
 }
 
 function errorClassFor({ status, code }: ParsedResponse): typeof KvorumError {
+  if (code === 'out-of-bounds') return OutOfBoundsError;
   if (status === 401 || status === 403) return AccessError;
   if (status === 501 || status === 505 || code === 'unknown-path') return UnsupportedError;
   return status >= 500 || status === 408 || status === 429 ? UnavailableError : InvalidRequestError;

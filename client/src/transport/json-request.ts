@@ -125,7 +125,7 @@ export async function* fetchPaginatedRows<Item>(
 }
 
 /**
- * Sends a request that writes several keys, and returns the parsed JSON response.
+ * Sends a request that writes or reads several keys, and returns the parsed JSON response.
  *
  * In a read-your-writes session, it also records the new version of each key for later reads. If a key's new
  * version is unknown, for example because the call failed, the next read of that key is sent to the primary.

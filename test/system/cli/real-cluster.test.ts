@@ -115,9 +115,12 @@ describe('the kvorum CLI with a real cluster', () => {
     expect(await textOf('incr', 'number', '--', '-2')).toBe('3\n');
     expect(await codeOf('incr', 'number', '--max', '3')).toBe(1);
     const input = JSON.stringify({
-      if: [{ key: '{t}a', absent: true }],
-      do: [{ op: 'put', key: '{t}a', value: '' }],
+      if: [{ key: 'txn/a', absent: true }],
+      do: ['txn/a', 'txn/b', 'txn/c'].map((key) => ({ op: 'put', key, value: '' })),
     });
+    const overdraft =
+      '{"do":[{"op":"increment","key":"number","by":-4,"min":0},{"op":"delete","key":"list/a"}]}';
+    expect((await run(['txn', '-'], { input: overdraft })).code).toBe(1);
     expect((await run(['txn', '-'], { input })).code).toBe(0);
     expect((await run(['txn', '-'], { input })).code).toBe(1);
   });

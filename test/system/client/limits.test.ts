@@ -68,6 +68,7 @@ const functions: Record<string, (kv: Collection<string>) => Promise<unknown>> = 
   redrive: (kv) => client.redrive(kv, '{queue}/'),
   release: (kv) => client.release(kv, { key: '{queue}/job', version: '1-1' }),
   renew: (kv) => client.renew(kv, 'key', 1),
+  snapshot: (kv) => client.snapshot(kv, ['key']),
   transaction: (kv) => client.transaction(kv, (t) => t.put('key', 'value')),
   undo: (kv) => client.undo(kv, 'key'),
   verifyExport: (kv) => client.verifyExport(exportFile, { against: kv, timeoutMs }),

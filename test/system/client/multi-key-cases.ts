@@ -25,6 +25,7 @@ import {
 } from '@kvorum/client';
 import { equal, throws, type ClientCase } from './case-checks.js';
 import { expiryCases } from './expiry-cases.js';
+import { transactionCases } from './transaction-cases.js';
 
 async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
   const found: Item[] = [];
@@ -247,11 +248,6 @@ const counters: ClientCase[] = [
       const [state, bill, tries] = await all(list(kv, { prefix: '{order-7}:' }));
       equal([state?.value, bill?.value, tries?.value].sort(), ['2', 'all', 'packed, paid']);
       equal(new Set([state?.version, bill?.version, tries?.version]).size, 1);
-      const apart = transaction(kv, (t) => {
-        t.put('{a}', '1');
-        t.put('{b}', '1');
-      });
-      equal((await throws(InvalidRequestError, () => apart)).code, 'hash-tag-mismatch');
     },
   },
   {
@@ -380,4 +376,5 @@ export const multiKeyCases: readonly ClientCase[] = [
   ...counters,
   ...locks,
   ...expiryCases,
+  ...transactionCases,
 ];

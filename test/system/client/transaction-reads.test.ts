@@ -1,10 +1,10 @@
 /** Transactions whose reads are overtaken by another writer. */
 import { describe, expect, it } from '@jest/globals';
-import { connect, InvalidValueError, json, transaction } from '@kvorum/client';
+import { connect, InvalidValueError, json, snapshot, transaction, type Fetch } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
 
 async function accounts() {
-  const kv = connect('http://store', { fetch: new MemoryStore().fetch }).collection('{x}');
+  const kv = connect('http://store', { fetch: new MemoryStore().fetch }).collection('accounts/');
   const numbers = kv.collection('', json<number>());
   const set = (a: number, b: number) =>
     transaction(numbers, (t) => {
@@ -40,6 +40,76 @@ describe('a transaction callback that throws', () => {
     });
     await expect(failing).rejects.toThrow('rejected');
     expect([(await numbers.get('a'))?.value, runs]).toEqual([0, 1]);
+  });
+});
+
+describe('a transaction whose reads are overtaken', () => {
+  it('returns a consistent result after two runs if it writes nothing, however often the keys change', async () => {
+    const { numbers, set } = await accounts();
+    let runs = 0;
+    const sum = await transaction(numbers, async (t) => {
+      const a = await t.get('a');
+      runs += 1;
+      await set(runs, 100 - runs);
+      return (a?.value ?? 0) + ((await t.get('b'))?.value ?? 0);
+    });
+    expect([sum, runs]).toEqual([100, 2]);
+  });
+
+  it('validates a run that reads a key which is not in its snapshot', async () => {
+    const { numbers } = await accounts();
+    let runs = 0;
+    const values = await transaction(numbers, async (t) => {
+      runs += 1;
+      const a = await t.get('a');
+      if (runs <= 2)
+        await transaction(numbers, (other) => ['a', 'b', 'c'].forEach((key) => other.put(key, runs)));
+      return [a?.value, (await t.get(runs === 1 ? 'b' : 'c'))?.value];
+    });
+    expect([values, runs]).toEqual([[2, 2], 3]);
+  });
+
+  it('runs again if the inconsistent reads made it build an invalid request', async () => {
+    const { numbers, set } = await accounts();
+    let runs = 0;
+    await transaction(numbers, async (t) => {
+      const a = await t.get('a');
+      if ((runs += 1) === 1) await set(100, 0);
+      t.increment('ratio', 100 / ((a?.value ?? 0) + ((await t.get('b'))?.value ?? 0)));
+    });
+    expect([(await numbers.get('ratio'))?.value, runs]).toEqual([1, 2]);
+  });
+
+  it('runs again even if its reads are too large for one snapshot', async () => {
+    const { kv } = await accounts();
+    const keys = Array.from({ length: 9 }, (_, index) => `large-${index}`);
+    for (const key of keys) await kv.put(key, 'x'.repeat(1_000_000));
+    let runs = 0;
+    await transaction(kv, async (t) => {
+      await Promise.all([...keys, 'a'].map((key) => t.get(key)));
+      if ((runs += 1) === 1) await kv.put('a', '1');
+      t.put('done', 'yes');
+    });
+    expect([(await kv.get('done'))?.value, runs]).toEqual(['yes', 2]);
+  });
+});
+
+describe('a session', () => {
+  it('requires the version of each key that a transaction wrote or a snapshot read', async () => {
+    const store = new MemoryStore();
+    const required: (string | null)[] = [];
+    const fetch: Fetch = (url, init) => {
+      if (init.method === 'GET') required.push(new URL(url).searchParams.get('minVersion'));
+      return store.fetch(url, init);
+    };
+    const kv = connect('http://store', { fetch, autoBatch: false }).collection('prefix/');
+    const session = kv.session();
+    await kv.put('read', '');
+    await snapshot(session, ['read']);
+    await transaction(session, (t) => ['a', 'b'].forEach((key) => t.put(key, '')));
+    const versions = [];
+    for (const key of ['read', 'a', 'b']) versions.push((await session.get(key))?.version);
+    expect([required, new Set(versions).size]).toEqual([versions, 3]);
   });
 });
 

@@ -1,6 +1,7 @@
 /** A cluster of the oldest supported release is upgraded one process at a time, and rolled back. */
 import { mkdirSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
+import { bytes, connect, snapshot, transaction, UnsupportedError } from '@kvorum/client';
 import { buildBaseline } from '../../support/baseline-release.js';
 import { describeWith } from '../../support/conditional-tests.js';
 import { directoryDigests } from '../../support/directory-digests.js';
@@ -102,6 +103,28 @@ describeWith('baseline release')('a cluster of release 0.2.0', () => {
     await exercise();
   });
   afterAll(() => cluster.stop());
+
+  it('runs tagged transactions of the current client, which reports the others as unsupported', async () => {
+    const kv = connect(`http://127.0.0.1:${cluster.portOf(1)}`).collection('', bytes);
+    const binary = Uint8Array.of(0xff, 0);
+    await transaction(kv.session(), async (t) => {
+      if ((await t.get('{t}a')) === undefined) t.put('{t}a', binary);
+      t.increment('{t}n');
+      t.enqueue('{t}q/', binary);
+    });
+    expect(await snapshot(kv, ['{t}a', '{t}b'])).toMatchObject([{ value: binary }, undefined]);
+    const unsupported = [
+      () => snapshot(kv, ['a', 'b']),
+      () => transaction(kv, (t) => ['a', 'b'].forEach((key) => t.put(key, binary))),
+      () => transaction(kv, (t) => t.put('{t}a', binary, { ttl: 60 })),
+    ];
+    for (const call of unsupported) {
+      const error: unknown = await call().catch((thrown: unknown) => thrown);
+      expect(error).toBeInstanceOf(UnsupportedError);
+      expect(String(error)).toContain('upgrade the cluster');
+    }
+    await send(1, 'keys?prefix=%7Bt%7D', { method: 'DELETE' });
+  });
 
   it('a cluster of release 0.2.0 keeps its data and idempotency records through a rolling upgrade and a rollback', async () => {
     // A local store that 0.2.0 rebuilds from a snapshot holds its idempotency records as rows.

@@ -1,0 +1,186 @@
+/** Transactions of the in-memory store. */
+import type { FetchInit } from '../transport/fetch.js';
+import { isValidDelay, storeJob } from './in-memory-queue.js';
+import {
+  computeIncrement,
+  okResponse,
+  problemResponse,
+  rowToJsonFields,
+  toBytes,
+  validateKey,
+  type FakeHttpResponse,
+} from './in-memory-responses.js';
+import type { FakeStoreTable } from './in-memory-table.js';
+import {
+  buildRow,
+  findFailedPrecondition,
+  isWritable,
+  tagOf,
+  validateOperations,
+  type FakeStoreOperation,
+} from './in-memory-write.js';
+
+interface Transaction {
+  /** The conditions of `if`, followed by those of the writes. */
+  conditions: FakeStoreOperation[];
+  writes: FakeStoreOperation[];
+  reads: string[];
+  /** The distinct placements of the keys; see {@link placementOf}. A tagged transaction has one. */
+  placements: Set<string>;
+}
+
+interface RequestBody {
+  if?: { key: string; version?: string; absent?: true }[] | null;
+  do?: FakeStoreOperation[] | null;
+  read?: string[] | null;
+}
+
+const maxBodyBytes = 2 ** 20;
+const maxItems = 1_000;
+const maxPartitions = 128;
+const maxReadBytes = 8 * 2 ** 20;
+
+/** Handles `POST /v1/txn`. */
+export function transact(
+  table: FakeStoreTable,
+  _parameters: URLSearchParams,
+  { body = '' }: FetchInit,
+): FakeHttpResponse {
+  if (toBytes(body).length > maxBodyBytes)
+    return problemResponse('body-too-large', `A transaction is at most ${maxBodyBytes} bytes long.`);
+  const transaction = parse(JSON.parse(String(body)) as RequestBody);
+  return validate(transaction) ?? findRejection(table, transaction) ?? commit(table, transaction);
+}
+
+/** Returns the part of a key that determines its partition: its hash tag, or else the whole key. */
+const placementOf = (key: string) => tagOf(key) ?? key;
+const keysOf = (operations: readonly { key: string }[]) => operations.map(({ key }) => key);
+
+function parse(body: RequestBody): Transaction {
+  const [writes, reads] = [body.do ?? [], body.read ?? []];
+  const conditions: FakeStoreOperation[] = [
+    ...(body.if ?? []).map(({ key, version = '*', absent }) =>
+      absent === true ? { op: 'if', key, ifAbsent: true } : { op: 'if', key, ifMatch: version },
+    ),
+    ...writes
+      .filter(({ ifAbsent, ifMatch }) => ifAbsent === true || ifMatch !== undefined)
+      .map(({ key, ifAbsent, ifMatch }) => ({ op: 'if', key, ifAbsent, ifMatch })),
+  ];
+  const placements = new Set([...keysOf(conditions), ...keysOf(writes), ...reads].map(placementOf));
+  return { conditions, writes, reads, placements };
+}
+
+function validate({ conditions, writes, reads, placements }: Transaction): FakeHttpResponse | undefined {
+  const jobs = writes.filter(({ op }) => op === 'enqueue');
+  const written = keysOf(writes.filter(({ op }) => op !== 'enqueue'));
+  const expiring = writes.filter(({ ttl, owner }) => (ttl ?? owner) !== undefined);
+  const items = Math.max(conditions.length, writes.length + expiring.length, jobs.length + reads.length);
+  const keys = [...keysOf(conditions), ...keysOf(writes), ...reads];
+  const violation = [
+    keys.length === 0 && 'A transaction must specify at least one key.',
+    keys.some((key) => validateKey(key) !== undefined) && 'A key is empty, too long, or contains NUL.',
+    new Set(written).size < written.length && 'A transaction must not write the same key twice.',
+    items > maxItems && `A transaction has at most ${maxItems} conditions, operations and reads each.`,
+    jobs.some(({ key }) => tagOf(key) === undefined) && 'The name of a queue must contain a {tag}.',
+    jobs.some(({ delay = 0 }) => !isValidDelay(delay)) && 'Invalid delay.',
+    writes.some(hasInvalidNumber) && 'by, min and max must be integers.',
+  ].find((message) => message !== false);
+  if (violation !== undefined) return problemResponse('malformed-body', violation);
+  if (new Set([...placements].map(partitionOf)).size <= maxPartitions) return validateOperations(writes);
+  return problemResponse('too-many-partitions', `A transaction spans at most ${maxPartitions} partitions.`);
+}
+
+function hasInvalidNumber({ op, by, min, max }: FakeStoreOperation): boolean {
+  return op === 'increment' && ![by, min ?? 0, max ?? 0].every(Number.isSafeInteger);
+}
+
+/**
+ * Spreads placements over 256 partitions, the default of a cluster. The hash differs from the server's, so
+ * the two can disagree about a transaction that is close to the partition limit.
+ */
+function partitionOf(placement: string): number {
+  let hash = 0;
+  for (const byte of toBytes(placement)) {
+    hash = Math.imul(hash ^ byte, 0x9e3779b1);
+    hash = Math.imul(hash ^ (hash >>> 15), 0x85ebca6b);
+  }
+  return hash >>> 24;
+}
+
+function rowsOf(table: FakeStoreTable, keys: readonly string[]): object[] {
+  return keys.map((key) => {
+    const row = table.get(key);
+    return row === undefined ? { key, absent: true } : { key, ...rowToJsonFields(row) };
+  });
+}
+
+function sumOf(table: FakeStoreTable, { key, by = 0, min = null, max = null }: FakeStoreOperation) {
+  return computeIncrement(table.get(key), { by, min, max });
+}
+
+/** Returns the error response if the stored data does not permit the transaction. */
+function findRejection(table: FakeStoreTable, transaction: Transaction): FakeHttpResponse | undefined {
+  const { conditions, writes, reads } = transaction;
+  if (conditions.some((condition) => findFailedPrecondition(condition, table.get(condition.key)))) {
+    const rows = rowsOf(table, keysOf(conditions));
+    return problemResponse('precondition-failed', 'A condition is not met.', '', { rows });
+  }
+  for (const write of writes) {
+    if (!isWritable(table, write, writes))
+      return problemResponse('precondition-failed', 'The owner, or a key with ttl "keep", does not exist.');
+    const sum = write.op === 'increment' ? sumOf(table, write) : 0;
+    if (typeof sum !== 'number') return sum;
+  }
+  if (reads.reduce((bytes, key) => bytes + (table.get(key)?.value.length ?? 0), 0) > maxReadBytes)
+    return problemResponse('body-too-large', 'The values that the transaction reads exceed 8 MiB.');
+  return findOwnerRejection(table, transaction);
+}
+
+/** Returns the error response if the transaction deletes an owner whose dependent keys it cannot delete. */
+function findOwnerRejection(
+  table: FakeStoreTable,
+  { conditions, writes, reads, placements }: Transaction,
+): FakeHttpResponse | undefined {
+  const deleted = new Set<string | undefined>(keysOf(writes.filter(({ op }) => op === 'delete')));
+  const hasDependent = (keys: string[]) => keys.some((key) => deleted.has(table.get(key)?.owner));
+  if (deleted.size === 0) return undefined;
+  if (placements.size > 1) {
+    const detail = 'A transaction can delete an owner of dependent keys only if all its keys share a {tag}.';
+    return hasDependent(table.keys('')) ? problemResponse('owner-has-dependents', detail) : undefined;
+  }
+  const updates = writes.filter(({ op, ttl }) => op === 'increment' || ttl === 'keep');
+  if (!hasDependent([...keysOf(conditions), ...keysOf(updates), ...reads])) return undefined;
+  return problemResponse(
+    'malformed-body',
+    'A transaction that deletes an owner cannot read its dependent keys.',
+  );
+}
+
+function commit(table: FakeStoreTable, { writes, reads, placements }: Transaction): FakeHttpResponse {
+  const rows = rowsOf(table, reads);
+  if (writes.length === 0) return okResponse({ rows });
+  // As in a cluster, only keys with the same tag are certain to get the same version.
+  const versionByPlacement = new Map([...placements].map((placement) => [placement, table.nextVersion()]));
+  const incrementResults: unknown[] = [];
+  const enqueued: string[] = [];
+  const versions = writes.map((write) => {
+    const { op, key, delay = 0 } = write;
+    const version = versionByPlacement.get(placementOf(key)) ?? '';
+    if (op === 'delete') table.delete(key, version);
+    else if (op === 'enqueue') enqueued.push(storeJob(table, key, buildRow(write, version), delay));
+    else if (op === 'put') table.put(key, buildRow(write, version, table.get(key)));
+    else {
+      const sum = sumOf(table, write) as number;
+      incrementResults.push(sum);
+      table.put(key, buildRow({ ...write, value: String(sum) }, version, table.get(key)));
+    }
+    return op === 'delete' ? null : version;
+  });
+  return okResponse({
+    ...(placements.size === 1 && { version: [...versionByPlacement.values()][0] }),
+    versions,
+    ...(incrementResults.length > 0 && { incrementResults }),
+    ...(enqueued.length > 0 && { enqueued }),
+    rows,
+  });
+}
