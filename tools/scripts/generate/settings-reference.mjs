@@ -6,7 +6,7 @@ import { restoreSettings } from '../../../dist/cli/local/restore-settings.js';
 import { defaultLimits } from '../../../dist/core/limits.js';
 import { expiringKeyBytesMax } from '../../../dist/core/protocol/model/expiry.js';
 import { claimSecondsMax, delaySecondsMax } from '../../../dist/core/protocol/model/queue.js';
-import { transactionItemsMax } from '../../../dist/core/protocol/model/transaction.js';
+import { transactionItemsMax, transactionPartitionsMax } from '../../../dist/core/protocol/model/transaction.js';
 import { workerSettings } from '../../../dist/node/config.js';
 import { maxRowsPerPage } from '../../../dist/node/rest/routes/range-request.js';
 import { defaultHttpLimits } from '../../../dist/node/rest/server/limits.js';
@@ -83,6 +83,8 @@ export function limitsReference(root, crds) {
     ['Value size', ...configurable('maxValueBytes', size)],
     ['Batch', `${count(batchItemsMax)} operations, ${size(batchBytesMax)}`, ''],
     ['Transaction', `${count(transactionItemsMax)} items each in \`if\`, \`do\` and \`read\``, ''],
+    ['Size of a transaction request', ...configurable('maxValueBytes', size)],
+    ['Partitions per transaction', count(transactionPartitionsMax), ''],
     ['Page of a listing', `${count(maxRowsPerPage)} keys, ${size(pageBytesMax)}`, ''],
     ['TTL', days(ttlSecondsMax), ''],
     ['Job claim', days(claimSecondsMax), ''],
