@@ -6,7 +6,10 @@ import { restoreSettings } from '../../../dist/cli/local/restore-settings.js';
 import { defaultLimits } from '../../../dist/core/limits.js';
 import { expiringKeyBytesMax } from '../../../dist/core/protocol/model/expiry.js';
 import { claimSecondsMax, delaySecondsMax } from '../../../dist/core/protocol/model/queue.js';
-import { transactionItemsMax, transactionPartitionsMax } from '../../../dist/core/protocol/model/transaction.js';
+import {
+  transactionItemsMax,
+  transactionPartitionsMax,
+} from '../../../dist/core/protocol/model/transaction.js';
 import { workerSettings } from '../../../dist/node/config.js';
 import { maxRowsPerPage } from '../../../dist/node/rest/routes/range-request.js';
 import { defaultHttpLimits } from '../../../dist/node/rest/server/limits.js';

@@ -2,8 +2,9 @@
 import { applyOnce } from './idempotency.js';
 import {
   countDefined,
+  placementOf,
+  placementsOf,
   remainderOf,
-  tagOf,
   type Operation,
   type Outcome,
   type Request,
@@ -122,13 +123,10 @@ const transactionFields = {
 };
 
 function validateTransaction({ transaction = {} }: Request): Violations {
-  const { if: conditions = [], do: writes = [], read: reads = [] } = transaction;
-  const keys = new Set([...[...conditions, ...writes].map(({ key }) => key), ...reads]);
-  const tags = new Set([...keys].map(tagOf));
+  const { if: conditions = [], do: writes = [] } = transaction;
   const written = writes.filter(({ op }) => op !== 'enqueue').map(({ key }) => key);
   return [
-    keys.size === 0 && 400,
-    keys.size > 1 && (tags.size > 1 || tags.has(undefined)) && 409,
+    placementsOf(transaction).size === 0 && 400,
     new Set(written).size < written.length && 400,
     ...conditions.map(({ version, absent, exists }) => countDefined(version, absent, exists) !== 1 && 400),
     ...writes.flatMap((row) => validateRow(row, transactionFields)),
@@ -145,21 +143,28 @@ function applyTransaction({ transaction = {} }: Request, store: ReferenceStore):
   ];
   if (!conditions.every((row) => meetsCondition(row, store.get(row.key))))
     return { status: 412, rows: conditions.map(({ key }) => rowOf(store, key)) };
-  const [rows, version, rollback] = [reads.map((key) => rowOf(store, key)), new Version(), store.savepoint()];
+  const [rows, rollback] = [reads.map((key) => rowOf(store, key)), store.savepoint()];
+  const versions = new Map([...placementsOf(transaction)].map((placement) => [placement, new Version()]));
+  const versionOf = ({ key }: Row) => versions.get(placementOf(key));
+  const isTagged = versions.size === 1;
   const observed = [...conditions, ...writes.filter(({ op, ttl }) => op === 'increment' || ttl === 'keep')];
-  const owners = [...observed.map(({ key }) => key), ...reads].map((key) => store.get(key)?.owner);
-  const observesDependent = writes.some(({ op, key }) => op === 'delete' && owners.includes(key));
+  // A tagged transaction deletes dependent keys unless it observes them. Any other transaction never does.
+  const protectedKeys = isTagged
+    ? [...observed.map(({ key }) => key), ...reads]
+    : store.list().map(([key]) => key);
+  const owners = protectedKeys.map((key) => store.get(key)?.owner);
   const deletes = writes.filter(({ op }) => op === 'delete');
-  if (!observesDependent) for (const { key } of deletes) store.deleteDependents(key);
+  const hasProtectedDependent = deletes.some(({ key }) => owners.includes(key));
+  if (!hasProtectedDependent) for (const { key } of deletes) store.deleteDependents(key);
   const ordered = ownersFirst([...writes.filter((row) => !deletes.includes(row)), ...deletes]);
   const outcomes = ordered.map((row): Outcome => {
     const rows = row.ttl === 'keep' ? [rowOf(store, row.key)] : undefined;
-    return { rows, ...applyWrite(store, row, version), op: row.op };
+    return { rows, ...applyWrite(store, row, versionOf(row)), op: row.op };
   });
   const failure = outcomes.find(({ status }) => status > 404);
-  if (failure !== undefined || observesDependent) {
+  if (failure !== undefined || hasProtectedDependent) {
     rollback();
-    return { status: failure?.status ?? 400, rows: failure?.rows };
+    return { status: failure?.status ?? (isTagged ? 400 : 409), rows: failure?.rows };
   }
   const collect = (op: string, field: string) => {
     const values = outcomes.filter((outcome) => outcome.op === op).map((outcome) => outcome[field]);
@@ -171,7 +176,13 @@ function applyTransaction({ transaction = {} }: Request, store: ReferenceStore):
     enqueued: collect('enqueue', 'key'),
     rows,
   };
-  return { status: 200, version: hasChanges ? version : undefined, ...results };
+  return {
+    status: 200,
+    version: hasChanges && isTagged ? [...versions.values()][0] : undefined,
+    versions:
+      writes.length === 0 ? undefined : writes.map((row) => (row.op === 'delete' ? null : versionOf(row))),
+    ...results,
+  };
 }
 
 const transaction: Operation = {

@@ -97,3 +97,14 @@ export function countDefined(...values: unknown[]): number {
 export function tagOf(key: string): string | undefined {
   return /\{([^}]+)\}/.exec(key)?.[1];
 }
+
+/** Returns the part of a key that determines its partition. */
+export function placementOf(key: string): string {
+  return tagOf(key) ?? key;
+}
+
+/** Returns the distinct placements of the keys of a transaction. A tagged transaction has exactly one. */
+export function placementsOf(transaction: Request['transaction'] = {}): Set<string> {
+  const { if: conditions = [], do: writes = [], read: reads = [] } = transaction;
+  return new Set([...[...conditions, ...writes].map(({ key }) => key), ...reads].map(placementOf));
+}

@@ -1,7 +1,7 @@
 /** Runs one sequence of steps against a cluster and the reference model, and compares them. */
 import { expect } from '@jest/globals';
 import { eventually } from '../cluster.js';
-import type { Outcome, Request, Row } from './messages.js';
+import { placementsOf, type Outcome, type Request, type Row } from './messages.js';
 import { resolvePlaceholders, type SequenceContext } from './placeholders.js';
 import { elapseShortTimers } from './queue-operations.js';
 import { eventsOf } from './range-operations.js';
@@ -111,7 +111,11 @@ class Sequence implements SequenceContext {
     // A short timer could expire between two copies.
     const startsTimer =
       request.query.release === 'backoff' || JSON.stringify(request).includes(`${shortSeconds}`);
-    const length = atomic.has(request.operation) && !startsTimer ? copies : 1;
+    // The responses to an untagged transaction that only deletes have no version that would reveal their order.
+    const { transaction } = request;
+    const isUnordered =
+      placementsOf(transaction).size > 1 && transaction?.do?.every(({ op }) => op === 'delete');
+    const length = atomic.has(request.operation) && !startsTimer && isUnordered !== true ? copies : 1;
     const sent = Array.from({ length }, (_, copy) =>
       this.session.send(request, worker + copy, isAlternativeForm),
     );
@@ -179,7 +183,8 @@ function compareVersions(a: unknown, b: unknown): number {
 
 /** Orders the outcomes of identical requests: writes by version, then replays, then those without effect. */
 function compareSerialOrder(a: Outcome, b: Outcome): number {
-  const rank = ({ status, version, replayed }: Outcome) =>
-    status >= 300 || version === undefined ? 2 : Number(replayed === true);
-  return rank(a) - rank(b) || compareVersions(a.version, b.version);
+  const versionOf = ({ version, versions = [] }: Outcome) => version ?? (versions as unknown[]).find(Boolean);
+  const rank = (outcome: Outcome) =>
+    outcome.status >= 300 || versionOf(outcome) === undefined ? 2 : Number(outcome.replayed === true);
+  return rank(a) - rank(b) || compareVersions(versionOf(a), versionOf(b));
 }

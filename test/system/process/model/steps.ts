@@ -96,25 +96,28 @@ const batchRows = taggedKey.chain((tagged) => {
   return fc.array(operation, { maxLength: 5 });
 });
 
-const transactionKey = weighted([24, taggedKey], [1, anyKey]);
-const transactionCondition = merged(
-  record({ key: transactionKey, exists: maybe(3, true) }),
-  oneOf<object>({ version: '<current>' }, { version: '<previous>' }, { absent: true }, { exists: true }),
+function transactionOn(key: Arbitrary<string>) {
+  const condition = merged(
+    record({ key: key, exists: maybe(3, true) }),
+    oneOf<object>({ version: '<current>' }, { version: '<previous>' }, { absent: true }, { exists: true }),
+  );
+  const write = weighted(
+    [4, putRow(key, seconds)],
+    [2, row('delete', key, rowConditions)],
+    [2, row('increment', key, { by: amount, ...bounds, ...rowConditions, ttl: maybe(25, ...seconds) })],
+    [2, row('enqueue', queueName, { delay: maybe(25, ...seconds) }, content)],
+  );
+  return record({
+    if: weighted<unknown>([2, fc.constant([])], [1, fc.array(condition, { maxLength: 2 })]),
+    do: fc.array(write, { maxLength: 3 }),
+    read: fc.array(key, { maxLength: 2 }),
+  });
+}
+
+const transaction = weighted(
+  [1, transactionOn(taggedKey)],
+  [1, transactionOn(weighted([1, oneOf(...untaggedKeys)], [1, taggedKey]))],
 );
-const transactionWrite = weighted(
-  [4, putRow(transactionKey, seconds)],
-  [2, row('delete', transactionKey, rowConditions)],
-  [
-    2,
-    row('increment', transactionKey, { by: amount, ...bounds, ...rowConditions, ttl: maybe(25, ...seconds) }),
-  ],
-  [2, row('enqueue', queueName, { delay: maybe(25, ...seconds) }, content)],
-);
-const transaction = record({
-  if: weighted<unknown>([2, fc.constant([])], [1, fc.array(transactionCondition, { maxLength: 2 })]),
-  do: fc.array(transactionWrite, { maxLength: 3 }),
-  read: fc.array(transactionKey, { maxLength: 2 }),
-});
 
 /** An import orders rows per key only, so its rows neither delete owners nor form chains of dependent keys. */
 const importRow = weighted<object>(
@@ -263,7 +266,7 @@ const anyRequest = weighted(
   ],
   [2, request('redrive', { key: weighted([5, oneOf('<dead job>')], [1, anyKey]) }, idempotent('key'))],
   [6, request('batch', {}, { rows: batchRows, ...idempotent('batch') })],
-  [10, request('transaction', {}, { transaction, ...idempotent('transaction') })],
+  [16, request('transaction', {}, { transaction, ...idempotent('transaction') })],
   [
     5,
     request(
