@@ -113,7 +113,7 @@ const inputErrors = [InvalidRequestError, InvalidValueError, OutOfBoundsError];
  *   met.
  * @throws {@link OutOfBoundsError} if an increment would violate its `min` or `max`.
  * @throws {@link InvalidRequestError} if a limit is exceeded, or with the code `owner-has-dependents` if the
- *   keys do not share a tag and a deleted key has dependent keys.
+ *   keys do not share a tag and a deleted key has or had dependent keys.
  * @throws {@link UnsupportedError} if the keys do not share a tag and the upgrade from 0.2.0 is not finalized.
  * @throws {@link UnknownOutcomeError} if the transaction may or may not have committed, or may have deleted
  *   dependent keys without their owner.

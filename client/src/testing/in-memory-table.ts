@@ -32,6 +32,7 @@ const maxChanges = 10_000;
 
 export class FakeStoreTable {
   private readonly rows = new Map<string, FakeStoreRow>();
+  private readonly owners = new Set<string>();
   private readonly changes: FakeStoreChange[] = [];
   /** Number of changes dropped from the start of the log. */
   private droppedChanges = 0;
@@ -48,7 +49,14 @@ export class FakeStoreTable {
     return this.rows.get(key);
   }
 
+  /** Returns whether a key has had dependent keys since it was created. */
+  isOwner(key: string): boolean {
+    this.expire();
+    return this.owners.has(key);
+  }
+
   put(key: string, row: FakeStoreRow): void {
+    if (row.owner !== undefined) this.owners.add(row.owner);
     this.rows.set(key, row);
     this.recordChange({ key, row, version: row.version });
   }
@@ -75,9 +83,7 @@ export class FakeStoreTable {
     const { queue = '', maxAttempts = 0, maxRetryAfter = 0 } = row.delivery ?? {};
     const version = this.nextVersion();
     const isExhausted = maxAttempts > 0 && (row.attempts ?? 0) >= maxAttempts;
-    const isMovable = () =>
-      row.owner === undefined && ![...this.rows.values()].some(({ owner }) => owner === key);
-    if (isExhausted && isMovable()) {
+    if (isExhausted && row.owner === undefined && !this.owners.has(key)) {
       const suffix = version.replace(/\d+/g, (part) => Number(part).toString(36));
       const deadKey = `${queue}${deadLetterSegment}${key.slice(queue.length)}~${suffix}`;
       this.move(key, deadKey, row, version);
@@ -91,6 +97,7 @@ export class FakeStoreTable {
 
   /** Deletes the dependent keys of `owner`. Called before the owner is deleted. */
   private deleteDependents(owner: string): void {
+    if (!this.owners.delete(owner)) return;
     for (const [key, row] of this.rows) {
       if (row.owner !== owner) continue;
       this.rows.delete(key);

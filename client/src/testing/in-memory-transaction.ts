@@ -141,15 +141,15 @@ function findOwnerRejection(
   table: FakeStoreTable,
   { conditions, writes, reads, placements }: Transaction,
 ): FakeHttpResponse | undefined {
-  const deleted = new Set<string | undefined>(keysOf(writes.filter(({ op }) => op === 'delete')));
-  const hasDependent = (keys: string[]) => keys.some((key) => deleted.has(table.get(key)?.owner));
-  if (deleted.size === 0) return undefined;
+  const owners = keysOf(writes.filter(({ op, key }) => op === 'delete' && table.isOwner(key)));
+  if (owners.length === 0) return undefined;
   if (placements.size > 1) {
     const detail = 'A transaction can delete an owner of dependent keys only if all its keys share a {tag}.';
-    return hasDependent(table.keys('')) ? problemResponse('owner-has-dependents', detail) : undefined;
+    return problemResponse('owner-has-dependents', detail);
   }
   const updates = writes.filter(({ op, ttl }) => op === 'increment' || ttl === 'keep');
-  if (!hasDependent([...keysOf(conditions), ...keysOf(updates), ...reads])) return undefined;
+  const observed = [...keysOf(conditions), ...keysOf(updates), ...reads];
+  if (!observed.some((key) => owners.includes(table.get(key)?.owner ?? ''))) return undefined;
   return problemResponse(
     'malformed-body',
     'A transaction that deletes an owner cannot read its dependent keys.',

@@ -128,6 +128,10 @@ export const transactionCases: readonly ClientCase[] = [
       await kv.put('{s}:dependent', 'dependent', { owner: '{s}:owner' });
       equal(await rejectionOf(kv, (t) => t.delete('{s}:owner')), 'owner-has-dependents');
       equal(await count(kv), 2);
+      await kv.put('{s}:former', '');
+      await kv.put('{s}:removed', '', { owner: '{s}:former' });
+      await kv.delete('{s}:removed');
+      equal(await rejectionOf(kv, (t) => t.delete('{s}:former')), 'owner-has-dependents');
       await transaction(kv, (t) => {
         t.delete('{s}:owner');
         t.put('{s}:closed', '');

@@ -2,6 +2,7 @@
 import { applyOnce } from './idempotency.js';
 import {
   countDefined,
+  keysOf,
   placementOf,
   placementsOf,
   remainderOf,
@@ -148,21 +149,18 @@ function applyTransaction({ transaction = {} }: Request, store: ReferenceStore):
   const versionOf = ({ key }: Row) => versions.get(placementOf(key));
   const isTagged = versions.size === 1;
   const observed = [...conditions, ...writes.filter(({ op, ttl }) => op === 'increment' || ttl === 'keep')];
-  // A tagged transaction deletes dependent keys unless it observes them. Any other transaction never does.
-  const protectedKeys = isTagged
-    ? [...observed.map(({ key }) => key), ...reads]
-    : store.list().map(([key]) => key);
-  const owners = protectedKeys.map((key) => store.get(key)?.owner);
+  const owners = [...observed.map(({ key }) => key), ...reads].map((key) => store.get(key)?.owner);
   const deletes = writes.filter(({ op }) => op === 'delete');
-  const hasProtectedDependent = deletes.some(({ key }) => owners.includes(key));
-  if (!hasProtectedDependent) for (const { key } of deletes) store.deleteDependents(key);
+  // A tagged transaction can delete an owner unless it observes the dependent keys. No other transaction can.
+  const isBlocked = deletes.some(({ key }) => (isTagged ? owners.includes(key) : store.isOwner(key)));
+  if (!isBlocked) for (const { key } of deletes) store.deleteDependents(key);
   const ordered = ownersFirst([...writes.filter((row) => !deletes.includes(row)), ...deletes]);
   const outcomes = ordered.map((row): Outcome => {
     const rows = row.ttl === 'keep' ? [rowOf(store, row.key)] : undefined;
     return { rows, ...applyWrite(store, row, versionOf(row)), op: row.op };
   });
   const failure = outcomes.find(({ status }) => status > 404);
-  if (failure !== undefined || hasProtectedDependent) {
+  if (failure !== undefined || isBlocked) {
     rollback();
     return { status: failure?.status ?? (isTagged ? 400 : 409), rows: failure?.rows };
   }
@@ -190,7 +188,9 @@ const transaction: Operation = {
   validate: validateTransaction,
   apply(request, store) {
     const { transaction: identity = {}, idempotencyKey } = request;
-    const scope = (identity.do?.[0] ?? identity.if?.[0])?.key ?? identity.read?.[0] ?? '';
+    const keys = keysOf(identity);
+    const scope =
+      placementsOf(identity).size > 1 ? JSON.stringify([...new Set(keys)].sort()) : (keys[0] ?? '');
     return applyOnce(store, { scope, idempotencyKey, identity }, () => applyTransaction(request, store));
   },
 };

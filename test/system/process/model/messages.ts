@@ -103,8 +103,13 @@ export function placementOf(key: string): string {
   return tagOf(key) ?? key;
 }
 
-/** Returns the distinct placements of the keys of a transaction. A tagged transaction has exactly one. */
-export function placementsOf(transaction: Request['transaction'] = {}): Set<string> {
+/** Returns the keys of a transaction: those of `do`, then of `if`, then of `read`. */
+export function keysOf(transaction: Request['transaction'] = {}): string[] {
   const { if: conditions = [], do: writes = [], read: reads = [] } = transaction;
-  return new Set([...[...conditions, ...writes].map(({ key }) => key), ...reads].map(placementOf));
+  return [...[...writes, ...conditions].map(({ key }) => key), ...reads];
+}
+
+/** Returns the distinct placements of the keys of a transaction. A tagged transaction has exactly one. */
+export function placementsOf(transaction: Request['transaction']): Set<string> {
+  return new Set(keysOf(transaction).map(placementOf));
 }
