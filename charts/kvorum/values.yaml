@@ -62,7 +62,8 @@ cluster:
   # If true, the operator changes no objects and restarts no workers, so scaling and upgrades wait. Failover and repair continue.
   paused: false
   # Confirms the loss of data that no remaining volume contains. Set it to the token in the message of `kubectl get kv`.
-  # A token applies only to that loss. See docs/runbooks/KvorumQuorumLost.md.
+  # A token applies only to that loss. Unlike a point-in-time restore, this can leave cross-partition transactions
+  # partially applied. See docs/runbooks/KvorumQuorumLost.md.
   acceptDataLoss: null
   # Creates the cluster from a backup; it has no effect on an existing cluster. See docs/how-to/restore.md. Examples:
   # {source: {s3: {bucket: acme, prefix: kvorum}}, credentials: {secretName: kv-backup}} or
