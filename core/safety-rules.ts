@@ -203,6 +203,10 @@ export const safetyRules = {
   'restored-before-ring':
     'The initial ring of a restored cluster lists only local stores that have loaded their part of the backup.',
   'restore-needs-empty-store': 'A restore never replaces existing data or a local store that a ring lists.',
+  'restore-keeps-intents':
+    'A restore includes the intents of transactions that are committed but not resolved.',
+  'restore-checks-commit-record':
+    'A backup reader applies an intent only if the same recovery point has a commit record with its token.',
   'key-restore-is-conditional':
     'A key is restored only if it has not changed since it was compared with the backup.',
   'expired-keys-not-restored': 'An expired key is not restored into a running cluster.',

@@ -10,8 +10,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '8'
-    kvorum.dev/schema-digest: a768f6b9df4020d6
+    kvorum.dev/schema-revision: '9'
+    kvorum.dev/schema-digest: 686d74f0e41832b1
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -66,7 +66,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 8
+          title: KvorumCluster, schema revision 9
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -255,7 +255,8 @@ spec:
                 acceptDataLoss:
                   type: string
                   description: Confirms the loss of data that no remaining volume contains. Set it to the token shown in status.message. A
-                    token applies only to that loss, so it is safe to leave it set.
+                    token applies only to that loss, so it is safe to leave it set. Unlike a point-in-time restore, this
+                    can leave cross-partition transactions partially applied.
                   maxLength: 9
                   pattern: ^([0-9a-f]{4}-[0-9a-f]{4})?$
                 allowedHosts:
@@ -1274,6 +1275,8 @@ spec:
                     revision7:
                       type: boolean
                     revision8:
+                      type: boolean
+                    revision9:
                       type: boolean
                 observedGeneration:
                   type: integer

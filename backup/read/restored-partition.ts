@@ -8,6 +8,8 @@
 import Database from 'better-sqlite3';
 import type { ConsistentCutPosition } from '../../core/backup/consistent-cut.js';
 import { keyspaceEnd, type KeyRange } from '../../core/protocol/model/key-range.js';
+import type { Version } from '../../core/protocol/model/operation.js';
+import type { LogEntryChange } from '../../core/protocol/wire/log-entry-changes.js';
 import {
   idempotencyRecordChecksum,
   rowChecksum,
@@ -147,6 +149,16 @@ export class RestoredPartition {
     }
     this.latestChanges.exec('COMMIT');
     return logTime;
+  }
+
+  /** Applies changes on top of the backup's data. The backup files are not modified. */
+  applyChanges(
+    changes: readonly Omit<LogEntryChange, 'version' | 'created'>[],
+    { epoch, seq }: Version,
+  ): void {
+    const put = this.latestChanges.prepare('INSERT OR REPLACE INTO newest VALUES (?, ?, ?, ?, ?, ?)');
+    for (const { key, contentType, value, kind } of changes)
+      put.run(key, epoch, seq, contentType, value, kind);
   }
 
   /**

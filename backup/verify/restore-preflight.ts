@@ -1,5 +1,5 @@
 /** Checks that a backup is readable and intact before the CLI restores it into a new local cluster. */
-import { missingPartitionsWarning } from '../../core/backup/manifest.js';
+import { partialBackupWarning } from '../../core/backup/manifest.js';
 import { parseRestoreSpec } from '../../core/backup/restore-spec.js';
 import { BackupCatalog, formatTimestamp } from '../read/backup-catalog.js';
 import { openTarget } from '../targets/open-target.js';
@@ -22,7 +22,7 @@ export async function preflightRestore(request: string, warn: (warning: string) 
     await catalog.checkFiles(point);
   });
   const { backup, restorePoint, wallMs } = selected;
-  const partial = missingPartitionsWarning(backup.manifest) ?? catalog.newerPartialWarning(spec, selected);
+  const partial = partialBackupWarning(backup.manifest) ?? catalog.newerPartialWarning(spec, selected);
   if (partial !== null) warn(partial);
   const { clusterId, id, mark: cut } = backup.manifest;
   const point = cut === null ? 'without a consistent cut' : `as of ${formatTimestamp(wallMs)}`;

@@ -2,6 +2,7 @@
  * The backup manifest, which lists a backup's files and its consistent cut. It is written last, after all
  * files are in the target, so a backup without a manifest is incomplete.
  */
+import { crossPartitionDataFormat } from '../protocol/model/transaction.js';
 import type { ConsistentCutPosition } from './consistent-cut.js';
 import {
   encodeMetadata,
@@ -171,10 +172,13 @@ export function partitionsMissingFromBackup({ partitionCount, partitions }: Mani
   return [...Array(partitionCount).keys()].filter((partition) => !present.has(partition));
 }
 
-/** Returns the warning for a full restore of a backup that lacks partitions, or null if it has all. */
-export function missingPartitionsWarning(manifest: Manifest): string | null {
+/** Returns the warning for a full restore of a partial backup, or null if there is nothing to warn about. */
+export function partialBackupWarning(manifest: Manifest): string | null {
   const missing = partitionsMissingFromBackup(manifest);
-  if (missing.length === 0) return null;
   const share = `${missing.length} of ${manifest.partitionCount} partitions`;
-  return `backup ${manifest.id} is partial: ${share} are missing and will be empty: ${missing.join(' ')}`;
+  const problems =
+    missing.length === 0 ? [] : [`${share} are missing and will be empty: ${missing.join(' ')}`];
+  if (manifest.outcome === 'partial' && manifest.dataFormat >= crossPartitionDataFormat)
+    problems.push('cross-partition transactions may be partially applied');
+  return problems.length === 0 ? null : `backup ${manifest.id} is partial: ${problems.join('; ')}`;
 }

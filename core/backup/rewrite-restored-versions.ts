@@ -6,22 +6,35 @@
  * that clients never see a version decrease or be reused. Values that refer to a key's version must get the
  * same new epoch, or they would no longer match the key.
  */
-import { expiryRecordKey, formatExpiryRecord, parseExpiryRecord } from '../protocol/model/expiry.js';
+import { formatExpiryRecord, isExpiryRecordKey, parseExpiryRecord } from '../protocol/model/expiry.js';
+import { decodeIntent, encodeIntent, hasToken, isIntentKey } from '../protocol/model/transaction-records.js';
 import { decodeTransactionResult, encodeTransactionResult } from '../protocol/model/transaction.js';
 import { WireError } from '../protocol/wire/wire.js';
 
-const expiryPrefix = expiryRecordKey(new Uint8Array(0));
-
 /**
  * Returns the value to write for `key` during a restore from a backup. An expiry record (the internal entry
- * that holds a key's TTL) contains a key version, whose epoch is replaced with `epoch`. All other values are
- * returned unchanged.
+ * that holds a key's TTL) contains a key version, whose epoch is replaced with `epoch`. An intent can contain
+ * such records. All other values are returned unchanged.
  */
-export function rewriteExpiryRecordEpoch(key: Uint8Array, value: Uint8Array, epoch: number): Uint8Array {
-  const isExpiryRecord = expiryPrefix.every((byte, at) => key[at] === byte);
-  if (!isExpiryRecord) return value;
+export function rewriteValueEpoch(key: Uint8Array, value: Uint8Array, epoch: number): Uint8Array {
+  if (isIntentKey(key)) return rewriteIntent(value, epoch);
+  if (!isExpiryRecordKey(key)) return value;
   const expiry = parseExpiryRecord(value);
   return formatExpiryRecord({ ...expiry, version: { ...expiry.version, epoch } });
+}
+
+/**
+ * Rewrites the expiry records in an intent that refer to existing versions of keys. The token must stay equal
+ * to the one in the commit record, and so must the records that use the token in place of a future version.
+ */
+function rewriteIntent(value: Uint8Array, epoch: number): Uint8Array {
+  const intent = decodeIntent(value);
+  const changes = intent.changes.map((change) => {
+    if (change.kind === 'delete' || !isExpiryRecordKey(change.key)) return change;
+    if (hasToken(intent, parseExpiryRecord(change.value).version)) return change;
+    return { ...change, value: rewriteValueEpoch(change.key, change.value, epoch) };
+  });
+  return encodeIntent({ ...intent, changes });
 }
 
 /**

@@ -8,8 +8,9 @@ import { readModes } from '../../core/replication/primary/read-lease.js';
  * Its value is the confirmation token that the controller's status reports in `unconfirmedDataLoss`.
  */
 export const acceptDataLossSetting = stringSetting({
-  description: 'confirm the data loss that the controller status reports with this token; unlike a point-in-time ' +
-'restore, this can leave cross-partition transactions partially applied',
+  description:
+    'confirm the data loss that the controller status reports with this token; unlike a point-in-time ' +
+    'restore, this can leave cross-partition transactions partially applied',
   default: '',
   placeholder: 'TOKEN',
   pattern: /^([0-9a-f]{4}-[0-9a-f]{4})?$/,

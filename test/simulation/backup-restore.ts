@@ -6,7 +6,7 @@
 import type { ConsistentCut } from '../../core/backup/consistent-cut.js';
 import {
   rewriteTransactionResultEpoch,
-  rewriteExpiryRecordEpoch,
+  rewriteValueEpoch,
 } from '../../core/backup/rewrite-restored-versions.js';
 import {
   isSameRestoreCommand,
@@ -273,10 +273,11 @@ function stateOf({ order, storeId }: MadeStore): RestoreState['made'] {
 function entryInEpoch(entry: Entry, epoch: number): Entry {
   const content = decodeEntryContent(entry);
   const { kind, key, value } = content;
-  let renewed = kind === 'put' ? rewriteExpiryRecordEpoch(key, value, epoch) : value;
+  let renewed = kind === 'put' ? rewriteValueEpoch(key, value, epoch) : value;
   if (isMultiKeyEntry(entry)) {
     const changes = decodeLogEntryChanges(entry).map((change) => {
-      return { ...change, value: rewriteExpiryRecordEpoch(change.key, change.value, epoch) };
+      if (change.kind === 'delete') return change;
+      return { ...change, value: rewriteValueEpoch(change.key, change.value, epoch) };
     });
     renewed = encodeLogEntryChanges(
       changes,

@@ -58,6 +58,8 @@ const coveredElsewhere: Partial<Record<MutationName, string>> = {
   'files-outlive-manifest': 'unit/backup/retention',
   'replay-without-gaps': 'unit/backup/recovery-window',
   'base-backup-retained': 'unit/backup/retention',
+  'restore-keeps-intents': 'integration/storage/backup-transactions',
+  'restore-checks-commit-record': 'integration/storage/backup-transactions',
   'key-restore-is-conditional': 'unit/backup/compared-rows',
   'expired-keys-not-restored': 'unit/backup/import-rows',
 };

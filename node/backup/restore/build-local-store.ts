@@ -10,9 +10,11 @@ import path from 'node:path';
 import { assert } from '../../../core/assert.js';
 import {
   rewriteTransactionResultEpoch,
-  rewriteExpiryRecordEpoch,
+  rewriteValueEpoch,
 } from '../../../core/backup/rewrite-restored-versions.js';
 import type { RestoreCommand } from '../../../core/backup/restore-message.js';
+import { isIntentKey } from '../../../core/protocol/model/transaction-records.js';
+import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { IdempotencyLimits } from '../../../core/replication/state/partition-clock.js';
 import { LogFile } from '../../storage/log/log-file.js';
 import { StorageError } from '../../storage/storage-error.js';
@@ -163,7 +165,8 @@ function contentBytes(record: SnapshotRecord): number {
 function* toSnapshotRecords(source: RestoredPartition, epoch: number): Generator<SnapshotRecord> {
   const { partition, seq, logTime } = source;
   for (const { key, seq: at, contentType, value: old } of source.rows()) {
-    const row = { key, epoch, seq: at, contentType, value: rewriteExpiryRecordEpoch(key, old, epoch) };
+    if (isIntentKey(key) && !isRuleEnabled('restore-keeps-intents')) continue;
+    const row = { key, epoch, seq: at, contentType, value: rewriteValueEpoch(key, old, epoch) };
     yield { type: 'row', ...row, checksum: rowChecksum(partition, row) };
   }
   for (const record of source.idempotencyRecords()) {

@@ -9,7 +9,7 @@ import { formatRecoveryPoint } from '../../../core/backup/recovery-window.js';
 import { parseRestoreSpec, type RestoreSpec } from '../../../core/backup/restore-spec.js';
 import {
   partitionsMissingFromBackup,
-  missingPartitionsWarning,
+  partialBackupWarning,
   type Manifest,
 } from '../../../core/backup/manifest.js';
 import type { RestoreSourceBackup, RestoreCommand } from '../../../core/backup/restore-message.js';
@@ -94,7 +94,7 @@ async function load(target: BackupTarget, command: RestoreCommand, task: Restore
     const found = toFoundBackup(command.folder, manifest, { instantMs, highestEpoch });
     send({ type: 'found', found });
     staging.begin({ wanted: specJson, order: command, found });
-    const warning = missingPartitionsWarning(manifest);
+    const warning = partialBackupWarning(manifest);
     if (warning !== null) process.stderr.write(`kvorum: warning: ${warning}\n`);
     const { directory } = staging;
     const plan = { directory, clusterId, newStoreId: randomId(), limits, restoreCommand: command };
@@ -117,7 +117,7 @@ async function load(target: BackupTarget, command: RestoreCommand, task: Restore
 async function readPartition(source: PointInTimeReader, partition: number): Promise<RestoredPartition> {
   const { manifest } = source;
   if (manifest.outcome === 'good' || !partitionsMissingFromBackup(manifest).includes(partition))
-    return source.partition(partition);
+    return source.unresolvedPartition(partition);
   const noRows = () => [];
   return { partition, seq: 0, logTime: 0, rows: noRows, idempotencyRecords: noRows, close: () => undefined };
 }

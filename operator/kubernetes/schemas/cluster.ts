@@ -259,7 +259,7 @@ export const clusterSpec = z
       .describe(
         'Confirms the loss of data that no remaining volume contains. Set it to the token shown in ' +
           'status.message. A token applies only to that loss, so it is safe to leave it set. Unlike a ' +
-'point-in-time restore, this can leave cross-partition transactions partially applied.',
+          'point-in-time restore, this can leave cross-partition transactions partially applied.',
       ),
     allowedHosts: stringList(/^(\*|[A-Za-z0-9_.-]+)$/)
       .optional()

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import {
   rewriteTransactionResultEpoch,
-  rewriteExpiryRecordEpoch,
+  rewriteValueEpoch,
 } from '../../../core/backup/rewrite-restored-versions.js';
 import {
   expiryRecordKey,
@@ -14,31 +14,53 @@ import {
   decodeTransactionResult,
   encodeTransactionResult,
 } from '../../../core/protocol/model/transaction.js';
+import {
+  committedChanges,
+  decodeIntent,
+  encodeIntent,
+  intentKey,
+} from '../../../core/protocol/model/transaction-records.js';
 
 const key = new TextEncoder().encode('session');
 const deadline = { at: 5_000, ttlMs: 700, version: { epoch: 3, seq: 9 } };
 
 describe('rewriting versions to a new epoch during a restore', () => {
   it('updates the key version that is recorded with each TTL and job claim', () => {
-    const value = rewriteExpiryRecordEpoch(expiryRecordKey(key), formatExpiryRecord(deadline), 80);
+    const value = rewriteValueEpoch(expiryRecordKey(key), formatExpiryRecord(deadline), 80);
     expect(parseExpiryRecord(value)).toEqual({ ...deadline, version: { epoch: 80, seq: 9 } });
     const owned = { ...deadline, owner: 'user-1 x' };
     expect(
-      parseExpiryRecord(rewriteExpiryRecordEpoch(expiryRecordKey(key), formatExpiryRecord(owned), 80)),
+      parseExpiryRecord(rewriteValueEpoch(expiryRecordKey(key), formatExpiryRecord(owned), 80)),
     ).toMatchObject({
       owner: 'user-1 x',
       version: { epoch: 80 },
     });
     expect(
-      parseExpiryRecord(rewriteExpiryRecordEpoch(jobClaimRecordKey(key), formatExpiryRecord(deadline), 80))
-        .version.epoch,
+      parseExpiryRecord(rewriteValueEpoch(jobClaimRecordKey(key), formatExpiryRecord(deadline), 80)).version
+        .epoch,
     ).toBe(80);
   });
 
   it('leaves values that contain no version unchanged', () => {
     const value = formatExpiryRecord(deadline);
     for (const other of [key, expiryIndexKey(5_000, key)])
-      expect(rewriteExpiryRecordEpoch(other, value, 80)).toBe(value);
+      expect(rewriteValueEpoch(other, value, 80)).toBe(value);
+  });
+
+  it('keeps the token of an intent, and its TTLs follow the versions of their keys', () => {
+    const token = { epoch: 3, seq: 12 };
+    const changes = [token, deadline.version].map((version) => ({
+      ...{ kind: 'put' as const, created: true, contentType: '', key: expiryRecordKey(key) },
+      value: formatExpiryRecord({ ...deadline, version }),
+    }));
+    const stored = encodeIntent({ token, preparedAt: 0, sharedKeys: [], exclusiveKeys: [key], changes });
+    const restored = decodeIntent(rewriteValueEpoch(intentKey('7-3-1'), stored, 80));
+    expect(restored.token).toEqual(token);
+    const committed = committedChanges(restored, { epoch: 81, seq: 13 });
+    expect(committed.map(({ value }) => parseExpiryRecord(value).version)).toEqual([
+      { epoch: 81, seq: 13 },
+      { epoch: 80, seq: 9 },
+    ]);
   });
 
   it('updates the versions in stored transaction results', () => {

@@ -1,6 +1,6 @@
 /** Attempt counts, backoff, delays and dead-lettering, as a primary evaluates them. */
 import { describe, expect, it } from '@jest/globals';
-import { rewriteExpiryRecordEpoch } from '../../../core/backup/rewrite-restored-versions.js';
+import { rewriteValueEpoch } from '../../../core/backup/rewrite-restored-versions.js';
 import { decodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import { parseExpiryRecord, parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
 import {
@@ -135,17 +135,9 @@ describe('the delivery attempt count of a job', () => {
     const queue = new Queue();
     const job = Buffer.from(queue.append());
     queue.claim(1_000, { maxAttempts: 7 });
-    const claimed = rewriteExpiryRecordEpoch(
-      jobClaimRecordKey(job),
-      written(queue, jobClaimRecordKey(job)),
-      80,
-    );
+    const claimed = rewriteValueEpoch(jobClaimRecordKey(job), written(queue, jobClaimRecordKey(job)), 80);
     queue.release(job.toString());
-    const available = rewriteExpiryRecordEpoch(
-      jobAttemptCountKey(job),
-      written(queue, jobAttemptCountKey(job)),
-      80,
-    );
+    const available = rewriteValueEpoch(jobAttemptCountKey(job), written(queue, jobAttemptCountKey(job)), 80);
     const restored = { attempts: 1, version: { epoch: 80 } };
     expect(parseJobRecord(claimed)).toMatchObject({ ...restored, delivery: { policy: { maxAttempts: 7 } } });
     expect(parseJobRecord(available)).toMatchObject(restored);
