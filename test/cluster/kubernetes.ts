@@ -25,7 +25,7 @@ export interface KvorumClusterView {
 
 export interface PodView {
   metadata: { name: string; uid: string; deletionTimestamp?: string; labels: Record<string, string> };
-  spec: { nodeName?: string; containers: { image: string }[] };
+  spec: { nodeName?: string; containers: { image: string; env?: { name: string; value?: string }[] }[] };
   status: {
     phase: string;
     podIP?: string;

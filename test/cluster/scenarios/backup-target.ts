@@ -40,10 +40,10 @@ export async function createBackupTarget({ kubernetes, installation }: Trial): P
 }
 
 /** Creates a KvorumBackup and waits for it to finish. Throws unless it succeeds. */
-export async function backUp(kubernetes: Kubernetes, name: string): Promise<void> {
+export async function backUp(kubernetes: Kubernetes, name: string, spec: object = {}): Promise<void> {
   await apply(kubernetes, {
     ...{ apiVersion: 'kvorum.dev/v1alpha1', kind: 'KvorumBackup', metadata: { name } },
-    spec: { cluster: kubernetes.release },
+    spec: { cluster: kubernetes.release, ...spec },
   });
   const phase = await waitFor('the backup', backupMsMax, async () => {
     const { status } = await kubernetes.get<{ status?: { phase?: string; message?: string } }>(
@@ -51,10 +51,11 @@ export async function backUp(kubernetes: Kubernetes, name: string): Promise<void
       name,
     );
     const summary = `${status?.phase ?? 'no status'}: ${status?.message ?? ''}`;
-    if (['Completed', 'Partial', 'Failed'].includes(status?.phase ?? '')) return summary;
+    // `Good` is the phase of a completed backup in release 0.2.0.
+    if (['Completed', 'Good', 'Partial', 'Failed'].includes(status?.phase ?? '')) return summary;
     throw new Error(summary);
   });
-  if (!phase.startsWith('Completed')) throw new Error(`the backup is ${phase}`);
+  if (!/^(Completed|Good)/.test(phase)) throw new Error(`the backup is ${phase}`);
 }
 
 async function apply(kubernetes: Kubernetes, object: object): Promise<void> {

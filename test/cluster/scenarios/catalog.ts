@@ -8,12 +8,12 @@ import { applications } from './applications.js';
 import { backupProcedures } from './backup-procedures.js';
 import { misbehavingClients } from './misbehaving-clients.js';
 import { kubectlKvorum } from './command-line.js';
+import { earlierRelease } from './earlier-release.js';
 import { enableSecurity } from './enable-security.js';
 import { keyRotation, unauthenticatedPeers } from './cluster-key.js';
 import {
   brokenUpgrade,
   controlPlaneDown,
-  earlierRelease,
   expandVolumes,
   paused,
   rollback,

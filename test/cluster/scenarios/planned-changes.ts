@@ -74,7 +74,8 @@ function rolledOut(
   return trial.underLoad(scenario, { failsNothing: true, retries: 1 }, () => rollOut(trial, image, begin));
 }
 
-async function rollOut(
+/** Starts a rollout with `begin`, and waits until all workers run `image`. */
+export async function rollOut(
   trial: Trial,
   image: string,
   begin: (image: string) => Promise<void>,
@@ -91,47 +92,6 @@ async function rollOut(
   const problems = worst > 1 ? [`${worst} workers were not ready at the same time`] : [];
   const elapsedSeconds = Math.round((performance.now() - faultAt) / 1_000);
   return { faultAt, problems, remarks: [`${elapsedSeconds} s, at most ${worst} not ready`] };
-}
-
-/**
- * Creates a cluster with the earlier release, then upgrades it, rolls it back and upgrades it again under load.
- * Each step runs workers of both releases together, and updates a StatefulSet that the earlier operator created.
- */
-export async function earlierRelease(trial: Trial): Promise<void> {
-  const { kubernetes, installation } = trial;
-  const { earlier, image, chart } = installation;
-  await helm(['uninstall', kubernetes.release, '--namespace', kubernetes.namespace, '--ignore-not-found']);
-  await kubernetes.kubectl(['delete', 'namespace', kubernetes.namespace, '--ignore-not-found'], {
-    timeoutMs: 240_000,
-  });
-  trial.resetLoad();
-  await trial.helmUpgrade(['--wait', '--timeout', '3m', '--force-conflicts'], earlier.image, earlier.chart);
-  const steps = [
-    { image, chart, to: 'upgrade' },
-    { ...earlier, to: 'rollback' },
-    { image, chart, to: 'second upgrade' },
-  ];
-  await trial.underLoad(
-    'earlier release: upgrade, rollback, upgrade',
-    { failsNothing: true, retries: 1 },
-    async () => {
-      const faultAt = performance.now();
-      const problems: string[] = [];
-      const notes: string[] = [];
-      for (const step of steps) {
-        const outcome = await rollOut(trial, step.image, (to) => trial.helmUpgrade([], to, step.chart));
-        problems.push(...outcome.problems);
-        notes.push(...outcome.remarks.map((note) => `${step.to}: ${note}`));
-        // The load generator needs anonymous plaintext access. Any other reason indicates a problem with peers.
-        const reason = step.to === 'rollback' ? 'ClientsOpen' : 'ClientAuthNotEnforced';
-        await waitFor(`${step.to}: Secured has the reason ${reason}`, rolloutMsMax, async () =>
-          (await kubernetes.condition('Secured'))?.reason === reason ? true : undefined,
-        );
-        await kubernetes.waitUntilReplicated(300_000);
-      }
-      return { faultAt, problems, remarks: notes };
-    },
-  );
 }
 
 /** Upgrades to a nonexistent image with Helm, as a user would, so that the operators are affected too. */
