@@ -28,6 +28,29 @@ it('the load generator waits for in-flight operations when it stops, and counts 
   expect(closed).toBe(3);
 });
 
+it.each([
+  ['counts the steps of the slowest client', 2],
+  ['does not count the step that a starved client completes after the load stops', 0],
+])('the load generator %s', async (_title, steps) => {
+  const pending: (() => void)[] = [];
+  const loop = await ClosedLoop.start(
+    { cpuMicros: () => 0 },
+    {
+      clients: 2,
+      connect: () => Promise.resolve({ close: () => undefined }),
+      prepare: (_client, index) => () => new Promise<void>((resolve) => (pending[index] = resolve)),
+    },
+  );
+  for (const client of [0, 0, 0, ...Array<number>(steps).fill(1)]) {
+    pending[client]?.();
+    await new Promise(setImmediate);
+  }
+  const stopped = loop.stop();
+  for (const complete of pending) complete();
+  await stopped;
+  expect(loop.sample()).toMatchObject({ operations: 5 + steps, slowestClientSteps: steps });
+});
+
 it('the load generator throws if no operation succeeds', async () => {
   const connect = () => Promise.resolve({ close: () => undefined });
   const prepare = () => () => Promise.reject(new Error('rejected'));

@@ -55,6 +55,22 @@ describe('a benchmark comparison', () => {
     expect(reportComparisons([incomplete], 'etcd').charts).toBeUndefined();
   });
 
+  it('misses its target under contention if a client made no progress in any one round', () => {
+    const progress = (...slowest: number[]) => {
+      const contended = comparison([], [], { target: undefined, isContended: true });
+      contended.own = slowest.map((steps) => ({
+        value: 900,
+        slowestClientSteps: steps,
+        failed: 0,
+        firstError: null,
+      }));
+      contended.reference = contended.own;
+      return reportComparisons([contended], 'etcd').tables.at(-1)?.rows;
+    };
+    expect(progress(7, 4, 9)).toMatchObject([{ measured: 4, result: 'met' }]);
+    expect(progress(7, 0, 9)).toMatchObject([{ measured: 0, result: 'MISSED' }]);
+  });
+
   it('is charted so that a loss is as long as a win by the same factor', () => {
     const { charts = [] } = reportComparisons([comparison([4], [1]), comparison([1], [4])], 'etcd 3.6.5');
     const svg = renderCharts(charts);
@@ -70,6 +86,7 @@ describe('a benchmark comparison', () => {
 it('benchmarks are selected by name, by prefix or by having a target', () => {
   expect(parseRows('get,cpu-*')).toEqual(['get', 'cpu-get', 'cpu-put', 'cpu-mixed']);
   expect(parseRows('targets')).toContain('watchers');
+  expect(parseRows('targets')).toEqual(expect.arrayContaining(parseRows('txn-*')));
   expect(parseRows('targets')).not.toContain('renew');
   expect(parseRows('all')).toContain('renew');
   expect(() => parseRows('get,puts')).toThrow('Unknown benchmark puts');

@@ -6,6 +6,7 @@ export function sample(perSecond: number, ms = 10): Sample {
     seconds: 5,
     operations: perSecond * 5,
     perSecond,
+    slowestClientSteps: perSecond,
     p50Ms: ms,
     p99Ms: 2 * ms,
     p999Ms: 3 * ms,

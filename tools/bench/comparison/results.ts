@@ -1,7 +1,7 @@
 /** Turns paired measurements into the tables and the chart of the comparison report. */
 import type { Report } from '../harness/scenario.js';
 import { sum, summarize, summarizeRatios, type Summary } from '../harness/statistics.js';
-import { formatTarget, meets, type Row, type Target } from '../report/table.js';
+import { check, formatTarget, meets, type Row, type Target } from '../report/table.js';
 import type { RatioChart } from '../report/ratio-chart.js';
 
 /** One row of the report. Its result is Kvorum's value divided by the reference value. */
@@ -11,13 +11,18 @@ export interface Benchmark {
   title: string;
   /** Higher is better for `ops/s`, and lower is better for the other units. */
   unit: 'ops/s' | 'ms' | 'CPU µs';
-  /** Benchmarks without a target run only on request. */
+  /** Benchmarks without a target run only on request, unless `runsByDefault` is set. */
   target?: Target;
+  runsByDefault?: boolean;
+  /** Whether the clients compete for keys. Each of them must then make progress in every round. */
+  isContended?: boolean;
 }
 
 /** Result of one measurement. `value` is NaN if the measurement could not be completed. */
 export interface Reading {
   value: number;
+  /** Requests of the client that completed the fewest. Absent if the workload does not count them. */
+  slowestClientSteps?: number;
   failed: number;
   firstError: string | null;
 }
@@ -45,6 +50,7 @@ export function reportComparisons(comparisons: readonly Comparison[], etcdName: 
     tables: [
       { title: `Kvorum ÷ ${etcdName}`, rows: againstEtcd.map(comparisonRow) },
       { title: 'Kvorum under different conditions', rows: others.map(comparisonRow) },
+      { title: 'Progress under contention', rows: comparisons.flatMap(progressRows) },
     ],
     charts: chart.bars.length > 0 ? [chart] : undefined,
     samples: [...comparisons],
@@ -70,6 +76,13 @@ export function comparisonRow(comparison: Comparison): Row {
     result: isMet ? (target === undefined ? null : 'met') : 'MISSED',
     ...(errors.length > 0 && { errors: errors.join('; ') }),
   };
+}
+
+/** Checks that the slowest Kvorum client of a contended benchmark made progress, in the worst round. */
+function progressRows({ benchmark, own }: Comparison): Row[] {
+  if (benchmark.isContended !== true) return [];
+  const fewest = Math.min(...own.map(({ slowestClientSteps = 0 }) => slowestClientSteps));
+  return [check(`${benchmark.title}: fewest completed by a client in a round`, fewest, { atLeast: 1 })];
 }
 
 function winner(ratio: number, unit: Benchmark['unit']): string {

@@ -1,6 +1,7 @@
 /** The workloads that are compared with etcd, and their targets. */
+import { partitionOf } from '../../../core/ring/hash.js';
 import { measure, type Load, type Sample } from '../harness/closed-loop.js';
-import { randomIndex, times } from '../harness/indexing.js';
+import { randomIndex, roundRobin, times } from '../harness/indexing.js';
 import { Keyspace } from '../harness/keyspace.js';
 import { retry } from '../harness/timing.js';
 import type { ClientProcess } from '../systems/client-process.js';
@@ -41,6 +42,8 @@ export interface WorkloadBenchmark extends Benchmark {
 
 const value = Buffer.alloc(256, 'v');
 const ttlSeconds = 3_600;
+/** The default number of partitions, which the benchmarked cluster uses. */
+const partitionCount = 256;
 const listedKey = (prefix: string, index: number) => prefix + String(index).padStart(8, '0');
 
 const preloadSmall = keyspacePreloader(256);
@@ -48,6 +51,7 @@ const preloadMedium = keyspacePreloader(1_024);
 const preloadListed = listPreloader('page/');
 const preloadLibrary = ({ library, keys }: Subject) => library.preload(keys);
 const put64 = keyValue({ clients: 64, valueBytes: 256, readFraction: 0, preload: preloadSmall });
+const twoPartitions = uncontendedPairs(twoPartitionPair);
 
 export const workloadBenchmarks: WorkloadBenchmark[] = [
   rate('client-get', 'Client library, GET, 256 concurrent calls', 6, library('get', 256)),
@@ -77,6 +81,16 @@ export const workloadBenchmarks: WorkloadBenchmark[] = [
   rate('list-100', 'List page of 100 keys', 1, listing('page/', 100, preloadListed)),
   rate('list-1000', 'List page of 1,000 keys', 0.6, listing('page/', 1_000, preloadListed)),
   rate('transaction', 'Keys written in transactions of 100', 0.9, transactions()),
+  {
+    ...rate('txn-cross', 'Two-partition ÷ single-partition transactions, 64 clients', 0.25, twoPartitions),
+    reference: uncontendedPairs((name) => [`pair/{${name}}/0`, `pair/{${name}}/1`]),
+  },
+  { ...rate('txn-etcd', 'Two-partition transactions, 64 clients', null, twoPartitions), runsByDefault: true },
+  {
+    ...rate('txn-contended', 'Transactions on 2 of 10 keys, 64 clients', null, contendedPairs(10)),
+    runsByDefault: true,
+    isContended: true,
+  },
   rate(
     'put-4k',
     'PUT, 4 KiB, 256 clients (leader)',
@@ -105,8 +119,8 @@ function rate(id: string, title: string, atLeast: number | null, workload: Workl
   return { id, title, unit: 'ops/s', target: atLeast === null ? undefined : { atLeast }, workload };
 }
 
-function toReading({ perSecond, failed, firstError }: Sample): Reading {
-  return { value: perSecond, failed, firstError };
+function toReading({ perSecond, slowestClientSteps, failed, firstError }: Sample): Reading {
+  return { value: perSecond, slowestClientSteps, failed, firstError };
 }
 
 function closedLoop<Client extends { close(): void }>(
@@ -191,6 +205,41 @@ function transactions(): Workload {
       const tag = randomIndex(500);
       const keys = times(100, (index) => `{${tag}}/${index}`);
       return connection.putTransaction(keys, value);
+    },
+  }));
+  return { writes: true, run };
+}
+
+/** Returns two keys that start with `name` and are in different partitions. */
+function twoPartitionPair(name: string): string[] {
+  const key = (index: number) => `pair/${name}/${index}`;
+  const partition = (index: number) => partitionOf(Buffer.from(key(index)), partitionCount);
+  let second = 1;
+  while (partition(second) === partition(0)) second += 1;
+  return [key(0), key(second)];
+}
+
+/** Writes two keys per transaction. No two clients share a key. */
+function uncontendedPairs(pairOf: (name: string) => string[]): Workload {
+  const clients = 64;
+  const run = apiLoop((keys) => ({
+    clients,
+    prepare(connection, client) {
+      const pairs = times(Math.ceil(keys / clients / 2), (index) => pairOf(`${client}-${index}`));
+      return () => connection.putTransaction(roundRobin(pairs, randomIndex(pairs.length)), value);
+    },
+  }));
+  return { writes: true, run };
+}
+
+/** Writes two random keys per transaction, out of `keys` keys that all clients share. */
+function contendedPairs(keys: number): Workload {
+  const run = apiLoop(() => ({
+    clients: 64,
+    prepare: (connection) => () => {
+      const first = randomIndex(keys);
+      const second = (first + 1 + randomIndex(keys - 1)) % keys;
+      return connection.putTransaction([`hot/${first}`, `hot/${second}`], value);
     },
   }));
   return { writes: true, run };

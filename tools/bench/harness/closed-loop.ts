@@ -24,6 +24,8 @@ export interface Sample {
   seconds: number;
   operations: number;
   perSecond: number;
+  /** Steps of the client that completed the fewest. Steps that complete after the load stops do not count. */
+  slowestClientSteps: number;
   /** Latency quantiles of a step. */
   p50Ms: number;
   p99Ms: number;
@@ -45,6 +47,7 @@ class Interval {
   readonly startedAt = performance.now();
   readonly generatorCpu = process.cpuUsage();
   readonly latencies = new LatencyHistogram();
+  readonly stepsByClient: number[] = [];
   failed = 0;
   firstError: string | null = null;
 
@@ -59,11 +62,11 @@ export class ClosedLoop {
   private constructor(
     private readonly servers: CpuMeter,
     private readonly operationsPerStep: number,
-    steps: readonly Step[],
+    private readonly steps: readonly Step[],
     closeClients: () => void,
   ) {
     this.interval = new Interval(servers.cpuMicros());
-    this.finished = Promise.all(steps.map((step) => this.repeat(step))).then(closeClients);
+    this.finished = Promise.all(steps.map((step, client) => this.repeat(step, client))).then(closeClients);
   }
 
   /** Connects and prepares all clients, then starts them together. */
@@ -83,7 +86,7 @@ export class ClosedLoop {
    * @param total - A histogram to which the latencies of the interval are added.
    */
   sample(total?: LatencyHistogram): Sample {
-    const { latencies, failed, firstError, ...start } = this.interval;
+    const { latencies, stepsByClient, failed, firstError, ...start } = this.interval;
     const seconds = secondsSince(start.startedAt);
     const { user, system } = process.cpuUsage(start.generatorCpu);
     const operations = latencies.count * this.operationsPerStep;
@@ -93,6 +96,7 @@ export class ClosedLoop {
       seconds,
       operations,
       perSecond: operations / seconds,
+      slowestClientSteps: Math.min(...this.steps.map((_, client) => stepsByClient[client] ?? 0)),
       p50Ms: latencies.quantileMs(0.5),
       p99Ms: latencies.quantileMs(0.99),
       p999Ms: latencies.quantileMs(0.999),
@@ -110,18 +114,25 @@ export class ClosedLoop {
     await this.finished;
   }
 
-  private async repeat(step: Step): Promise<void> {
+  private async repeat(step: Step, client: number): Promise<void> {
     while (!this.isStopped) {
       const startedAt = performance.now();
       try {
         await step();
-        this.interval.latencies.add(performance.now() - startedAt);
+        this.recordStep(client, performance.now() - startedAt);
       } catch (error) {
         this.interval.failed += 1;
         this.interval.firstError ??= String(error);
         await sleep(backoffSeconds);
       }
     }
+  }
+
+  private recordStep(client: number, durationMs: number): void {
+    const { latencies, stepsByClient } = this.interval;
+    latencies.add(durationMs);
+    // A starved client completes its step as soon as the other clients stop.
+    if (!this.isStopped) stepsByClient[client] = (stepsByClient[client] ?? 0) + 1;
   }
 }
 

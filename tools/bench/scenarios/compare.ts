@@ -74,7 +74,10 @@ export const compare = defineScenario({
 export function parseRows(list: string): string[] {
   return list.split(',').flatMap((name) => {
     if (name === 'all') return allIds;
-    if (name === 'targets') return allBenchmarks.flatMap(({ id, target }) => (target ? id : []));
+    if (name === 'targets')
+      return allBenchmarks.flatMap(({ id, target, runsByDefault }) =>
+        target !== undefined || runsByDefault === true ? id : [],
+      );
     const ids = allIds.filter((id) => (name.endsWith('*') ? id.startsWith(name.slice(0, -1)) : id === name));
     if (ids.length === 0) throw new Error(`Unknown benchmark ${name}. Expected ${allIds.join(', ')}.`);
     return ids;

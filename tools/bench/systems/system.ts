@@ -56,7 +56,7 @@ export interface Api {
 export interface ApiConnection extends Connection {
   /** Writes the keys independently, not atomically. Resolves when all are durable. */
   putBatch(keys: readonly string[], value: Buffer): Promise<void>;
-  /** Writes the keys atomically. They must share a hash tag. */
+  /** Writes the keys atomically. */
   putTransaction(keys: readonly string[], value: Buffer): Promise<void>;
   /** Lists the keys with `prefix` that sort after `after`, without values, and returns their count. */
   list(prefix: string, after: string, limit: number): Promise<number>;
