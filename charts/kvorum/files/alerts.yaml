@@ -22,6 +22,16 @@ groups:
           summary: Requests to {{ $labels.namespace }}/{{ $labels.cluster }} are failing
           description: "{{ $value | humanizePercentage }} of requests fail with a 5xx status."
           runbook_url: docs/runbooks/KvorumRequestsFailing.md
+      - alert: KvorumTransactionBlocked
+        expr: |-
+          kvorum_oldest_intent_seconds{cluster!=""} > 10
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A transaction is blocking keys on {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }}
+          description: The oldest intent has been unresolved for {{ $value | humanizeDuration }}. Its keys are unavailable until the transaction is resolved.
+          runbook_url: docs/runbooks/KvorumTransactionBlocked.md
       - alert: KvorumWorkerDown
         expr: |-
           max by (namespace, cluster, worker) (kvorum_cluster_worker_heartbeat_age_seconds{cluster!=""}) > 15

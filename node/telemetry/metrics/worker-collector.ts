@@ -6,6 +6,7 @@ import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { Metrics } from '../../../platform/metrics/metrics.js';
 import type { WorkerTelemetrySources } from '../status/status-providers.js';
 import type { Worker } from '../../replica/worker.js';
+import { registerTransactionMetrics } from './transaction-collector.js';
 import {
   accessMetrics,
   partitionMetrics,
@@ -43,6 +44,7 @@ export function registerWorkerMetrics(metrics: Metrics, sources: WorkerMetricsSo
     sources.rejected.kinds().map((kind) => [{ kind }, 1] as const),
   );
   registerReplicationStats(metrics, worker);
+  registerTransactionMetrics(metrics, worker);
   registerReplicaGauges(metrics, sources);
   registerPartitionMetrics(metrics, worker);
   registerPeerMetrics(metrics, sources);

@@ -1,6 +1,7 @@
 /** Declarations of all worker metrics. `docs/reference/metrics.md` is generated from them. */
 import { configurationKinds } from '../../../core/protocol/model/configuration-kind.js';
 import { batchSizeBuckets, latencyBuckets } from '../../../core/histogram.js';
+import { transactionAbortReasons } from '../../../core/replication/transactions/transaction-stats.js';
 import { counter, gauge, histogram, perPartition } from '../../../platform/metrics/metric-declarations.js';
 import { processMetrics } from '../../../platform/metrics/process-metrics.js';
 import { streamMetrics } from '../../../platform/stream/stream-metrics.js';
@@ -232,6 +233,56 @@ export const replicationMetrics = {
   ),
 };
 
+/** Age of an intent above which its partition is reported as blocked. A failover takes less time. */
+export const blockedPartitionSeconds = 5;
+
+/** Metrics of cross-partition transactions. Transactions within one partition are not counted. */
+export const transactionMetrics = {
+  commits: counter(
+    'kvorum_transaction_commits_total',
+    'Cross-partition transactions that committed writes, counted on the primary of the coordinator ' +
+      'partition.',
+  ),
+  reads: counter(
+    'kvorum_transaction_reads_total',
+    'Cross-partition transactions that succeeded without changing a key, such as snapshot reads.',
+  ),
+  aborts: counter(
+    'kvorum_transaction_aborts_total',
+    'Aborted attempts of cross-partition transactions, by reason. conflict, large_result: the server ' +
+      'restarts the transaction; rejected: a condition or an operation failed; duplicate: another request ' +
+      'used the idempotency key; timeout: not decided in time; unavailable: a primary changed or was ' +
+      'unreachable; overloaded, disk_full: a limit was reached.',
+    { reason: transactionAbortReasons },
+  ),
+  conflicts: counter(
+    'kvorum_transaction_conflicts_total',
+    'Requests of any kind that had to wait or restart because a cross-partition transaction had locked ' +
+      'a key on this worker.',
+  ),
+  intents: gauge(
+    'kvorum_transaction_intents',
+    'Unresolved intents in the partitions for which this worker is the primary. Each intent locks the ' +
+      'keys of one transaction in one partition. 0 in an idle cluster.',
+  ),
+  commitRecords: gauge(
+    'kvorum_transaction_commit_records',
+    'Committed transactions that this worker coordinates and whose participants have not all applied ' +
+      'their writes. 0 in an idle cluster.',
+  ),
+  oldestIntent: gauge(
+    'kvorum_oldest_intent_seconds',
+    'Age of the oldest unresolved intent on this primary; 0 if there is none. It is normally a few ' +
+      'milliseconds, or a few seconds during a failover.',
+  ),
+  blocked: gauge(
+    'kvorum_blocked_partition_seconds',
+    'Age of the oldest intent of a partition, with the coordinator partition that decides its outcome. ' +
+      `Exported only while the intent is older than ${blockedPartitionSeconds} s.`,
+    { partition: [], coordinator_partition: [] },
+  ),
+};
+
 /** Metrics of the local store and its disk. */
 export const storageMetrics = {
   batch: histogram(
@@ -358,6 +409,7 @@ export const workerMetricDeclarations = [
   requestMetrics,
   accessMetrics,
   replicationMetrics,
+  transactionMetrics,
   storageMetrics,
   peerMetrics,
   partitionMetrics,

@@ -33,6 +33,17 @@ export const availabilityAlerts: AlertGroup = {
       description: '{{ $value | humanizePercentage }} of requests fail with a 5xx status.',
     },
     {
+      name: 'KvorumTransactionBlocked',
+      severity: 'critical',
+      holdsFor: '1m',
+      expr: `${select('kvorum_oldest_intent_seconds')} > 10`,
+      meaning: 'a cross-partition transaction has kept keys locked for more than 10 seconds',
+      summary: `A transaction is blocking keys on ${processTemplate}`,
+      description:
+        'The oldest intent has been unresolved for {{ $value | humanizeDuration }}. Its keys are ' +
+        'unavailable until the transaction is resolved.',
+    },
+    {
       name: 'KvorumWorkerDown',
       severity: 'warning',
       holdsFor: '1m',

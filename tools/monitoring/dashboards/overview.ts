@@ -12,6 +12,7 @@ import {
   rateWindow,
 } from './shared-variables.js';
 import { summary } from './summary.js';
+import { transactions } from './transactions.js';
 
 const underReplicated =
   `max(${select('kvorum_cluster_partitions', 'state="under_replicated"')} or ` +
@@ -349,5 +350,5 @@ export const overview = dashboard({
   description: 'Overview of a Kvorum cluster.',
   variables: clusterVariables,
   annotations: failoverAnnotations,
-  rows: [summary, latency, replication, backups, control, resources],
+  rows: [summary, latency, replication, transactions, backups, control, resources],
 });

@@ -11,6 +11,7 @@ const heartbeat = (instance: string) =>
   seriesName('kvorum_cluster_worker_heartbeat_age_seconds', { instance, worker: 'kv-worker-2' });
 const started = seriesName('process_start_time_seconds', { component: 'worker', instance: 'kv-worker-1' });
 const peer = seriesName('kvorum_peer_connected', { instance: 'kv-worker-0', peer: 'kv-worker-2' });
+const oldestIntent = seriesName('kvorum_oldest_intent_seconds', { instance: 'kv-worker-1' });
 const up = seriesName('up', { component: 'worker', instance: 'kv-worker-3', job: 'kvorum' });
 
 export const availabilityCases: Record<string, AlertCases> = {
@@ -37,6 +38,19 @@ export const availabilityCases: Record<string, AlertCases> = {
       description: '2% of requests fail with a 5xx status.',
     },
     silent: { series: { [requests('200')]: growing(99), [requests('503')]: growing(1) }, at: '10m' },
+  },
+  KvorumTransactionBlocked: {
+    fires: {
+      series: { [oldestIntent]: '0 30 90' },
+      at: '2m',
+      labels: { instance: 'kv-worker-1' },
+      summary: 'A transaction is blocking keys on kv-worker-1 in shop/kv',
+      description:
+        'The oldest intent has been unresolved for 1m 30s. Its keys are unavailable until the ' +
+        'transaction is resolved.',
+    },
+    // A slow failover delays one intent, and a busy worker always has a recent one.
+    silent: { series: { [oldestIntent]: '0.01 12 2 12' }, at: '3m' },
   },
   KvorumWorkerDown: {
     fires: {
