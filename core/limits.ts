@@ -114,6 +114,14 @@ export const keyBytesUpperBound = 1_024;
 /** Upper bound of `maxValueBytes`. Stored values can be this large regardless of the current setting. */
 export const valueBytesUpperBound = 16 * 1024 * 1024;
 
+/**
+ * Returns how long a primary lets a request wait for locks, and a cross-partition transaction for its decision,
+ * in milliseconds. Two such waits fit within the request deadline.
+ */
+export function lockWaitMs({ requestDeadlineMs }: Limits): number {
+  return 0.4 * requestDeadlineMs;
+}
+
 export const defaultLimits: Limits = {
   readLeaseDurationMs: 800,
   readLeaseRenewIntervalMs: 200,

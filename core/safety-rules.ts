@@ -95,6 +95,50 @@ export const safetyRules = {
     'A result page ends at the first key at which the result of any partition was truncated.',
   'txn-sees-in-flight': 'A transaction reads the latest state, including writes in flight.',
 
+  // Cross-partition transactions
+  'vote-after-intent-commit': 'A participant votes only after its intent is committed.',
+  'locks-loaded-at-takeover': 'A new primary restores the locks of all intents before it serves requests.',
+  'prepare-locks-read-keys': 'A participant also locks the keys that a transaction only checks or reads.',
+  'writes-wait-for-locks': 'A write or a single-partition transaction waits for conflicting locks.',
+  'expiry-waits-for-locks': 'A key does not expire while it is locked.',
+  'decision-waits-for-locks':
+    'The coordinator partition evaluates its own part only when its keys are unlocked.',
+  'reads-wait-for-locks': 'A linearizable read waits for an exclusive lock on its key.',
+  'lists-wait-for-locks':
+    'A listing waits for exclusive locks in its range, even on keys that do not exist yet.',
+  'unlock-after-resolve-commit': 'The keys of an intent stay locked until its resolve is committed.',
+  'attempt-id-has-epoch': 'An attempt ID contains the epoch, so that the next primary cannot reuse it.',
+  'resolve-after-decision-commit': 'Participants are told to commit only after the decision is committed.',
+  'no-timeout-after-decision': 'An attempt is never aborted once its decision is in the log.',
+  'no-decision-after-abort': 'An attempt that has been aborted is never decided.',
+  'intents-never-time-out':
+    'A participant never discards an intent unless the coordinator partition says so.',
+  'inquiry-waits-for-attempt': 'An inquiry about a running attempt is not answered.',
+  'presumed-abort-needs-lease':
+    'A primary presumes an abort only under a read lease or after a quorum round.',
+  'stray-vote-is-inquiry': 'A vote for an attempt that is not running is answered like an inquiry.',
+  'commit-matches-token':
+    'A commit applies only the intent that voted, not one that a duplicate prepare created.',
+  'ack-after-resolve-commit': 'A participant acknowledges a resolve only after it is committed.',
+  'record-outlives-intents': 'A commit record is kept until every participant has acknowledged its resolve.',
+  'participants-inquire': 'A participant that holds locks asks for the outcome until it learns it.',
+  'records-loaded-at-takeover': 'A new primary loads all commit records before it answers an inquiry.',
+  'retry-checked-at-decision': 'The idempotency key is checked again in the step that appends the decision.',
+  'retry-checked-before-conditions':
+    'A transaction is rejected only if no other copy of its request has committed.',
+  'reply-after-resolve': 'A transaction is acknowledged only after every participant has applied it.',
+  'read-locks-validated': 'A read-only transaction restarts if a participant has lost its locks.',
+  'validation-needs-lease':
+    'A participant validates read locks only under a read lease or after a quorum round.',
+  'validation-matches-token': 'Read locks are valid only if they have been held since the vote.',
+  'waiting-prepares-are-ordered': 'An attempt that waits for locks takes them in ascending partition order.',
+  'coordinator-is-highest-partition': 'The coordinator partition is the last one in the lock order.',
+  'second-attempt-waits':
+    'An attempt that follows a conflict waits for its locks instead of restarting again.',
+  'protocol-entries-obey-write-pause':
+    'No entry of a cross-partition transaction is appended while writes are paused for a consistent cut.',
+  'resolve-admitted-on-low-disk': 'An intent can be resolved on a disk that accepts only deletes.',
+
   // Idempotent retries
   'idempotency-before-precondition': 'The idempotency key is looked up before any precondition is evaluated.',
   'idempotency-in-flight':

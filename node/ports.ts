@@ -49,6 +49,7 @@ import type {
   LogRangeReadCallback,
 } from '../core/replication/primary/change-feed-reads.js';
 import type { RangeReadCallback } from '../core/replication/primary/range-reads.js';
+import type { TransactionHost } from '../core/replication/transactions/transaction-runtime.js';
 
 export type { Clock };
 
@@ -247,9 +248,18 @@ export interface LocalReplicas {
    * worker is not the primary.
    */
   awaitCommit(partition: number, run: () => void): void;
+  /** Returns whether a cross-partition transaction has locked a key in a partition that this worker leads. */
+  isLocked(partition: number, key: Uint8Array): boolean;
+  /**
+   * Sets the listener for the changes that cross-partition transactions commit in the partitions that this
+   * worker leads. Those changes do not pass through `write`.
+   */
+  onTransactionChanges(listener: TransactionChangesListener): void;
   /** Returns the latest ring configuration that this worker has received, or null if it has none yet. */
   ring(): RingRecord | null;
 }
+
+export type TransactionChangesListener = TransactionHost['committed'];
 
 export interface WatchRequest {
   watched: readonly WatchTarget[];

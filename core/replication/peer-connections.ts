@@ -50,6 +50,7 @@ export class PeerConnections {
     const { context, heartbeat, catchUp, snapshots } = this.components;
     heartbeat.sendSoon();
     if (!context.peers.delete(peer)) return;
+    this.components.transactions.coordinator.failUnreachable();
     for (const replica of context.replicas.values()) {
       catchUp.disconnected(replica, peer);
       const progress = replica.leader?.peers.get(peer);

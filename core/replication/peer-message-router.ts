@@ -5,6 +5,7 @@ import { detectStaleDisk } from '../protocol/model/boot-history.js';
 import type { WorkerId } from '../ring/ring-record.js';
 import type { ReplicaComponents } from './replica-components.js';
 import type { ReplicaContext } from './state/replica-context.js';
+import { isTransactionMessage } from '../protocol/messages/transaction-message.js';
 
 export class PeerMessageRouter {
   private readonly context: ReplicaContext;
@@ -30,6 +31,7 @@ export class PeerMessageRouter {
   /** Handles all messages except `append` and `ack`, which are on the path of every write. */
   private routeInfrequent(from: WorkerId, message: Exclude<PeerMessage, { type: 'append' | 'ack' }>): void {
     if ('partition' in message && !this.context.isPartition(message.partition)) return;
+    if (isTransactionMessage(message)) return this.components.transactions.receive(from, message);
     const { logReceiver, catchUp, logReconciler, ringReconciler, access } = this.components;
     switch (message.type) {
       case 'releaseLeases':

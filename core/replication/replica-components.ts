@@ -21,15 +21,19 @@ import { Leadership } from './roles/leadership.js';
 import { RingReconciler } from './roles/ring-reconciler.js';
 import type { ReplicaContext } from './state/replica-context.js';
 import { LogEntryApplier } from './table/log-entry-applier.js';
+import { TransactionManager } from './transactions/transaction-manager.js';
+import type { TransactionHost } from './transactions/transaction-runtime.js';
 
 export type ReplicaComponents = Readonly<ReturnType<typeof createReplicaComponents>>;
 
-export function createReplicaComponents(context: ReplicaContext) {
+export function createReplicaComponents(context: ReplicaContext, host: TransactionHost) {
   const applier = new LogEntryApplier(context);
   const snapshots = new SnapshotSender(context);
   const reads = new ReadHandler(context);
   const writes = new WriteHandler(context, applier, reads);
-  const leadership = new Leadership(context, applier, snapshots);
+  const writeBarrier = new WriteBarrier(context, reads);
+  const transactions = new TransactionManager({ context, host, reads, writes, writeBarrier });
+  const leadership = new Leadership(context, applier, snapshots, transactions);
   const catchUp = new FollowerCatchUp(context, applier);
   const logReceiver = new LogReceiver(context, applier, catchUp, leadership);
   return {
@@ -44,7 +48,8 @@ export function createReplicaComponents(context: ReplicaContext) {
     rangeReads: new RangeReader(context, reads),
     changeReads: new ChangeFeedReader(context, reads),
     writes,
-    writeBarrier: new WriteBarrier(context, reads),
+    writeBarrier,
+    transactions,
     snapshots,
     logSender: new LogSender(context, writes, snapshots, leadership),
     logReconciler: new LogReconciler(context, snapshots),

@@ -43,6 +43,9 @@ import type { ReplicaStats } from './state/replica-stats.js';
 import { createReplicaFromDiskState, type Replica } from './state/replica.js';
 import type { CachedRow } from './state/row-cache.js';
 import { acceptsNonMemberMessage } from './sender-membership-check.js';
+import type { LockSet } from './transactions/lock-set.js';
+import type { TransactionManager } from './transactions/transaction-manager.js';
+import type { TransactionHost } from './transactions/transaction-runtime.js';
 
 export interface ReplicaMachineOptions {
   id: WorkerId;
@@ -51,6 +54,8 @@ export interface ReplicaMachineOptions {
   limits: Limits;
   checksum: ChecksumFunction;
   recovered: RecoveredLocalStore;
+  /** Performs the lookups for cross-partition transactions. It is called only from effects. */
+  transactionHost: TransactionHost;
   /** The read mode. Defaults to `lease`. */
   reads?: ReadMode;
   /** The stats to update. Defaults to a new instance. */
@@ -81,6 +86,8 @@ export class ReplicaStateMachine {
    * delivered.
    */
   readonly queues: QueueReader;
+  /** The state of cross-partition transactions, for queries between steps. */
+  readonly transactions: Pick<TransactionManager, 'hasLocks' | 'locksOf' | 'open'>;
   private readonly components: ReplicaComponents;
   private readonly ticks: ReplicaTimers;
   private readonly peerRouter: PeerMessageRouter;
@@ -96,7 +103,8 @@ export class ReplicaStateMachine {
     context.reads = options.reads ?? 'lease';
     context.queuedTo = options.queuedTo ?? context.queuedTo;
     context.rejectedConfiguration = options.rejectedConfiguration ?? null;
-    this.components = createReplicaComponents(context);
+    this.components = createReplicaComponents(context, options.transactionHost);
+    this.transactions = this.components.transactions;
     this.peerRouter = new PeerMessageRouter(this.components);
     this.peerConnections = new PeerConnections(this.components);
     this.controllerRouter = new ControllerCommandRouter(this.components);
@@ -153,6 +161,41 @@ export class ReplicaStateMachine {
    */
   waitForWrites(run: () => void): boolean {
     return this.components.writeBarrier.wait(run);
+  }
+
+  /**
+   * Queues a request until no conflicting lock is held, and then calls `retry`. Callers of `write`, `read` and
+   * `readRange` must check `transactions.locksOf` first, and use this method if the request is blocked.
+   */
+  waitForLocks(
+    at: ClockReading,
+    partition: number,
+    locks: LockSet,
+    retry: () => void,
+    done: RefusalCallback,
+  ): ReplicaEffect[] {
+    return this.step(at, () => {
+      const proceed = () => this.context.answer(retry);
+      const refuse = (refusal: NotAppliedOutcome) => this.refuse(done, refusal);
+      const table = this.transactions.locksOf(partition);
+      if (table === null) proceed();
+      else table.request({ locks, takes: false, proceed, refuse });
+    });
+  }
+
+  /** Starts a cross-partition transaction in its coordinator partition. */
+  transactAcrossPartitions(
+    at: ClockReading,
+    partition: number,
+    epoch: number,
+    operation: WriteOperation,
+    lookup: StoredWriteState['idempotency'],
+    done: WriteCallback,
+  ): ReplicaEffect[] {
+    return this.step(at, () => {
+      if (this.admit(this.context.replicas.get(partition), epoch, done))
+        this.components.transactions.coordinator.begin(partition, operation, lookup, done);
+    });
   }
 
   write(

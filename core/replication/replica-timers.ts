@@ -40,8 +40,8 @@ export class ReplicaTimers {
 
   /** True if nothing has happened since the last tick and no work is waiting for a retry. */
   get isIdle(): boolean {
-    const { context, applier, writeBarrier } = this.components;
-    const isWorking = applier.isFinishing || writeBarrier.isBusy;
+    const { context, applier, writeBarrier, transactions } = this.components;
+    const isWorking = applier.isFinishing || writeBarrier.isBusy || !transactions.isIdle;
     return !this.isActive && !context.diskPressure.isHigh && !isWorking;
   }
 
@@ -63,6 +63,7 @@ export class ReplicaTimers {
   tick(scope: TickScope): void {
     const { context, applier, fencing, heartbeat, logSender, writeBarrier } = this.components;
     writeBarrier.tick();
+    this.components.transactions.tick();
     if (scope.isDue) this.tickReplicas(scope);
     else this.isActive = false;
     if (context.diskPressure.needsProbe && scope.isReview) this.probeDisk();

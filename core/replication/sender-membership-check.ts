@@ -10,6 +10,7 @@ import type { PeerMessage } from '../protocol/messages/peer-message.js';
 import type { RingRecord, WorkerId } from '../ring/ring-record.js';
 import { isRuleEnabled } from '../safety-rules.js';
 import type { ReplicaContext, PeerState } from './state/replica-context.js';
+import { isTransactionMessage } from '../protocol/messages/transaction-message.js';
 
 const memberOnlyTypes = new Set<PeerMessage['type']>([
   'append',
@@ -39,8 +40,8 @@ export function acceptsNonMemberMessage(
   message: PeerMessage,
 ): boolean {
   const isDistrust = message.type === 'compared' && message.distrustReason !== '';
-  if ((!isDistrust && !memberOnlyTypes.has(message.type)) || !isRuleEnabled('non-members-rejected'))
-    return true;
+  const isMemberOnly = isDistrust || memberOnlyTypes.has(message.type) || isTransactionMessage(message);
+  if (!isMemberOnly || !isRuleEnabled('non-members-rejected')) return true;
   context.stats.nonMemberRejections += 1;
   const { id, runId } = peer.run;
   context.logThrottled('rejected a message from a non-member', { peer: id, runId, message: message.type });

@@ -10,6 +10,8 @@ export function interceptWrites(local: LocalReplicas, write: LocalReplicas['writ
     readChanges: (...args) => local.readChanges(...args),
     readHistory: (...args) => local.readHistory(...args),
     awaitCommit: (...args) => local.awaitCommit(...args),
+    isLocked: (...args) => local.isLocked(...args),
+    onTransactionChanges: (listener) => local.onTransactionChanges(listener),
     logTime: (partition) => local.logTime(partition),
     ring: () => local.ring(),
   };

@@ -108,11 +108,16 @@ export class KeyLookup {
     return bytes > loadedBytesMax;
   }
 
-  /** Returns the total size of the values that a transaction can return, without loading them. */
+  /** Returns the total size of the values that a transaction can return from a partition, without loading them. */
   returnedBytes(partition: number, operation: WriteOperation): number {
     const transaction = tryDecodeTransaction(operation);
     if (transaction === null || operation.headOnly === true) return 0;
-    return returnedKeys(transaction).reduce((sum, key) => sum + this.valueBytes(partition, key), 0);
+    const partitionCount = this.machine.context.ring?.partitionCount ?? 1;
+    const isHere = (key: Uint8Array) =>
+      operation.isCrossPartition !== true || partitionOf(key, partitionCount) === partition;
+    return returnedKeys(transaction)
+      .filter(isHere)
+      .reduce((sum, key) => sum + this.valueBytes(partition, key), 0);
   }
 
   /**

@@ -11,7 +11,7 @@ import type { ChangeFeedReadRequest } from '../../core/protocol/messages/change-
 import type { LogRangeReadRequest } from '../../core/protocol/messages/history-message.js';
 import type { PartitionEpoch, PartitionRangeRead } from '../../core/protocol/messages/range-read.js';
 import { sumQuarantinedStores, type QuarantineTotals } from '../../core/protocol/model/quarantine.js';
-import { encodeTransactionResult } from '../../core/protocol/model/transaction.js';
+import { tooLargeOutcome } from '../../core/protocol/model/transaction.js';
 import type { RingRecord, WorkerId } from '../../core/ring/ring-record.js';
 import type { ClockReading } from '../../core/replication/state/replica-context.js';
 import type { DiskSpace } from '../../core/replication/state/disk-pressure.js';
@@ -31,7 +31,12 @@ import { CheckpointScheduler } from './checkpoint-scheduler.js';
 import { ControllerRelay } from './controller-relay.js';
 import { EffectRunner } from './effect-runner.js';
 import { lookUpIdempotency } from './idempotency-lookup.js';
-import type { LocalReplicas, WorkerNetworkHandlers, WorkerOptions } from '../ports.js';
+import type {
+  LocalReplicas,
+  WorkerNetworkHandlers,
+  WorkerOptions,
+  TransactionChangesListener,
+} from '../ports.js';
 import { KeyLookup } from './key-lookup.js';
 import { EventLoopBudget } from '../cluster/event-loop-budget.js';
 import { TransactionMemoryBudget } from './transaction-memory-budget.js';
@@ -41,14 +46,14 @@ import type {
 } from '../../core/replication/primary/change-feed-reads.js';
 import type { RangeReadCallback } from '../../core/replication/primary/range-reads.js';
 import { notAppliedOutcome } from '../../core/replication/primary/request-admission.js';
+import { LockGate } from './lock-gate.js';
+import { corruptRow, createTransactionHost } from './transaction-host.js';
+import { lockNameOf } from '../../core/replication/transactions/lock-set.js';
+import { malformedTransaction } from '../../core/replication/transactions/transaction-runtime.js';
 
 /** Budget for reading large values in one event loop iteration, in bytes. */
 const largeBytesPerIteration = 512 * 1024;
 
-const tooLarge: WriteOutcome = {
-  type: 'unchanged',
-  result: encodeTransactionResult({ outcome: 'tooLarge', numbers: [], rows: [] }),
-};
 /**
  * The outcome returned for a transaction when other transactions have used up the memory budget for reading
  * large values. The worker that received the client's request retries the transaction until the request's
@@ -64,6 +69,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
   private readonly machine: ReplicaStateMachine;
   private readonly effects: EffectRunner;
   private readonly lookup: KeyLookup;
+  private readonly locks: LockGate;
   private readonly largeReads: EventLoopBudget;
   private readonly transactionValues: TransactionMemoryBudget;
   private readonly controllers: ControllerRelay;
@@ -72,18 +78,29 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
   private onRing: (ring: RingRecord) => void = () => undefined;
   private readonly clockReading: ClockReading = { now: 0, wall: 0 };
   private beforeCut: () => void = () => undefined;
+  private transactionListener: TransactionChangesListener = () => undefined;
   /** Replication counters and timings, which are exported as metrics. */
   readonly stats: ReplicaStats;
 
   constructor(private readonly options: WorkerOptions) {
     this.stats = new ReplicaStats(options.timesWrites ?? true);
+    const resume = (continuation: () => void) => {
+      if (!this.effects.ended) this.run(this.machine.resume(this.readClocks(), continuation));
+    };
     this.machine = new ReplicaStateMachine({
       ...options,
+      transactionHost: createTransactionHost(options.table, () => this.lookup, {
+        resume,
+        committed: (partition, changes) => this.transactionListener(partition, changes),
+      }),
       stats: this.stats,
       position: () => options.log.position,
       heldAccess: options.access?.stored,
     });
     this.lookup = new KeyLookup(options.table, this.machine, (partition) => this.foundCorruption(partition));
+    this.locks = new LockGate(this.machine.transactions, this, (...request) =>
+      this.run(this.machine.waitForLocks(this.readClocks(), ...request)),
+    );
     this.largeReads = new EventLoopBudget(largeBytesPerIteration, options.defer);
     this.transactionValues = new TransactionMemoryBudget(options.clock, options.defer);
     this.controllers = new ControllerRelay(options, (from, request) => this.controllerRequest(from, request));
@@ -91,9 +108,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
       if (!this.effects.ended) this.run(this.machine.checkpointed(this.readClocks(), positions));
     });
     this.effects = new EffectRunner(options, {
-      resume: (continuation) => {
-        if (!this.effects.ended) this.run(this.machine.resume(this.readClocks(), continuation));
-      },
+      resume,
       flush: () => {
         if (!this.effects.ended) this.run(this.machine.flush(this.readClocks()));
       },
@@ -168,7 +183,15 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
 
   /** Returns the intents and commit records in the partitions that this worker leads. */
   openTransactions(): OpenTransactions {
-    return { intents: [], commitRecords: 0 };
+    return this.machine.transactions.open();
+  }
+
+  onTransactionChanges(listener: TransactionChangesListener): void {
+    this.transactionListener = listener;
+  }
+
+  isLocked(partition: number, key: Uint8Array): boolean {
+    return this.machine.transactions.locksOf(partition)?.isLocked(lockNameOf(key)) === true;
   }
 
   get controllerCount(): number {
@@ -220,14 +243,15 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     const { machine } = this;
     if (machine.holdsWrites && machine.waitForWrites(() => this.write(partition, epoch, operation, done)))
       return;
+    if (machine.transactions.hasLocks && this.locks.delaysWrite(partition, epoch, operation, done)) return;
     if (operation.type === 'transaction') return this.transact(partition, epoch, operation, done);
     const version = this.lookup.version(partition, operation);
-    if (version === 'corrupt') return done(corrupt);
+    if (version === 'corrupt') return done(corruptRow);
     const idempotency = lookUpIdempotency(this.options.table, partition, operation);
     const stored: StoredWriteState = { version, idempotency };
     if (operation.type === 'delete' && operation.mayHaveDependents === true) {
       const markers = this.lookup.dependentsMarkers(partition, [operation.key]);
-      if (markers === 'corrupt') return done(corrupt);
+      if (markers === 'corrupt') return done(corruptRow);
       stored.rows = markers;
     }
     this.run(this.machine.write(this.readClocks(), partition, epoch, operation, stored, done));
@@ -240,14 +264,21 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     respond: WriteCallback,
   ): void {
     const idempotency = lookUpIdempotency(this.options.table, partition, operation);
-    if (this.lookup.isTooLarge(partition, operation))
-      return respond(idempotency?.reply ? tooLargeToReplay : tooLarge);
+    const isCrossPartition = operation.isCrossPartition === true;
+    if (!isCrossPartition && this.lookup.isTooLarge(partition, operation))
+      return respond(idempotency?.reply ? tooLargeToReplay : tooLargeOutcome);
     const bytes = this.lookup.returnedBytes(partition, operation);
     const done = this.transactionValues.reserve(partition, bytes, respond);
     if (done === null) return respond(tooManyValues);
+    if (isCrossPartition) {
+      const at = this.readClocks();
+      return this.run(
+        this.machine.transactAcrossPartitions(at, partition, epoch, operation, idempotency, done),
+      );
+    }
     const rows = this.lookup.transactionRows(partition, operation);
-    if (rows === 'corrupt') return done(corrupt);
-    if (rows === null) return done(malformed);
+    if (rows === 'corrupt') return done(corruptRow);
+    if (rows === null) return done(malformedTransaction);
     if (rows === 'long') return done(longQueue);
     const stored = { version: null, idempotency, rows };
     this.run(this.machine.write(this.readClocks(), partition, epoch, operation, stored, done));
@@ -255,20 +286,23 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
 
   read(partition: number, epoch: number, operation: ReadOperation, done: ReadCallback): void {
     if (this.effects.ended) return done(shuttingDown);
-    const { largeReads, options } = this;
+    const { largeReads, machine, options } = this;
+    if (machine.transactions.hasLocks && this.locks.delaysRead(partition, epoch, operation, done)) return;
     if (largeReads.isSpent && options.table.valueBytes(partition, operation.key) >= largeValueThresholdBytes)
       return largeReads.wait(() => this.read(partition, epoch, operation, done));
     const row = this.lookup.row(partition, operation);
-    if (row === 'corrupt') return done(corrupt);
+    if (row === 'corrupt') return done(corruptRow);
     if (row !== null && row.value.length >= largeValueThresholdBytes) largeReads.spend(row.value.length);
-    this.run(this.machine.read(this.readClocks(), partition, epoch, operation, row, done));
+    this.run(machine.read(this.readClocks(), partition, epoch, operation, row, done));
   }
 
   readRange(partitions: readonly PartitionEpoch[], read: PartitionRangeRead, done: RangeReadCallback): void {
     const numbers = partitions.map(({ partition }) => partition);
     if (this.effects.ended) return done({ ...shuttingDown, partitions: numbers });
     const table = this.lookup.range(numbers, read);
-    if ('corrupt' in table) return done({ ...corrupt, partitions: table.corrupt });
+    if ('corrupt' in table) return done({ ...corruptRow, partitions: table.corrupt });
+    const { hasLocks } = this.machine.transactions;
+    if (hasLocks && this.locks.delaysRangeRead(partitions, read, table.next, done)) return;
     this.run(this.machine.readRange(this.readClocks(), partitions, read, table, done));
   }
 
@@ -379,8 +413,6 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
   }
 }
 
-const corrupt = notAppliedOutcome('moved', 'a row of this replica is corrupt');
-const malformed = notAppliedOutcome('unavailable', 'the transaction is malformed');
 /**
  * The rejection of a claim request when the search through the queue reached its read limit before it found
  * an unclaimed job. A retry continues the search where it stopped.

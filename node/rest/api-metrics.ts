@@ -24,6 +24,7 @@ const failureLabels: Record<NotAppliedReason, FailureReason | null> = {
   moving: 'moving',
   moved: 'unavailable',
   unavailable: 'unavailable',
+  blocked: 'unavailable',
   overloaded: 'overloaded',
   full: 'disk_full',
   idempotencyConflict: null,

@@ -21,11 +21,16 @@ import {
   type Transaction,
   type TransactionOperation,
   type TransactionResult,
+  crossPartitionDataFormat,
+  transactionPartitionsMax,
 } from '../../core/protocol/model/transaction.js';
 import type { Caller, OperationContext } from './operation.js';
 import { noWriteCondition, type Condition, type Expiry, type Put, type Write } from './write.js';
 import { notAppliedOutcome } from '../../core/replication/primary/request-admission.js';
 import { notAppliedError } from './json-fields.js';
+import { coordinatorKey, splitTransaction } from '../../core/protocol/model/transaction-parts.js';
+import { requireDataFormat } from '../../core/ring/data-format.js';
+import type { RingRecord } from '../../core/ring/ring-record.js';
 
 /** A request that the store could not complete. */
 export type StoreFailure = NotAppliedOutcome | Extract<WriteOutcome, { type: 'unknown' }>;
@@ -168,6 +173,32 @@ export function encodeTransactionWrite(
 }
 
 /**
+ * Encodes a transaction whose keys may be in any partitions, as a write for its coordinator partition.
+ *
+ * @throws {@link KvorumError} `too-many-partitions`, `body-too-large` or `upgrade-not-finalized`.
+ */
+export function encodeCrossPartitionWrite(
+  transaction: Transaction,
+  idempotencyKey: string,
+  limits: Limits,
+  ring: Pick<RingRecord, 'formatVersion' | 'partitionCount'>,
+): WriteOperation {
+  requireDataFormat(ring, crossPartitionDataFormat);
+  const parts = splitTransaction(transaction, ring.partitionCount);
+  if (parts.length > transactionPartitionsMax) {
+    const problem = `the keys are in ${parts.length} partitions, the limit is ${transactionPartitionsMax}`;
+    throw notAppliedError(
+      'too-many-partitions',
+      `${problem}; use fewer keys, or give related keys the same {tag}`,
+    );
+  }
+  const operation = encodeTransactionWrite(transaction, idempotencyKey, limits);
+  operation.key = coordinatorKey(parts) ?? operation.key;
+  operation.isCrossPartition = true;
+  return operation;
+}
+
+/**
  * Returns a read-only transaction that yields the remaining TTL of `key` and the rows of the keys in `reads`.
  */
 export function buildTtlReadTransaction(key: Uint8Array, reads: Uint8Array[]): Transaction {
@@ -235,7 +266,7 @@ export type TransactionFailure = RejectedTransaction | StoreFailure;
 
 /** A transaction whose conditions were met. `unchanged`: it had nothing to write. */
 export type CommittedTransaction = (AppliedWrite | { type: 'unchanged' }) &
-  Pick<TransactionResult, 'numbers' | 'rows'>;
+  Pick<TransactionResult, 'numbers' | 'rows' | 'commit'>;
 export type TransactionCommitOrFailure = CommittedTransaction | TransactionFailure;
 
 /**
@@ -263,11 +294,18 @@ const causesWithRows = new Set<RejectedTransaction['cause']>(['condition', 'notN
 /** Decodes the outcome of a transaction. */
 export function classifyTransactionOutcome(outcome: WriteOutcome): TransactionCommitOrFailure {
   if (outcome.type === 'notApplied' || outcome.type === 'unknown') return outcome;
-  const { outcome: cause = 'done', numbers = [], rows = [] } = decodeTransactionOutcome(outcome) ?? {};
+  const {
+    outcome: cause = 'done',
+    numbers = [],
+    rows = [],
+    commit,
+  } = decodeTransactionOutcome(outcome) ?? {};
   if (cause === 'noOwner' && numbers[0] === readsDeletedDependentCode)
     return { type: 'rejected', cause: 'observesDependent', rows: null };
   if (cause !== 'done') return { type: 'rejected', cause, rows: causesWithRows.has(cause) ? rows : null };
-  return outcome.type === 'applied' ? { ...outcome, numbers, rows } : { type: 'unchanged', numbers, rows };
+  return outcome.type === 'applied'
+    ? { ...outcome, numbers, rows, commit }
+    : { type: 'unchanged', numbers, rows };
 }
 
 /** Executes a transaction. Throws {@link KvorumError} if it is too large. */

@@ -34,6 +34,7 @@ import {
   stringEnum,
   type CodecValue,
 } from '../wire/wire.js';
+import { transactionMessageCodecs } from './transaction-message.js';
 
 /** The partition that a message concerns, and the epoch in which it is sent. */
 const partitionEpoch = { partition: partitionNumberCodec, epoch: safeIntegerCodec };
@@ -320,6 +321,7 @@ export const peerMessageCodecs = {
   transactionReply,
   accessVersion,
   access: serializedPolicyCodec,
+  ...transactionMessageCodecs,
 };
 
 /** The reference codec for all peer messages. The hand-written codecs are tested against it. */

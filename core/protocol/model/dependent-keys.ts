@@ -44,6 +44,11 @@ export function parseDependentKey(name: Uint8Array, owner: Uint8Array): Uint8Arr
   return name.slice(3 + owner.length);
 }
 
+/** Returns whether `name` is a dependents marker or the record of a dependent key. */
+export function isDependentRecordKey(name: Uint8Array): boolean {
+  return name[0] === 0 && name[1] === byOwner;
+}
+
 /**
  * The key range that contains all internal records for cascading deletes. These records list the keys that
  * are deleted together with each owner key.

@@ -82,6 +82,11 @@ export function expiryIndexKey(at: number, key: Uint8Array): Uint8Array {
  */
 export const clockTickPlaceholderKey = expiryIndexKey(0, new Uint8Array(0));
 
+/** Returns whether `name` is the internal key of an entry in the expiry index. */
+export function isExpiryIndexKey(name: Uint8Array): boolean {
+  return name[0] === 0 && name[1] === byDeadline;
+}
+
 /** Splits an expiry index key (see `expiryIndexKey`) into the expiry time and the key that expires. */
 export function parseExpiryIndexKey(name: Uint8Array): { at: number; key: Uint8Array } {
   return { at: Number(toKeyString(name.subarray(2, 2 + digits))), key: name.slice(2 + digits) };

@@ -14,6 +14,7 @@
  */
 import { toKeyString } from '../wire/log-entry.js';
 import type { WriteOperation } from './operation.js';
+import { namedKeys, tryDecodeTransaction } from './transaction.js';
 
 /** Returns the base64url-encoded cryptographic hash of a Latin-1 string followed by optional bytes. */
 export type HashFunction = (text: string, bytes?: Uint8Array) => string;
@@ -27,12 +28,22 @@ const scopeLength = scopedPrefix.length + hashLength;
  * followed by a hash of the rest of the request.
  */
 export function buildIdempotencyRecordId(operation: WriteOperation, hash: HashFunction): string {
-  const { idempotencyKey, key, type, precondition, contentType, value } = operation;
+  const { idempotencyKey, type, precondition, contentType, value } = operation;
   const versions = precondition.versions?.map(({ epoch, seq }) => `${epoch}-${seq}`).join() ?? '*';
   // Only the last input of each hash can contain a line feed, so the encoding is unambiguous.
-  const scope = hash(`${idempotencyKey}\n${operation.keyText ?? toKeyString(key)}`);
+  const scope = hash(`${idempotencyKey}\n${scopeOf(operation)}`);
   const fingerprint = hash(`${type} ${precondition.type} ${versions} ${contentType}\n`, value);
   return scopedPrefix + scope.slice(0, hashLength) + fingerprint.slice(0, hashLength);
+}
+
+/**
+ * Returns the data keys to which an idempotency key is scoped. For a cross-partition transaction, those are all
+ * of its keys, because the one that it is routed by depends on their partitions, which a client does not know.
+ */
+function scopeOf({ key, keyText, value, isCrossPartition }: WriteOperation): string {
+  const transaction = isCrossPartition === true ? tryDecodeTransaction({ value }) : null;
+  if (transaction === null) return keyText ?? toKeyString(key);
+  return [...new Set(namedKeys(transaction).map(toKeyString))].sort().join('\0');
 }
 
 /**

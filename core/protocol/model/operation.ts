@@ -56,6 +56,11 @@ export interface WriteOperation {
    */
   headOnly?: boolean;
   /**
+   * True for a transaction whose keys may be in several partitions. `key` is then a key of its coordinator
+   * partition. Requires data format 3.
+   */
+  isCrossPartition?: boolean;
+  /**
    * A protocol feature that the primary must support to execute this write. The write is not forwarded to a
    * primary whose release lacks the feature.
    */
@@ -125,6 +130,8 @@ export interface NotAppliedOutcome {
  * - `full`: there is not enough disk space.
  * - `idempotencyConflict`: the idempotency key was used for a different request.
  * - `unavailable`: the request cannot be served for another reason, given in `detail`.
+ * - `blocked`: the request waited too long for a cross-partition transaction, or is one that took too long.
+ *   It occurs only at data format 3.
  */
 export const notAppliedReasons = [
   'moved',
@@ -134,6 +141,7 @@ export const notAppliedReasons = [
   'full',
   'idempotencyConflict',
   'unavailable',
+  'blocked',
 ] as const;
 export type NotAppliedReason = (typeof notAppliedReasons)[number];
 

@@ -45,7 +45,9 @@ export const claimRecordPrefix = toKeyString(jobClaimRecordKey(new Uint8Array(0)
 
 /** Converts a `toKeyString` string back to bytes. */
 export function keyStringToBytes(text: string): Uint8Array {
-  return Uint8Array.from(text, (character) => character.charCodeAt(0));
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
+  return bytes;
 }
 
 /**

@@ -85,6 +85,10 @@ export function formatAttemptId(partition: number, epoch: number, counter: numbe
   return `${partition}-${epoch}-${counter}`;
 }
 
+export function isAttemptId(text: string): boolean {
+  return /^\d{1,5}-\d{1,16}-\d{1,16}$/.test(text);
+}
+
 /** Returns the partition that decides an attempt and stores its commit record. */
 export function coordinatorPartitionOf(attempt: AttemptId): number {
   return Number.parseInt(attempt, 10);

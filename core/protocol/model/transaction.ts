@@ -1,14 +1,20 @@
 /**
- * Wire format of transactions: atomic groups of operations on the keys of one partition. The request is sent
- * as the value of a write and becomes one log entry. Its result contains the rows that it read and the
- * numbers that it computed.
+ * Wire format of transactions: atomic groups of conditions, operations and reads. The request is sent as the
+ * value of a write, and becomes one log entry if its keys are in one partition. Its result contains the rows
+ * that it read and the numbers that it computed.
  */
 import { toKeyString } from '../wire/log-entry.js';
 import { expiryRecordKey } from './expiry.js';
 import { jobAttemptCountKey } from './job-records.js';
 import { jobClaimRecordKey, deadLetterToJobKey } from './queue.js';
 import { keysToAttachDependent } from './dependent-keys.js';
-import { entryBytesCodec, keyCodec, optionalVersionCodec, shortTextCodec } from '../wire/message-fields.js';
+import {
+  entryBytesCodec,
+  keyCodec,
+  optionalVersionCodec,
+  shortTextCodec,
+  partitionNumberCodec,
+} from '../wire/message-fields.js';
 import {
   boolean,
   decode,
@@ -22,6 +28,7 @@ import {
   type Codec,
   type CodecValue,
 } from '../wire/wire.js';
+import type { WriteOutcome } from './operation.js';
 
 /** The minimum data format version that a cluster must have enabled to accept transactions. */
 export const transactionDataFormat = 2;
@@ -127,20 +134,29 @@ const requestCodec = struct({
 });
 export type Transaction = CodecValue<typeof requestCodec>;
 
-const row = struct({
+export const transactionRowCodec = struct({
   key: keyCodec,
   version: optionalVersionCodec,
   contentType: shortTextCodec,
   value: entryBytesCodec,
 });
-export type TransactionRow = CodecValue<typeof row>;
+export type TransactionRow = CodecValue<typeof transactionRowCodec>;
 
-const resultCodec = struct({
+const resultFieldsCodec = struct({
   /**
    * `done` if the transaction succeeded. Any other value is the reason why it was rejected without changing
-   * anything, such as `condition` for a failed precondition.
+   * anything, such as `condition` for a failed precondition. Only a cross-partition transaction is rejected
+   * with `ownerHasDependents`.
    */
-  outcome: stringEnum(['done', 'condition', 'notNumber', 'outOfBounds', 'tooLarge', 'noOwner']),
+  outcome: stringEnum([
+    'done',
+    'condition',
+    'notNumber',
+    'outOfBounds',
+    'tooLarge',
+    'noOwner',
+    'ownerHasDependents',
+  ]),
   /**
    * The numeric results of the operations, in their order:
    *
@@ -154,12 +170,46 @@ const resultCodec = struct({
    * The rows that were read or, if a condition failed, the rows of the conditions. A null version means that
    * the key does not exist.
    */
-  rows: list(row, transactionItemsMax),
+  rows: list(transactionRowCodec, transactionItemsMax),
 });
-export type TransactionResult = CodecValue<typeof resultCodec>;
+const commitCodec = struct({
+  attempt: shortTextCodec,
+  /**
+   * The other partitions that the transaction has changed. `version` is that of the keys written there, or null
+   * if it is unknown. It is always null in a stored result, which is written before the participants apply.
+   */
+  participants: list(
+    struct({ partition: partitionNumberCodec, version: optionalVersionCodec }),
+    transactionPartitionsMax,
+  ),
+});
+
+export interface TransactionResult extends CodecValue<typeof resultFieldsCodec> {
+  /** Present only if a cross-partition transaction was committed. */
+  commit?: CodecValue<typeof commitCodec>;
+}
+
+/** Encodes `commit` as an optional trailer, so that other results have the encoding of release 0.2.0. */
+const resultCodec: Codec<TransactionResult> = {
+  write(writer, result) {
+    resultFieldsCodec.write(writer, result);
+    if (result.commit !== undefined) commitCodec.write(writer, result.commit);
+  },
+  read(reader) {
+    const result: TransactionResult = resultFieldsCodec.read(reader);
+    if (reader.left > 0) result.commit = commitCodec.read(reader);
+    return result;
+  },
+};
 
 export const encodeTransaction = (request: Transaction): Uint8Array => encode(requestCodec, request);
 export const encodeTransactionResult = (result: TransactionResult): Uint8Array => encode(resultCodec, result);
+/** The outcome of a transaction whose values are too large to load or to return. */
+export const tooLargeOutcome: WriteOutcome = {
+  type: 'unchanged',
+  result: encodeTransactionResult({ outcome: 'tooLarge', numbers: [], rows: [] }),
+};
+
 /** Decodes a transaction request. Throws a `WireError` if it is malformed. */
 export const decodeTransaction = (bytes: Uint8Array): Transaction => decode(requestCodec, bytes);
 /**
@@ -200,6 +250,11 @@ export function transactionKeys({ conditions, operations, reads }: Transaction):
   }
   for (const each of reads) add(each);
   return keys;
+}
+
+/** Returns the keys of a transaction's conditions, operations and reads, with duplicates. */
+export function namedKeys({ conditions, operations, reads }: Transaction): Uint8Array[] {
+  return [...conditions, ...operations].map(({ key }) => key).concat(reads);
 }
 
 /** Returns the keys whose current state determines the outcome or the result of a transaction. */

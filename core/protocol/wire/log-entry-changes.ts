@@ -32,9 +32,9 @@ export const maxStoredResultBytes = 64 * 1024;
 
 /**
  * Maximum number of key changes in one log entry. Each operation of a transaction changes its own key and up
- * to three internal keys.
+ * to three internal keys. A cross-partition transaction also writes its commit record or deletes its intent.
  */
-const changesMax = 4 * transactionItemsMax;
+const changesMax = 4 * transactionItemsMax + 1;
 
 const resultCodec = bytes(maxStoredResultBytes);
 /** Size of an encoded change without its key, content type and value. */

@@ -50,8 +50,15 @@ export const optionalVersionCodec = optional(versionCodec);
 /**
  * Codec for the kind of a forwarded write. `headTransaction` is a transaction whose reads return no values,
  * and requires the `format3` capability.
+ * `crossTransaction` is a cross-partition transaction, and requires data format 3.
  */
-export const operationKindCodec = stringEnum(['put', 'delete', 'transaction', 'headTransaction']);
+export const operationKindCodec = stringEnum([
+  'put',
+  'delete',
+  'transaction',
+  'headTransaction',
+  'crossTransaction',
+]);
 export const consistencyCodec = stringEnum(['linearizable', 'eventual']);
 export const preconditionCodec = struct({
   type: stringEnum(['none', 'ifMatch', 'ifNoneMatch']),

@@ -30,9 +30,10 @@ export interface IdempotencyLookup {
   reply: IdempotencyRecord | null;
 }
 
-type RecordIdentity = Pick<EntryContent, 'idempotencyKey' | 'digest'>;
+/** The fields of a log entry that identify its idempotency record. */
+export type RecordIdentity = Pick<EntryContent, 'idempotencyKey' | 'digest'>;
 
-const noRecord: RecordIdentity = { idempotencyKey: '', digest: 0 };
+export const noIdempotencyRecord: RecordIdentity = { idempotencyKey: '', digest: 0 };
 
 /**
  * Looks for an earlier write with the same idempotency key among the log entries that are not yet applied to
@@ -69,7 +70,7 @@ export function buildIdempotencyFields(
   operation: WriteOperation,
   lookup: IdempotencyLookup | null,
 ): RecordIdentity {
-  if (lookup === null) return noRecord;
+  if (lookup === null) return noIdempotencyRecord;
   context.writesScopedRecords ??= allMembersReadScopedRecords(context);
   if (context.writesScopedRecords) return { idempotencyKey: lookup.recordId, digest: 0 };
   return { idempotencyKey: operation.idempotencyKey, digest: requestDigest(operation, context.checksum) };

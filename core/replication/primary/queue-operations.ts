@@ -59,9 +59,10 @@ export interface JobChanges {
 /** The state against which an operation on a job is evaluated. */
 interface JobState extends KeyState {
   /**
-   * Returns whether any operation of the transaction has this key. A log entry may change each key only once.
+   * Returns whether a key is locked, or an operation of the transaction has it. A log entry may change each key
+   * only once.
    */
-  isNamed(key: string): boolean;
+  isReserved(key: string): boolean;
 }
 
 /**
@@ -219,14 +220,14 @@ function deadLetterIfExhausted(target: Target, held: JobRecord | null): JobChang
  *
  * Returns null if the job cannot be renamed:
  *
- * - `key` is too long, or another operation of the transaction uses it.
+ * - `key` is too long or locked, or another operation of the transaction uses it.
  * - The job is linked to other keys for cascading deletes. Those links refer to its current key.
  */
 function move({ job, current, state }: Target, key: Uint8Array): Change[] | null {
   const expiry = getCurrentExpiryRecord(job, state);
   if (expiry?.owner !== undefined || state.of(dependentsMarkerKey(job)) !== null) return null;
   if (key.length > (expiry === null ? keyBytesUpperBound : expiringKeyBytesMax)) return null;
-  if (state.isNamed(toKeyString(key))) return null;
+  if (state.isReserved(toKeyString(key))) return null;
   const { contentType, value } = current;
   const created: Change = { kind: 'put', created: true, key, contentType, value };
   const changes = isRuleEnabled('dead-letter-keeps-job')

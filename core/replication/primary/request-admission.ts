@@ -3,12 +3,7 @@
  * while the disks, the table and memory have capacity.
  */
 import { largeValueThresholdBytes } from '../../limits.js';
-import type {
-  NotAppliedOutcome,
-  NotAppliedReason,
-  WriteOperation,
-  WriteOutcome,
-} from '../../protocol/model/operation.js';
+import type { NotAppliedOutcome, NotAppliedReason, WriteOperation } from '../../protocol/model/operation.js';
 import type { TransactionOperation } from '../../protocol/model/transaction.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { LeaderState } from '../state/leader.js';
@@ -39,7 +34,7 @@ export function checkWriteAdmission(
   applier: LogEntryApplier,
   leader: LeaderState,
   operation: WriteOperation,
-): WriteOutcome | null {
+): NotAppliedOutcome | null {
   const { limits, diskPressure } = context;
   if (context.pausedWrites !== null)
     return notAppliedOutcome('moving', 'writes are briefly paused for a backup');

@@ -109,20 +109,60 @@ export function evaluateTransaction(
     return { changes: [], result, needSeq: state.newestSeq };
   };
   const { conditions, operations, reads } = transaction;
-  const isMet = ({ key, version, exists }: Transaction['conditions'][number]) => {
+  if (!conditionsAreMet(conditions, state))
+    return refused(
+      'condition',
+      conditions.map(({ key }) => key),
+    );
+  const performed = performOperations(operations, state);
+  if ('outcome' in performed) return refused(performed.outcome, performed.keys);
+  const rows = state.rowsOf(reads);
+  if (rows === null) return refused('tooLarge', []);
+  // Checked last, because a rejected transaction must not delete dependent keys.
+  if (state.owners.length > 0) return awaitDependents(transaction, state);
+  const { changes, numbers, jobs, deadLettered } = performed;
+  const { result, kept } = encodeOutput({ numbers, jobs, rows });
+  return { changes, result, kept, needSeq: state.newestSeq, deadLettered };
+}
+
+export function conditionsAreMet(conditions: Transaction['conditions'], state: CurrentState): boolean {
+  return conditions.every(({ key, version, exists }) => {
     const current = state.of(key)?.version ?? null;
     return exists === (version === null ? current !== null : isSameVersion(current, version));
-  };
-  const conditionKeys = conditions.map(({ key }) => key);
-  if (!conditions.every(isMet)) return refused('condition', conditionKeys);
+  });
+}
+
+/** The data that a successful transaction returns. */
+export interface TransactionOutput {
+  numbers: number[];
+  /** The jobs that its operations have enqueued, claimed or moved. */
+  jobs: TransactionRow[];
+  rows: TransactionRow[];
+}
+
+type PerformedOperations = Omit<TransactionOutput, 'rows'> & { changes: Change[]; deadLettered: number };
+
+/** The first operation that failed, and the keys whose rows the client may see. */
+interface FailedOperation {
+  index: number;
+  outcome: Rejection;
+  keys: Uint8Array[];
+}
+
+/** Computes the changes of a transaction's operations, in order. */
+export function performOperations(
+  operations: readonly TransactionOperation[],
+  state: CurrentState,
+): PerformedOperations | FailedOperation {
   const changes: Change[] = [];
   const numbers: number[] = [];
   const jobs: TransactionRow[] = [];
   let deadLettered = 0;
-  for (const operation of operations) {
+  for (const [index, operation] of operations.entries()) {
     const done = perform(operation, state);
     // A dependent key can be written without permission to read it, so its row is not returned.
-    if (typeof done === 'string') return refused(done, done === 'noOwner' ? [] : [operation.key]);
+    if (typeof done === 'string')
+      return { index, outcome: done, keys: done === 'noOwner' ? [] : [operation.key] };
     // A skipped release is still due, and a later entry will perform it.
     if (operation.type === 'release' && exceedsEntrySize(changes, done.changes)) continue;
     if (done.number !== undefined) numbers.push(done.number);
@@ -132,22 +172,25 @@ export function evaluateTransaction(
     changes.push(...done.changes);
     state.record(done.changes);
   }
-  const rows = state.rowsOf(reads);
-  if (rows === null) return refused('tooLarge', []);
-  // Checked last, because a rejected transaction must not delete dependent keys.
-  if (state.owners.length > 0) return awaitDependents(transaction, state);
+  return { changes, numbers, jobs, deadLettered };
+}
+
+/** Encodes the result of a successful transaction, for the response and for retries. */
+export function encodeOutput(
+  { numbers, jobs, rows }: TransactionOutput,
+  commit?: TransactionResult['commit'],
+): Pick<EvaluatedTransaction, 'result' | 'kept'> {
   const resultWith = (returned: TransactionRow[]) =>
-    encodeTransactionResult({ outcome: 'done', numbers, rows: returned });
+    encodeTransactionResult({ outcome: 'done', numbers, rows: returned, commit });
   const result = resultWith([...jobs, ...rows]);
-  const evaluated = { changes, result, needSeq: state.newestSeq, deadLettered };
-  if (jobs.length === 0 && result.length <= maxStoredResultBytes) return evaluated;
+  if (jobs.length === 0 && result.length <= maxStoredResultBytes) return { result };
   // The value of a job is stored under its key. If the result is still too large to be stored for retries,
-  // the reads are dropped first, then the job keys. The numbers always fit.
+  // the reads are dropped first, then the job keys. The numbers and `commit` always fit.
   const jobKeys = jobs.map((job) => ({ ...job, value: emptyValueBytes }));
   let kept = resultWith([...jobKeys, ...rows]);
   if (kept.length > maxStoredResultBytes) kept = resultWith(jobKeys);
   if (kept.length > maxStoredResultBytes) kept = resultWith([]);
-  return { ...evaluated, kept };
+  return { result, kept };
 }
 
 /**
@@ -165,7 +208,7 @@ function awaitDependents(transaction: Transaction, state: CurrentState): Evaluat
   return { changes: [], result, needSeq: state.newestSeq };
 }
 
-type Rejection = Exclude<TransactionResult['outcome'], 'done'>;
+type Rejection = 'condition' | 'notNumber' | 'outOfBounds' | 'noOwner';
 
 interface Performed extends JobChanges {
   numbers?: number[];
@@ -306,7 +349,7 @@ function incremented({ by, min, max }: TransactionOperation, current: Row | null
 }
 
 /** The state of each key as of the latest log entry. */
-class CurrentState {
+export class CurrentState {
   newestSeq = 0;
   /**
    * The keys that the transaction cannot delete or expire yet, because their dependent keys must be deleted
@@ -337,10 +380,13 @@ class CurrentState {
     return this.changes.get(toKeyString(key));
   }
 
-  /** Returns whether any operation of the transaction has this key. */
-  isNamed(text: string): boolean {
+  /**
+   * Returns whether a generated key cannot be used, because an operation of the transaction has this key or a
+   * cross-partition transaction has locked it.
+   */
+  isReserved(text: string): boolean {
     this.names ??= new Set(this.operations.map(({ key }) => toKeyString(key)));
-    return this.names.has(text);
+    return this.names.has(text) || this.leader.locks?.isLocked(text) === true;
   }
 
   of(key: Uint8Array): Row | null {
@@ -371,8 +417,8 @@ class CurrentState {
     const name = toKeyString(queue);
     const last = this.jobNumbers.get(name) ?? this.leader.queues?.tails.of(name) ?? 0;
     let number = Math.max(version.seq, last + 1);
-    // Job keys are predictable, so another operation of the transaction may name this one.
-    while (this.isNamed(toKeyString(jobKey(queue, version, number - 1)))) number += 1;
+    // Job keys are predictable, so another operation or transaction may name this one.
+    while (this.isReserved(toKeyString(jobKey(queue, version, number - 1)))) number += 1;
     this.jobNumbers.set(name, number);
     return jobKey(queue, version, number - 1);
   }

@@ -15,7 +15,13 @@ import {
   type EntryContent,
 } from '../../protocol/wire/log-entry.js';
 import { idempotencyLookupId } from '../../protocol/model/idempotency.js';
-import type { Precondition, Version, WriteOperation, WriteOutcome } from '../../protocol/model/operation.js';
+import type {
+  Precondition,
+  Version,
+  WriteOperation,
+  WriteOutcome,
+  NotAppliedOutcome,
+} from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { WriteCallback } from '../state/replica-effect.js';
@@ -28,7 +34,12 @@ import {
 } from '../state/leader.js';
 import { transactionDataFormat, type Transaction } from '../../protocol/model/transaction.js';
 import { blockedByDependentsOutcome } from './dependent-key-operations.js';
-import { evaluateTransaction, findOwnersWithDependents, type StoredRowsByKey } from './transactions.js';
+import {
+  evaluateTransaction,
+  findOwnersWithDependents,
+  type StoredRowsByKey,
+  type EvaluatedTransaction,
+} from './transactions.js';
 import { nextLogTime } from '../state/partition-clock.js';
 import type { Replica } from '../state/replica.js';
 import type { LogEntryApplier } from '../table/log-entry-applier.js';
@@ -38,10 +49,13 @@ import {
   buildIdempotencyFields,
   findUnappliedIdempotencySeq,
   type IdempotencyLookup,
+  noIdempotencyRecord,
+  type RecordIdentity,
 } from './idempotency.js';
 import { isServingPrimary } from './read-lease.js';
 import { operationKeyString, type ReadHandler } from './reads.js';
 import { keyStringToBytes } from '../../protocol/model/queue.js';
+import { emptyValueBytes, type Change } from './ttl-operations.js';
 
 /**
  * The table state that a write needs. It must be read in the same event loop iteration in which the write is
@@ -60,6 +74,14 @@ export interface StoredWriteState {
    * internal row that shows whether other keys depend on the deleted key.
    */
   rows?: StoredRowsByKey;
+}
+
+/** The content of a log entry that changes several keys. */
+export interface ChangesEntry extends Partial<Pick<EvaluatedTransaction, 'result' | 'kept'>> {
+  key: Uint8Array;
+  changes: readonly Change[];
+  /** The entry's idempotency record, if it has one. */
+  identity?: RecordIdentity;
 }
 
 type AppliedOutcome = Extract<WriteOutcome, { type: 'applied' }>;
@@ -81,7 +103,7 @@ export class WriteHandler {
     if (refuse !== null) return this.context.answer(() => done(refuse));
 
     const before = isRuleEnabled('idempotency-before-precondition');
-    if (before && this.answerRetry(replica, leader, operation, stored, done)) return;
+    if (before && this.answerRetry(replica, leader, operation, stored.idempotency, done)) return;
     if (operation.transaction !== undefined)
       return this.transact(replica, leader, operation, operation.transaction, stored, done);
     const key = operationKeyString(operation);
@@ -91,7 +113,7 @@ export class WriteHandler {
       const outcome: WriteOutcome = { type: 'preconditionFailed', current };
       return this.answerAsRead(replica, leader, newestSeq ?? 0, outcome, done);
     }
-    if (!before && this.answerRetry(replica, leader, operation, stored, done)) return;
+    if (!before && this.answerRetry(replica, leader, operation, stored.idempotency, done)) return;
     if (operation.type === 'delete') {
       if (current === null)
         return this.answerAsRead(replica, leader, newestSeq ?? 0, { type: 'absent' }, done);
@@ -111,7 +133,8 @@ export class WriteHandler {
     const { contentType, value } = operation;
     const kind = operation.type === 'delete' ? 'delete' : 'put';
     const part = { kind, created: current === null, contentType, value, result: null } as const;
-    indexUnappliedEntry(leader, key, this.add(replica, leader, operation, stored, part, done));
+    const identity = buildIdempotencyFields(this.context, operation, stored.idempotency);
+    indexUnappliedEntry(leader, key, this.add(replica, leader, operation.key, identity, part, done));
     leader.queues?.wrote(key, kind === 'delete');
   }
 
@@ -128,14 +151,26 @@ export class WriteHandler {
     const rows = stored.rows ?? new Map<string, null>();
     const evaluation = this.nextEntry(replica, leader);
     const evaluated = evaluateTransaction(replica, leader, transaction, rows, evaluation, operation.headOnly);
-    const { changes, result, needSeq, owners, kept = result } = evaluated;
+    const { changes, result, needSeq, owners, kept } = evaluated;
     if (owners !== undefined) return this.context.answer(() => done(blockedByDependentsOutcome(owners)));
     if (changes.length === 0)
       return this.answerAsRead(replica, leader, needSeq, { type: 'unchanged', result }, done);
+    const identity = buildIdempotencyFields(this.context, operation, stored.idempotency);
+    this.appendChanges(replica, leader, { key: operation.key, changes, identity, result, kept }, done);
+    this.context.stats.jobsDeadLettered += evaluated.deadLettered ?? 0;
+  }
+
+  /** Returns why this primary cannot accept a write now, or null if it can. */
+  checkAdmission(leader: LeaderState, operation: WriteOperation): NotAppliedOutcome | null {
+    return checkWriteAdmission(this.context, this.applier, leader, operation);
+  }
+
+  /** Appends an entry that changes several keys. The caller must have checked that it is admissible. */
+  appendChanges(replica: Replica, leader: LeaderState, entry: ChangesEntry, done: WriteCallback): void {
+    const { changes, identity = noIdempotencyRecord, result = emptyValueBytes, kept = result } = entry;
     const value = encodeLogEntryChanges(changes, kept);
     const part = { kind: 'changes', created: false, contentType: '', value, result } as const;
-    const seq = this.add(replica, leader, operation, stored, part, done);
-    this.context.stats.jobsDeadLettered += evaluated.deadLettered ?? 0;
+    const seq = this.add(replica, leader, entry.key, identity, part, done);
     for (const { key, kind } of changes) {
       const text = toKeyString(key);
       indexUnappliedEntry(leader, text, seq);
@@ -144,7 +179,7 @@ export class WriteHandler {
   }
 
   /** Returns the log time and the version that the next log entry will have. */
-  private nextEntry(replica: Replica, { epoch }: LeaderState) {
+  nextEntry(replica: Replica, { epoch }: LeaderState) {
     return { logTime: nextLogTime(this.context, replica), version: { epoch, seq: replica.log.lastSeq + 1 } };
   }
 
@@ -154,11 +189,11 @@ export class WriteHandler {
    *
    * @returns False if the idempotency key is new, in which case the caller must perform the write.
    */
-  private answerRetry(
+  answerRetry(
     replica: Replica,
     leader: LeaderState,
     operation: WriteOperation,
-    { idempotency: lookup }: StoredWriteState,
+    lookup: IdempotencyLookup | null,
     done: WriteCallback,
   ): boolean {
     if (lookup === null) return false;
@@ -206,20 +241,19 @@ export class WriteHandler {
   private add(
     replica: Replica,
     leader: LeaderState,
-    operation: WriteOperation,
-    stored: StoredWriteState,
+    key: Uint8Array,
+    { idempotencyKey, digest }: RecordIdentity,
     part: Pick<EntryContent, 'kind' | 'created' | 'contentType' | 'value'> & Pick<PendingWrite, 'result'>,
     done: WriteCallback,
   ): number {
     const { context } = this;
     const { kind, created, contentType, value, result } = part;
-    const { idempotencyKey, digest } = buildIdempotencyFields(context, operation, stored.idempotency);
     const content: EntryContent = {
       kind,
       version: { epoch: leader.epoch, seq: replica.log.lastSeq + 1 },
       logTime: nextLogTime(context, replica),
       created,
-      key: operation.key,
+      key,
       contentType,
       idempotencyKey,
       digest,

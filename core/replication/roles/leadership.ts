@@ -24,6 +24,7 @@ import type { Replica, UnresolvedWrite } from '../state/replica.js';
 import type { WriteOutcome } from '../../protocol/model/operation.js';
 import { isReplicaSuspended } from './fencing.js';
 import { notAppliedOutcome } from '../primary/request-admission.js';
+import type { TransactionManager } from '../transactions/transaction-manager.js';
 
 type LeadingItem = WorkerReportOf<'leading'>['items'][number];
 type LeadItem = ControlRequestOf<'lead'>['items'][number];
@@ -36,6 +37,7 @@ export class Leadership {
     private readonly context: ReplicaContext,
     private readonly applier: LogEntryApplier,
     private readonly snapshots: SnapshotSender,
+    private readonly transactions: TransactionManager,
   ) {}
 
   lead(controller: string, request: ControlRequestOf<'lead'>): void {
@@ -100,6 +102,7 @@ export class Leadership {
       generation: this.context.rowCache.newGeneration(),
       idempotency: new Map(),
       queues: null,
+      locks: null,
       readAt: -Infinity,
       pause: null,
       wantsRound: false,
@@ -168,6 +171,7 @@ export class Leadership {
       const { idempotencyKey } = decodeEntryContent(entry);
       if (idempotencyKey !== '') leader.idempotency.set(idempotencyLookupId(idempotencyKey), entry.seq);
     }
+    this.transactions.activated({ replica, leader });
     this.applier.wake(replica);
     const { partition } = replica;
     this.context.logEvent('serving', { partition, epoch: leader.epoch, lastSeq: replica.log.lastSeq });
@@ -233,6 +237,7 @@ export class Leadership {
       }
     }
     for (const read of leader.reads) this.context.answer(() => read.refuse(reason));
+    this.transactions.steppedDown({ replica, leader });
     for (const progress of leader.peers.values()) this.snapshots.end(progress);
     // Discard the entries that were never submitted to the log or sent to a peer. They were not applied.
     if (leader.loggedSeq < replica.log.lastSeq) replica.log.truncate(leader.loggedSeq);

@@ -160,6 +160,11 @@ export class DiskPressure {
     return this.isHigh || this.tableFreeBytes < scarce * this.reserveBytes;
   }
 
+  /** The size of the disk reserve in bytes, or its configured limit until the disk has been measured. */
+  get reserveSize(): number {
+    return this.reserveBytes > 0 ? this.reserveBytes : this.context.limits.diskReserveBytes;
+  }
+
   private get logFreeBytes(): number {
     return this.freeBytes + this.emptyInLogBytes;
   }

@@ -17,6 +17,7 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import type { WriteCallback } from './replica-effect.js';
 import type { QueueCache } from './unclaimed-jobs.js';
 import type { RowCache, RowCacheGeneration } from './row-cache.js';
+import type { LockTable } from '../transactions/lock-table.js';
 
 /**
  * The replication state of a follower or learner, as seen by the leader.
@@ -220,6 +221,8 @@ export interface LeaderState {
   idempotency: Map<string, number>;
   /** Queue caches. Null until the first queue operation. */
   queues: QueueCache | null;
+  /** The locks of cross-partition transactions. Null while there are none. */
+  locks: LockTable | null;
   /** Time of the last read. Read leases are renewed only while there are reads. */
   readAt: number;
   pause: WritePause | null;

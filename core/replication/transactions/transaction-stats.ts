@@ -37,6 +37,13 @@ export class TransactionStats {
   >;
   /** Requests of any kind that found a key locked on this worker, and had to wait or restart. */
   conflicts = 0;
+  /** Attempts that this worker has started after an earlier attempt of the same request was aborted. */
+  restarts = 0;
+  /** Inquiries about the outcome of an attempt that this worker has sent as a participant. */
+  inquiries = 0;
+  /** Intents and commit records that this worker has found when it became a primary. */
+  recoveredIntents = 0;
+  recoveredRecords = 0;
 }
 
 /** The unfinished transactions in the partitions that a worker leads. */

@@ -14,12 +14,13 @@
  */
 import { assert } from '../../../core/assert.js';
 import { partitionOf } from '../../../core/ring/hash.js';
-import { largeValueThresholdBytes } from '../../../core/limits.js';
+import { largeValueThresholdBytes, lockWaitMs } from '../../../core/limits.js';
 import type {
   ReadOperation,
   ReadOutcome,
   WriteOperation,
   WriteOutcome,
+  NotAppliedReason,
 } from '../../../core/protocol/model/operation.js';
 import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
@@ -292,10 +293,19 @@ export class Coordinator {
       request.mayBeApplied = true;
       return this.retryQueue.pause(request, 'unavailable', outcome.reason, ringVersion);
     }
-    if (outcome.type === 'notApplied' && isRetryable(outcome.reason))
+    if (outcome.type === 'notApplied' && this.mayRetryWrite(request, outcome.reason))
       return this.retryQueue.pause(request, outcome.reason, outcome.detail, ringVersion);
     this.finish(request);
     request.done(request.mayBeApplied ? outcomeAfterAmbiguousWrite(outcome) : outcome);
+  }
+
+  /**
+   * Returns whether a rejected write is retried. One that has waited for a lock is retried only if it can wait
+   * once more. If it were still on the primary at its deadline, its outcome would have to be reported as unknown.
+   */
+  private mayRetryWrite(request: WriteRequest, reason: NotAppliedReason): boolean {
+    if (reason !== 'blocked') return isRetryable(reason);
+    return this.timeLeftMs(request) > 1.25 * lockWaitMs(this.options.limits);
   }
 
   private onReadOutcome(request: ReadRequest, outcome: ReadOutcome, ringVersion: number): void {

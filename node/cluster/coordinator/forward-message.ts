@@ -44,7 +44,7 @@ export function toForwardWriteMessage(
     id: header.id,
     partition: header.partition,
     epoch: header.epoch,
-    kind: headOnly ? 'headTransaction' : operation.type,
+    kind: operation.type === 'transaction' ? transactionKind(operation, headOnly) : operation.type,
     key: operation.key,
     value: operation.value,
     contentType: operation.contentType,
@@ -54,10 +54,25 @@ export function toForwardWriteMessage(
   };
 }
 
+function transactionKind({ isCrossPartition }: WriteOperation, headOnly: boolean) {
+  if (isCrossPartition === true) return 'crossTransaction';
+  return headOnly ? 'headTransaction' : 'transaction';
+}
+
 export function fromForwardWriteMessage(message: PeerMessageOf<'forwardWrite'>): WriteOperation {
   const { kind, key, value, contentType, precondition, idempotencyKey } = message;
   if (kind === 'headTransaction')
     return { type: 'transaction', key, value, contentType, precondition, idempotencyKey, headOnly: true };
+  if (kind === 'crossTransaction')
+    return {
+      type: 'transaction',
+      key,
+      value,
+      contentType,
+      precondition,
+      idempotencyKey,
+      isCrossPartition: true,
+    };
   return { type: kind, key, value, contentType, precondition, idempotencyKey };
 }
 

@@ -139,7 +139,7 @@ export function canReadFromAnyVoter(request: Request): boolean {
  * resolve it.
  */
 export function isRetryable(reason: NotAppliedReason): boolean {
-  return reason === 'moved' || reason === 'moving' || reason === 'noQuorum' || reason === 'unavailable';
+  return reason !== 'overloaded' && reason !== 'full' && reason !== 'idempotencyConflict';
 }
 
 /**

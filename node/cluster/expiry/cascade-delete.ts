@@ -92,6 +92,12 @@ export class CascadeDeleter {
     this.withoutDependents.delete(partition);
   }
 
+  /** Records that a partition has, or is about to have, a dependent key. */
+  addedDependent(partition: number): void {
+    this.dependentWrites += 1;
+    this.withoutDependents.delete(partition);
+  }
+
   /**
    * Checks whether a partition has any dependent keys, which are keys that are deleted together with an owner
    * key. If it has none, that fact is cached so that deletes can skip the search for them. Called once after
@@ -157,8 +163,7 @@ export class CascadeDeleter {
     // Record new dependents before the write is queued, because a later delete is evaluated after it.
     const dependents = operation.type === 'transaction' && addsDependents(operation);
     if (dependents) {
-      this.dependentWrites += 1;
-      this.withoutDependents.delete(partition);
+      this.addedDependent(partition);
       this.countInFlight(partition, 1);
     }
     if (!this.withoutDependents.has(partition)) operation.mayHaveDependents = true;
@@ -170,7 +175,8 @@ export class CascadeDeleter {
 
   /**
    * Submits two consecutive writes of a cascading delete: `batch`, which deletes keys that belong to an owner
-   * key, and then the client's request to delete that owner. No other write can come between the two.
+   * key, and then the client's request to delete that owner. No other write can come between the two,
+   * unless one of them has to wait for a lock.
    *
    * The conditions of the client's request are added to `batch`. If they are not met, nothing is deleted.
    *

@@ -10,6 +10,7 @@ import {
   clockTickPlaceholderKey,
   expiryIndexKey,
   parseExpiryIndexKey,
+  isExpiryIndexKey,
 } from '../../../core/protocol/model/expiry.js';
 import type { WriteOperation } from '../../../core/protocol/model/operation.js';
 import { claimNameToJobKey } from '../../../core/protocol/model/queue.js';
@@ -23,6 +24,8 @@ import type { Clock, LocalReplicas } from '../../ports.js';
 import { ClockCheckpoints } from './clock-checkpoints.js';
 import { CascadeDeleter, scanRangeUpToLimit, toInternalTransaction } from './cascade-delete.js';
 import { interceptWrites } from '../intercept-writes.js';
+import { isDependentRecordKey } from '../../../core/protocol/model/dependent-keys.js';
+import type { Change } from '../../../core/replication/primary/ttl-operations.js';
 
 const retryMs = 500;
 /** Delay added to each expiry time, so that keys that expire close together are deleted in one batch. */
@@ -31,6 +34,12 @@ const expiryIndexRange = {
   start: expiryIndexKey(0, new Uint8Array(0)),
   end: expiryIndexKey(Number.MAX_SAFE_INTEGER, new Uint8Array(0)),
 };
+
+/** A key or job claim whose expiry time `at` has passed. */
+interface DueKey {
+  at: number;
+  key: Uint8Array;
+}
 
 export class ExpirySweeper {
   /**
@@ -53,6 +62,10 @@ export class ExpirySweeper {
   readonly replicas: LocalReplicas;
   readonly clockCheckpoints: ClockCheckpoints;
   private readonly cascades: CascadeDeleter;
+  /** The number of expired keys that were locked in each partition's last scan. The next one reads past them. */
+  private readonly lockedCounts = new Map<number, number>();
+  /** The partitions in which a write that expires locked keys is waiting for their locks. */
+  private readonly awaitingLocks = new Set<number>();
 
   constructor(
     private readonly id: WorkerId,
@@ -61,10 +74,12 @@ export class ExpirySweeper {
   ) {
     this.cascades = new CascadeDeleter(local, clock);
     this.clockCheckpoints = new ClockCheckpoints(clock, (partition) => this.checkpointClock(partition));
+    local.onTransactionChanges((partition, changes) => this.onTransactionChanges(partition, changes));
     this.replicas = interceptWrites(local, (partition, epoch, operation, done) => {
       if (operation.type === 'put') return local.write(partition, epoch, operation, done);
       this.cascades.write(partition, epoch, operation, (outcome) => {
-        if (outcome.type === 'applied') this.onWrite(partition, operation);
+        if (outcome.type === 'applied' && operation.isCrossPartition !== true)
+          this.onWrite(partition, operation);
         done(outcome);
       });
     });
@@ -107,10 +122,22 @@ export class ExpirySweeper {
   private onWrite(partition: number, { transaction }: WriteOperation): void {
     for (const operation of transaction?.operations ?? []) {
       const dueInMs = earliestDeadlineMs(operation);
-      if (dueInMs === null) continue;
-      this.scheduleScan(partition, dueInMs + batchDelayMs);
-      this.clockCheckpoints.setEnabled(partition, this.ledEpochs.has(partition));
+      if (dueInMs !== null) this.addedDeadline(partition, dueInMs);
     }
+  }
+
+  private onTransactionChanges(partition: number, changes: readonly Change[]): void {
+    for (const { kind, key } of changes) {
+      if (kind === 'delete') continue;
+      if (isDependentRecordKey(key)) this.cascades.addedDependent(partition);
+      const logTime = isExpiryIndexKey(key) ? this.local.logTime(partition) : null;
+      if (logTime !== null) this.addedDeadline(partition, parseExpiryIndexKey(key).at - logTime);
+    }
+  }
+
+  private addedDeadline(partition: number, dueInMs: number): void {
+    this.scheduleScan(partition, dueInMs + batchDelayMs);
+    this.clockCheckpoints.setEnabled(partition, this.ledEpochs.has(partition));
   }
 
   private checkpointClock(partition: number): void {
@@ -138,7 +165,7 @@ export class ExpirySweeper {
     this.checkedForDependents.add(partition);
     // An eventual read suffices: the primary's replica has all committed entries, and each key is rechecked
     // before deletion.
-    const limit = thresholds.expiredKeysPerWrite;
+    const limit = thresholds.expiredKeysPerWrite + (this.lockedCounts.get(partition) ?? 0);
     const read = { range: expiryIndexRange, consistency: 'eventual', limit } as const;
     scanRangeUpToLimit(this.local, partition, epoch, read, (outcome) => {
       if (outcome.type === 'notApplied') return this.scheduleScan(partition, retryMs);
@@ -148,19 +175,46 @@ export class ExpirySweeper {
       // A TTL that was written during this read has scheduled another scan.
       const hasDeadlines = deadlines.length > 0 || this.scanAt.has(partition);
       this.clockCheckpoints.setEnabled(partition, hasDeadlines && this.ledEpochs.has(partition));
-      if (due.length > 0) return this.deleteExpired(partition, epoch, due);
+      this.lockedCounts.delete(partition);
+      if (due.length > 0) return this.expire(partition, epoch, due);
       if (next !== undefined) this.scheduleScan(partition, next.at - logTime + batchDelayMs);
     });
+  }
+
+  /**
+   * Expires keys and schedules the next scan. Keys that a cross-partition transaction has locked get a write of
+   * their own, which waits its turn for the locks. They then neither delay the other keys nor outlive their TTL
+   * by being locked at every scan.
+   */
+  private expire(partition: number, epoch: number, due: readonly DueKey[]): void {
+    const locked: DueKey[] = [];
+    const unlocked: DueKey[] = [];
+    for (const each of due) (this.local.isLocked(partition, each.key) ? locked : unlocked).push(each);
+    if (locked.length > 0) this.lockedCounts.set(partition, locked.length);
+    if (locked.length > 0 && !this.awaitingLocks.has(partition)) {
+      this.awaitingLocks.add(partition);
+      this.deleteExpired(partition, epoch, locked, () => this.awaitingLocks.delete(partition));
+    }
+    if (unlocked.length === 0) return this.scheduleScan(partition, batchDelayMs);
+    this.deleteExpired(partition, epoch, unlocked, (isDone) =>
+      this.scheduleScan(partition, isDone ? 0 : retryMs),
+    );
   }
 
   /**
    * Deletes the given expired keys and releases the expired job claims. The primary checks each expiry time
    * again when it executes the write, because the TTL may have been renewed.
    */
-  private deleteExpired(partition: number, epoch: number, due: { at: number; key: Uint8Array }[]): void {
+  private deleteExpired(
+    partition: number,
+    epoch: number,
+    due: readonly DueKey[],
+    done: (isDone: boolean) => void,
+  ): void {
     const keys: TransactionOperation[] = [];
     const claims: TransactionOperation[] = [];
-    for (const { at, key } of due) {
+    // A scan returns at most twice its limit, which is higher after it has found locked keys.
+    for (const { at, key } of due.slice(0, 2 * thresholds.expiredKeysPerWrite)) {
       const job = claimNameToJobKey(key);
       if (job === null) keys.push({ ...transactionOpDefaults, type: 'end', key, by: at });
       else claims.push({ ...transactionOpDefaults, type: 'release', key: job, by: at });
@@ -174,7 +228,7 @@ export class ExpirySweeper {
       this.cascades.write(partition, epoch, toInternalTransaction(operations), (outcome) => {
         isDone &&= outcome.type === 'applied' || outcome.type === 'unchanged';
         left -= 1;
-        if (left === 0) this.scheduleScan(partition, isDone ? 0 : retryMs);
+        if (left === 0) done(isDone);
       });
   }
 }

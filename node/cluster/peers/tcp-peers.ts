@@ -15,6 +15,7 @@ import type { HandshakeRejection } from '../../../platform/stream/handshake.js';
 import type { WorkerPeerConnections, WorkerNetworkHandlers } from '../../ports.js';
 import { hasCapability } from '../../../core/protocol/model/boot-id.js';
 import type { GatewayOptions } from '../coordinator/gateway.js';
+import { partResultBytes } from '../../../core/protocol/messages/transaction-message.js';
 
 const aliveFrame = encode(peerFrameCodec, [{ type: 'alive' }]);
 
@@ -77,6 +78,7 @@ export class TcpPeerConnections implements WorkerPeerConnections {
       // responses.
       const isSnapshot = message.type === 'snapshotChunk';
       const isRead =
+        (message.type === 'txnVote' && partResultBytes(message.result) >= largeValueThresholdBytes) ||
         (message.type === 'readReply' && message.value.length >= largeValueThresholdBytes) ||
         ((message.type === 'rpcResponse' || message.type === 'transactionReply') &&
           message.body.length >= largeValueThresholdBytes);

@@ -177,7 +177,7 @@ export const exportOperations = {
 export const transactionOperations = {
   post: {
     operationId: 'transact',
-    summary: 'Executes an atomic transaction on keys that share a {tag}',
+    summary: 'Executes a strictly serializable transaction on any keys',
     parameters: [idempotencyKeyParameter, requestIdParameter],
     requestBody: { required: true, content: json('Transaction') },
     responses: {
@@ -185,7 +185,8 @@ export const transactionOperations = {
       ...writeErrorCodes,
       ...errorResponses(
         'malformed-body',
-        'hash-tag-mismatch',
+        'too-many-partitions',
+        'owner-has-dependents',
         'not-an-integer',
         'out-of-bounds',
         'upgrade-not-finalized',

@@ -185,11 +185,20 @@ export const componentSchemas = {
     'attempt?': attempt,
   }),
   TransactionResult: objectSchema({
-    'version?': describeSchema(keyVersionSchema, 'The new version of all written keys.'),
+    'version?': describeSchema(
+      keyVersionSchema,
+      'The new version of all written keys. Present only if there is one key or all keys share a {tag}.',
+    ),
+    'versions?': arraySchema(
+      { ...keyVersionSchema, type: ['string', 'null'] },
+      'For each item of `do`, the new version of its key, or null for a delete.',
+    ),
     'incrementResults?': arraySchema(int64Schema, 'The value after each increment, in order.'),
     'enqueued?': arraySchema(stringSchema, 'The keys of the enqueued jobs, in order.'),
     rows: arraySchema(transactionRow, 'The keys requested in `read`.'),
-    'truncated?': booleanSchema('This is a retry, and the rows were too large to be stored.'),
+    'truncated?': booleanSchema(
+      'This is a retry, and the rows were too large to be stored or `versions` is no longer known.',
+    ),
   }),
   Changes: objectSchema({
     changes: arraySchema(changeRow),

@@ -20,6 +20,7 @@ const plainKey = /^[!$&-[\]-~]+$/;
 export const errorCodeByReason: Record<NotAppliedReason, ErrorCode> = {
   moved: 'unavailable',
   unavailable: 'unavailable',
+  blocked: 'unavailable',
   moving: 'partition-moving',
   noQuorum: 'no-quorum',
   overloaded: 'overloaded',

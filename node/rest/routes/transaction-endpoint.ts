@@ -1,7 +1,4 @@
-/**
- * `/v1/txn`: transactions, which atomically read and write keys that share a hash tag (the `{tag}` part of a
- * key).
- */
+/** `/v1/txn`: transactions, which atomically check, read and write several keys. */
 import type { Limits } from '../../../core/limits.js';
 import type { TransactionCommand, TransactionWrite } from '../../service/operations/transaction.js';
 import { defineCommandEndpoint, type Endpoint, type EndpointDependencies } from '../endpoint.js';
@@ -26,7 +23,7 @@ import { notAppliedError } from '../../service/json-fields.js';
 
 export function transactionEndpoint(services: EndpointDependencies): Endpoint<TransactionCommand> {
   const { limits } = services;
-  // A transaction becomes one log entry, like a value.
+  // The writes of a transaction can become one log entry, like a value.
   const bodyBytesMax = limits.maxValueBytes;
   return {
     ...defineCommandEndpoint(parseTransactionHead, formatTransactionResponse)(services),
@@ -102,7 +99,7 @@ export const transactionSchema = strictObjectSchema(
   },
   { documented: [{ not: { properties: { if: isEmpty, do: isEmpty, read: isEmpty } } }] },
 ).describe(
-  'Specifies at least one key. Different keys must have the same {tag}, and `do` writes each at most once.',
+  'Specifies at least one key, and `do` writes each key at most once. Keys that share a {tag} are faster.',
 );
 
 /** Parses the body of a transaction request into a command. Throws `KvorumError` if it is invalid. */

@@ -31,6 +31,10 @@ const rejections: Record<RejectedTransaction['cause'], [ErrorCode, string]> = {
     'malformed-body',
     'a transaction that deletes an owner cannot check, read or update its dependent keys; delete the owner separately',
   ],
+  ownerHasDependents: [
+    'owner-has-dependents',
+    'a transaction whose keys do not share a {tag} cannot delete an owner of dependent keys; delete the owner separately',
+  ],
   tooLarge: ['body-too-large', 'the values that the transaction reads exceed 8 MiB'],
   outOfBounds: ['out-of-bounds', 'the result would be out of bounds'],
 };
@@ -85,9 +89,11 @@ export function idempotencyHeadersFor(result: { type: string; replayed?: boolean
 
 export function formatTransactionResponse(_command: unknown, result: TransactionResult): HttpResponse {
   if (result.type !== 'applied' && result.type !== 'unchanged') return formatTransactionFailure(result);
-  const { numbers, enqueued, rows, isTruncated } = result;
+  const { numbers, enqueued, rows, isTruncated, commonVersion } = result;
+  const versions = result.versions?.map((version) => version && formatVersion(version)) ?? [];
   const body = {
-    ...(result.type === 'applied' ? { version: formatVersion(result.version) } : {}),
+    ...(commonVersion === null ? {} : { version: formatVersion(commonVersion) }),
+    ...(versions.length > 0 ? { versions } : {}),
     ...(numbers.length > 0 ? { incrementResults: numbers } : {}),
     ...(enqueued.length > 0 ? { enqueued: enqueued.map(decodeKey) } : {}),
     rows: rows.map(transactionRowToJson),

@@ -1,6 +1,7 @@
 /**
- * The transaction operation: if all conditions are met, atomically applies writes to keys that share a hash
- * tag (the `{tag}` part of a key).
+ * The transaction operation: if all conditions are met, atomically applies writes to any keys. A transaction
+ * is *tagged* if it has one key or its keys share a hash tag (the `{tag}` part of a key), and then runs in one
+ * partition. Any other is a cross-partition transaction, even if its keys happen to be in one partition.
  */
 import { Buffer } from 'node:buffer';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
@@ -12,8 +13,9 @@ import {
   type Transaction,
   type TransactionOperation,
   type TransactionRow,
+  namedKeys,
 } from '../../../core/protocol/model/transaction.js';
-import { hashTagOf } from '../../../core/ring/hash.js';
+import { hashTagOf, partitionOf } from '../../../core/ring/hash.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import {
   checkPut,
@@ -22,18 +24,22 @@ import {
   readWritePermissionsOf,
   type Write,
 } from '../write.js';
-import { malformedBodyError, notAppliedError } from '../json-fields.js';
+import { malformedBodyError } from '../json-fields.js';
 import {
   idempotencyConflictResult,
   buildPutOperations,
-  runTransaction,
   toTransactionConditions,
   type AppliedWrite,
   type CommittedTransaction,
   type TransactionFailure,
+  classifyTransactionOutcome,
+  encodeCrossPartitionWrite,
+  encodeTransactionWrite,
 } from '../store-operations.js';
 import { buildEnqueueOperations, permissionsOfEnqueue, type EnqueueFields } from './enqueue.js';
 import { checkIncrement, buildIncrementOperations, type IncrementFields } from './increment.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
+import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 
 export type TransactionWrite = Write | IncrementFields | EnqueueFields;
 
@@ -57,9 +63,17 @@ interface Output {
   /** The keys of the enqueued jobs, in order. */
   enqueued: Uint8Array[];
   rows: TransactionRow[];
+  /** The version of all written keys. Null unless the transaction is tagged and has changed a key. */
+  commonVersion: Version | null;
+  /**
+   * For each write, the new version of its key, or null for a delete. The list is null if this is a retry and a
+   * version is no longer known.
+   */
+  versions: (Version | null)[] | null;
   /**
    * Whether parts of the transaction's result are missing. This happens on a retry if the original result was
-   * too large for the primary to store. `rows` is then empty, and `enqueued` may be empty too.
+   * too large for the primary to store. `rows` is then empty, and `enqueued` may be empty too. It also happens
+   * if `versions` is null.
    */
   isTruncated: boolean;
 }
@@ -90,11 +104,53 @@ export const runTransactionOperation: Operation<TransactionCommand, TransactionR
 
   run(command, caller, context, done) {
     const request = translate(command, context.clock.wall());
-    runTransaction(request, command.idempotencyKey, caller, context, (result) => {
-      done(result.type === 'applied' || result.type === 'unchanged' ? outputOf(request, result) : result);
+    const { idempotencyKey } = command;
+    const ring = isTagged(request) ? undefined : context.store.ring();
+    if (ring === null)
+      return done(notAppliedOutcome('unavailable', 'this worker has not received a ring yet'));
+    const operation =
+      ring === undefined
+        ? encodeTransactionWrite(request, idempotencyKey, context.limits)
+        : encodeCrossPartitionWrite(request, idempotencyKey, context.limits, ring);
+    context.write(caller, operation, (outcome) => {
+      const result = classifyTransactionOutcome(outcome);
+      if (result.type !== 'applied' && result.type !== 'unchanged') return done(result);
+      const commonVersion = ring === undefined && result.type === 'applied' ? result.version : null;
+      const versions = versionsOf(command.writes, result, ring?.partitionCount ?? 1);
+      done(outputOf(request, result, { commonVersion, versions }));
     });
   },
 };
+
+/** Returns whether the keys of a transaction are in one partition, whatever the number of partitions. */
+function isTagged(transaction: Transaction): boolean {
+  const [first, ...others] = namedKeys(transaction);
+  if (first === undefined) return true;
+  const tag = hashTagOf(first);
+  return others.every((key) => (tag === null ? Buffer.compare(key, first) === 0 : hashTagOf(key) === tag));
+}
+
+/** Returns the version that each write has produced. Each partition applies its writes in one log entry. */
+function versionsOf(
+  writes: readonly TransactionWrite[],
+  result: CommittedTransaction,
+  partitionCount: number,
+): Output['versions'] {
+  const participants = new Map(
+    result.commit?.participants.map(({ partition, version }) => [partition, version]),
+  );
+  const versions: (Version | null)[] = [];
+  for (const { type, key } of writes) {
+    if (type === 'delete' || result.type === 'unchanged') {
+      versions.push(null);
+      continue;
+    }
+    const version = participants.size === 0 ? undefined : participants.get(partitionOf(key, partitionCount));
+    if (version === null) return null;
+    versions.push(version ?? result.version);
+  }
+  return versions;
+}
 
 function permissionsOf(write: TransactionWrite): RequiredPermission[] {
   if (write.type === 'enqueue') return permissionsOfEnqueue(write);
@@ -120,21 +176,10 @@ function translate({ conditions, writes, reads }: TransactionCommand, wallMs: nu
   return { conditions: allConditions, operations: operations.concat(ties), reads };
 }
 
-/**
- * Validates the keys of a transaction. Throws if there are none, if a key is written twice, or if different
- * keys do not share a hash tag (the `{tag}` part of a key). Only a shared tag guarantees that keys are in the
- * same partition, whatever the number of partitions.
- */
+/** Throws `malformed-body` if a transaction has no keys, or writes a key twice. */
 function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
-  const keys = [...conditions, ...writes].map(({ key }) => key).concat(reads);
-  const [first] = keys;
-  if (first === undefined)
+  if (conditions.length + writes.length + reads.length === 0)
     throw malformedBodyError('the body', 'a transaction must specify at least one key');
-  const tag = hashTagOf(first);
-  const sharesTag = tag !== null && keys.every((key) => hashTagOf(key) === tag);
-  const problem = 'all keys need the same {tag}, such as {order-7}:state and {order-7}:cart';
-  if (!sharesTag && new Set(keys.map(toKeyString)).size > 1)
-    throw notAppliedError('hash-tag-mismatch', problem);
   // The key of an enqueue is a queue, and each one writes a new key.
   const written = writes.filter(({ type }) => type !== 'enqueue').map(({ key }) => toKeyString(key));
   if (new Set(written).size < written.length)
@@ -158,7 +203,11 @@ function checkCounts(command: TransactionCommand): void {
       throw malformedBodyError('the body', `it has ${count} ${items}, the limit is ${transactionItemsMax}`);
 }
 
-function outputOf({ operations, reads }: Transaction, result: CommittedTransaction): TransactionResult {
+function outputOf(
+  { operations, reads }: Transaction,
+  result: CommittedTransaction,
+  versions: Pick<Output, 'commonVersion' | 'versions'>,
+): TransactionResult {
   const queues = operations.filter(({ type }) => type === 'append').map(({ key }) => key);
   const isRequested = ({ key }: TransactionRow, index: number) => {
     const requested = queues[index] ?? reads[index - queues.length];
@@ -170,9 +219,10 @@ function outputOf({ operations, reads }: Transaction, result: CommittedTransacti
   const numbered = operations.filter(({ type }) => type === 'increment' || type === 'keep');
   return {
     ...result,
+    ...versions,
     numbers: result.numbers.filter((_, index) => numbered[index]?.type === 'increment'),
     enqueued: result.rows.slice(0, queues.length).map(({ key }) => key),
     rows: result.rows.slice(queues.length),
-    isTruncated: result.rows.length < queues.length + reads.length,
+    isTruncated: result.rows.length < queues.length + reads.length || versions.versions === null,
   };
 }

@@ -132,6 +132,8 @@ export class MemoryStore implements KvBackend {
       reply({ type: 'found', entries, baseSeq: this.baseSeq, lastSeq: this.seq });
     },
     awaitCommit: () => undefined,
+    isLocked: () => false,
+    onTransactionChanges: () => undefined,
     logTime: () => Date.now(),
     readRange: (_partitions, read, reply) => {
       const rows = [...this.rows].map(([key, { version, contentType, value }]) => {

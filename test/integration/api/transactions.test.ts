@@ -48,6 +48,7 @@ describe('a transaction', () => {
     });
     expect(result).toMatchObject({
       status: 200,
+      versions: [expect.any(String), expect.any(String), null],
       incrementResults: [3],
       rows: [{ value: 'two' }, { key: '{t}nothing', absent: true }],
     });
@@ -82,8 +83,8 @@ describe('a transaction', () => {
 
   const put = (key: string) => ({ op: 'put', key, value: '' });
   it.each<[string, unknown, string]>([
-    ['different tags', { do: [put('{a}1'), put('{b}1')] }, 'hash-tag-mismatch'],
-    ['keys without a tag', { do: [put('a'), put('b')] }, 'hash-tag-mismatch'],
+    ['different tags at data format 2', { do: [put('{a}1'), put('{b}1')] }, 'upgrade-not-finalized'],
+    ['keys without a tag at data format 2', { read: ['a', 'b'] }, 'upgrade-not-finalized'],
     ['a key twice', { do: [put('a'), put('a')] }, 'malformed-body'],
     ['no key', {}, 'malformed-body'],
     ['an unknown part', { then: [] }, 'malformed-body'],

@@ -37,6 +37,9 @@ export class ScriptedReplicas implements LocalReplicas {
   readonly writes: PendingWrite[] = [];
   readonly reads: PendingRead[] = [];
 
+  readonly isLocked = () => false;
+  readonly onTransactionChanges = () => undefined;
+
   ring(): RingRecord | null {
     return this.record;
   }

@@ -86,6 +86,8 @@ class Cluster {
       readChanges: () => undefined,
       readHistory: () => undefined,
       awaitCommit: () => undefined,
+      isLocked: () => false,
+      onTransactionChanges: () => undefined,
       logTime: () => null,
       read: (partition, _epoch, { key }, done) => {
         const row = this.partitions.get(partition)?.get(Buffer.from(key).toString('latin1'));

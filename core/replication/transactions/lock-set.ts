@@ -1,0 +1,138 @@
+/** Determines which locks a request needs, and which sets of locks conflict. */
+import { internalKeyToDataKey } from '../../protocol/model/expiry.js';
+import { rangeOfPrefix, type KeyRange } from '../../protocol/model/key-range.js';
+import type { WriteOperation } from '../../protocol/model/operation.js';
+import { deadLetterToJobKey } from '../../protocol/model/queue.js';
+import { tryDecodeTransaction, type Transaction } from '../../protocol/model/transaction.js';
+import { toKeyString } from '../../protocol/wire/log-entry.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import { createKeyRangePredicate } from '../primary/merge-unapplied-entries.js';
+
+/**
+ * The locks of one request. Keys are `toKeyString` strings of data keys, which need not exist. The lock on a
+ * key also covers its internal rows, such as its expiry record.
+ */
+export interface LockSet {
+  shared: string[];
+  exclusive: string[];
+  /** Only requests that wait without taking locks have ranges, so two ranges are never compared. */
+  ranges: LockRange[];
+}
+
+interface LockRange {
+  contains: (key: string) => boolean;
+  isExclusive: boolean;
+}
+
+/** Returns the name of the lock that covers a data key or an internal key. */
+export function lockNameOf(key: Uint8Array): string {
+  if (key[0] !== 0) return toKeyString(key);
+  // The internal keys of an owner continue with a zero byte and the name of a dependent key.
+  return toKeyString(internalKeyToDataKey(key)).split('\0', 1)[0] ?? '';
+}
+
+export function locksOfRead(key: Uint8Array): LockSet {
+  return {
+    shared: isRuleEnabled('reads-wait-for-locks') ? [lockNameOf(key)] : [],
+    exclusive: [],
+    ranges: [],
+  };
+}
+
+export function locksOfRangeRead(range: KeyRange): LockSet {
+  const ranges = [{ contains: createKeyRangePredicate(range), isExclusive: false }];
+  return { shared: [], exclusive: [], ranges: isRuleEnabled('lists-wait-for-locks') ? ranges : [] };
+}
+
+/** Returns the locks that a put, a delete or a single-partition transaction has to wait for. */
+export function locksOfWrite(operation: WriteOperation): LockSet {
+  if (!isRuleEnabled('writes-wait-for-locks')) return { shared: [], exclusive: [], ranges: [] };
+  const transaction = operation.type === 'transaction' ? tryDecodeTransaction(operation) : null;
+  if (transaction !== null) return locksOfTransaction(transaction);
+  return { shared: [], exclusive: [lockNameOf(operation.key)], ranges: [] };
+}
+
+export function locksOfTransaction({ conditions, operations, reads }: Transaction): LockSet {
+  const shared = [...conditions.map(({ key }) => key), ...reads];
+  const exclusive: Uint8Array[] = [];
+  const ranges: LockRange[] = [];
+  for (const { type, key, value } of operations) {
+    switch (type) {
+      // A renewal changes neither the value nor the version. A TTL for a new value follows a put of the key.
+      case 'expire':
+      case 'left':
+        shared.push(key);
+        break;
+      case 'tie':
+        exclusive.push(key);
+        shared.push(value);
+        break;
+      // Any key with the prefix may be or become the first job. The range includes the name of the queue.
+      case 'claim':
+        ranges.push({ contains: createKeyRangePredicate(rangeOfPrefix(key)), isExclusive: true });
+        break;
+      case 'redrive':
+        exclusive.push(key, deadLetterToJobKey(key) ?? key);
+        break;
+      case 'end':
+        if (isRuleEnabled('expiry-waits-for-locks')) exclusive.push(key);
+        break;
+      // An `append` locks the name of its queue, so that jobs are numbered in commit order.
+      default:
+        exclusive.push(key);
+    }
+  }
+  return { shared: distinctLockNames(shared), exclusive: distinctLockNames(exclusive), ranges };
+}
+
+function distinctLockNames(keys: readonly Uint8Array[]): string[] {
+  const names = keys.map(lockNameOf);
+  return names.length < 2 ? names : [...new Set(names)];
+}
+
+/** The union of several lock sets. */
+export class LockIndex {
+  /** The number of sets that contain each key. */
+  private readonly shared = new Map<string, number>();
+  private readonly exclusive = new Map<string, number>();
+  private readonly ranges = new Set<LockRange>();
+
+  add(locks: LockSet): void {
+    count(this.shared, locks.shared, 1);
+    count(this.exclusive, locks.exclusive, 1);
+    for (const range of locks.ranges) this.ranges.add(range);
+  }
+
+  remove(locks: LockSet): void {
+    count(this.shared, locks.shared, -1);
+    count(this.exclusive, locks.exclusive, -1);
+    for (const range of locks.ranges) this.ranges.delete(range);
+  }
+
+  /** Returns whether a key has a lock of either kind. */
+  has(key: string): boolean {
+    return this.exclusive.has(key) || this.shared.has(key);
+  }
+
+  /** Returns whether `locks` and the index have a key in common that at least one of them locks exclusively. */
+  conflicts({ shared, exclusive, ranges }: LockSet): boolean {
+    if (exclusive.some((key) => this.has(key)) || shared.some((key) => this.exclusive.has(key))) return true;
+    for (const range of ranges) if (overlaps(range, this.shared.keys(), this.exclusive.keys())) return true;
+    for (const range of this.ranges) if (overlaps(range, shared, exclusive)) return true;
+    return false;
+  }
+}
+
+function count(counts: Map<string, number>, keys: readonly string[], delta: number): void {
+  for (const key of keys) {
+    const next = (counts.get(key) ?? 0) + delta;
+    if (next > 0) counts.set(key, next);
+    else counts.delete(key);
+  }
+}
+
+function overlaps(range: LockRange, shared: Iterable<string>, exclusive: Iterable<string>): boolean {
+  for (const key of exclusive) if (range.contains(key)) return true;
+  if (range.isExclusive) for (const key of shared) if (range.contains(key)) return true;
+  return false;
+}

@@ -1,0 +1,68 @@
+/** Performs the table lookups that the cross-partition transaction protocol requests. */
+import type { RangeRow } from '../../core/protocol/messages/range-read.js';
+import type { KeyRange } from '../../core/protocol/model/key-range.js';
+import type { WriteOperation } from '../../core/protocol/model/operation.js';
+import { notAppliedOutcome } from '../../core/replication/primary/request-admission.js';
+import {
+  malformedTransaction,
+  type LoadedPart,
+  type TransactionHost,
+} from '../../core/replication/transactions/transaction-runtime.js';
+import type { KeyValueTable } from '../ports.js';
+import { lookUpIdempotency } from './idempotency-lookup.js';
+import type { KeyLookup } from './key-lookup.js';
+
+/** The outcome of a request that needs a row which fails its checksum. */
+export const corruptRow = notAppliedOutcome('moved', 'a row of this replica is corrupt');
+
+const readDefaults = {
+  wanted: 'values',
+  isReverse: false,
+  limit: 1_000,
+  bytesMax: 8 * 1024 * 1024,
+  consistency: 'linearizable',
+} as const;
+
+/** @param lookup - Returns the worker's key lookup, which is created after the state machine. */
+export function createTransactionHost(
+  table: KeyValueTable,
+  lookup: () => KeyLookup,
+  callbacks: Pick<TransactionHost, 'resume' | 'committed'>,
+): TransactionHost {
+  return {
+    ...callbacks,
+    loadPart: (partition, operation, valueBytesMax) =>
+      loadPart(table, lookup(), partition, operation, valueBytesMax),
+    findIdempotencyRecord: (partition, recordId) => table.getIdempotencyRecord(partition, recordId),
+    readAll: (partition, range) => readAll(lookup(), partition, range),
+  };
+}
+
+function loadPart(
+  table: KeyValueTable,
+  lookup: KeyLookup,
+  partition: number,
+  operation: WriteOperation,
+  valueBytesMax: number,
+): LoadedPart {
+  if (lookup.isTooLarge(partition, operation)) return 'tooLarge';
+  if (valueBytesMax < Infinity && lookup.returnedBytes(partition, operation) > valueBytesMax) return 'large';
+  // Only a delete, or a TTL that replaces an expired one, can remove an owner key.
+  const types = operation.transaction?.operations.map(({ type }) => type) ?? [];
+  operation.mayHaveDependents = types.includes('delete') || types.includes('expire');
+  const rows = lookup.transactionRows(partition, operation);
+  if (rows === 'corrupt') return corruptRow;
+  if (rows === null || rows === 'long') return malformedTransaction;
+  return { version: null, idempotency: lookUpIdempotency(table, partition, operation), rows };
+}
+
+function readAll(lookup: KeyLookup, partition: number, { start, end }: KeyRange): RangeRow[] | 'corrupt' {
+  const rows: RangeRow[] = [];
+  for (let next: Uint8Array | null = start; next !== null;) {
+    const chunk = lookup.range([partition], { ...readDefaults, range: { start: next, end } });
+    if ('corrupt' in chunk) return 'corrupt';
+    rows.push(...chunk.rows);
+    next = chunk.next;
+  }
+  return rows;
+}
