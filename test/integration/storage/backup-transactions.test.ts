@@ -10,7 +10,7 @@ import {
 } from '../../../backup/index.js';
 import type { RestoredRow } from '../../../backup/restore-keys.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
-import { parseManifest, partialBackupWarning } from '../../../core/backup/manifest.js';
+import { encodeManifest, partialBackupWarning } from '../../../core/backup/manifest.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/model/expiry.js';
 import { jobClaimRecordKey } from '../../../core/protocol/model/queue.js';
@@ -264,14 +264,14 @@ describe('an unresolved transaction in a backup target', () => {
     await takeBackup(decided);
     const { source } = archive;
     const complete = source.manifest(new Map([0, 1].map((partition) => [partition, 2])), []);
-    const manifest = JSON.stringify({ ...complete, outcome: 'partial', mark: null, dataFormat: 3 });
-    await source.target.put(`${source.backupDirectory}/manifest.json`, Buffer.from(manifest));
+    const manifest = { ...complete, outcome: 'partial' as const, mark: null, dataFormat: 3 };
+    await source.target.put(`${source.backupDirectory}/manifest.json`, encodeManifest(manifest));
     const reader = await openPointInTime(source.target, { store: '', backup: complete.id }, pathOf('work'));
     const restored = await reader.partition(1);
     expect([...restored.rows()].map(({ value }) => textOf(value))).toEqual(['100']);
     restored.close();
     await reader.close();
-    expect(partialBackupWarning(parseManifest(manifest))).toContain('transactions may be partially applied');
+    expect(partialBackupWarning(manifest)).toContain('transactions may be partially applied');
   });
 
   it('is restored in part when the safety rule restore-keeps-intents is disabled', async () => {
