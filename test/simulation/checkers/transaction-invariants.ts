@@ -2,7 +2,8 @@
  * Checks transactions against the committed logs: each is complete before it is acknowledged, and the final state,
  * every consistent cut and every restore point contain all of it or nothing.
  */
-import { decodeLogEntryChanges, type LogEntryChange } from '../../../core/protocol/wire/log-entry-changes.js';
+import { decodeCommitRecord, isCommitRecordKey } from '../../../core/protocol/model/transaction-records.js';
+import { decodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import type { History, Write } from '../../support/workloads/history.js';
 import { sharedAccounts } from '../../support/workloads/keys.js';
@@ -10,14 +11,19 @@ import type { TransactionRecord } from '../../support/workloads/transaction-hist
 import { SimulationFailure } from '../scheduler.js';
 import type { World } from '../world.js';
 import { formatVersion, type Finding } from './history.js';
+import {
+  checkIntents,
+  committedBy,
+  completeIntents,
+  findIntents,
+  type IntentSpan,
+  type LoggedChange,
+} from './intent-log.js';
 
 /** A committed change, with its key and value as text. */
-interface Change {
-  key: string;
+interface Change extends LoggedChange {
+  name: string;
   text: string;
-  partition: number;
-  seq: number;
-  raw: LogEntryChange;
 }
 
 const decoder = new TextDecoder();
@@ -60,20 +66,36 @@ export class TransactionInvariants {
       if (finding !== undefined) throw new SimulationFailure(found, finding);
     };
     verdict('atomicity', checkAllOrNothing('the final log', log, transactions));
+    const intents = findIntents(log);
+    verdict('intents', checkIntents(log, intents));
+    this.countBranches(log, intents);
     if (restoresAll) return;
     verdict('acknowledged transaction', this.checkAcknowledged(log, transactions));
     for (const seqs of this.cuts) {
-      const changes = log.filter(({ partition, seq }) => seq <= (seqs[partition] ?? 0));
-      verdict(
-        'atomicity',
-        checkAllOrNothing(`the cut at ${seqs.join()}`, this.restore(changes), transactions),
-      );
+      const prefix = log.filter(({ partition, version }) => version.seq <= (seqs[partition] ?? 0));
+      const completed = completeIntents(prefix).map(withText);
+      if (completed.length > 0) this.world.coverage.count('cut with a half-resolved transaction');
+      const name = `the cut at ${seqs.join()}`;
+      verdict('atomicity', checkAllOrNothing(name, [...prefix, ...completed], transactions));
     }
   }
 
-  /** Returns the changes that a restore from a prefix of the logs contains. */
-  private restore(changes: readonly Change[]): Change[] {
-    return [...changes];
+  private countBranches(log: readonly Change[], intents: readonly IntentSpan[]): void {
+    const { coverage } = this.world;
+    const isCommitted = committedBy(log);
+    for (const span of intents) {
+      const isRecovered = span.resolve[0]?.version.epoch !== span.intent.token.epoch;
+      const outcome = isCommitted(span) ? 'committed' : 'released';
+      coverage.count(`intent ${outcome}${isRecovered ? ' after a failover' : ''}`);
+    }
+    const epochs = new Map<string, number>();
+    for (const { kind, key, name, value, version } of log) {
+      if (!isCommitRecordKey(key)) continue;
+      if (kind === 'put')
+        coverage.count(`commit record with ${decodeCommitRecord(value).length} participants`);
+      else if (epochs.get(name) !== version.epoch) coverage.count('commit record deleted after a failover');
+      epochs.set(name, version.epoch);
+    }
   }
 
   private committedChanges(): Change[] {
@@ -82,8 +104,8 @@ export class TransactionInvariants {
     for (const partition of this.commitTimes.keys()) {
       for (const version of invariants.committedVersions(partition)) {
         const entry = this.entries.get(`${partition} ${formatVersion(version)}`);
-        for (const raw of entry === undefined ? [] : decodeLogEntryChanges(entry))
-          changes.push(changeOf(partition, raw));
+        for (const change of entry === undefined ? [] : decodeLogEntryChanges(entry))
+          changes.push(withText({ ...change, partition }));
       }
     }
     return changes;
@@ -94,7 +116,7 @@ export class TransactionInvariants {
     for (const [{ id, outcome, end }, writes] of transactions) {
       for (const { key, value = '' } of writes) {
         const change = first.get(value);
-        const committedAt = (change && this.commitTimes[change.partition]?.[change.seq]) ?? Infinity;
+        const committedAt = (change && this.commitTimes[change.partition]?.[change.version.seq]) ?? Infinity;
         if (outcome === 'committed' && committedAt > end)
           return `${id} was acknowledged before its write of ${key} was committed`;
         if (outcome === 'aborted' && change !== undefined) return `${id} was rejected, but wrote ${key}`;
@@ -104,10 +126,9 @@ export class TransactionInvariants {
   }
 }
 
-function changeOf(partition: number, raw: LogEntryChange): Change {
-  const key = decoder.decode(raw.key);
-  const text = key.startsWith('\0') ? '' : decoder.decode(raw.value);
-  return { key, text, partition, seq: raw.version.seq, raw };
+function withText(change: LoggedChange): Change {
+  const name = decoder.decode(change.key);
+  return { ...change, name, text: name.startsWith('\0') ? '' : decoder.decode(change.value) };
 }
 
 /** The puts and enqueues of each transaction. Their values identify them in a log. */
@@ -131,7 +152,9 @@ function checkAllOrNothing(name: string, changes: readonly Change[], transaction
     if (included !== undefined && missing !== undefined)
       return `${name} has the write of ${included.key} by ${id}, but not its write of ${missing.key}`;
   }
-  const balances = sharedAccounts.map((account) => changes.findLast(({ key }) => key === account)?.text ?? 0);
+  const balances = sharedAccounts.map(
+    (account) => changes.findLast((change) => change.name === account)?.text ?? 0,
+  );
   const total = balances.reduce<number>((sum, balance) => sum + Number(balance), 0);
   return total === 0 ? undefined : `${name} has the balances ${balances.join()}, whose sum is not zero`;
 }
