@@ -7,6 +7,7 @@ import { noApplications } from './applications/application-profile.js';
 import { clientMutations } from './applications/client-mutations.js';
 import { workloadFaultProfiles } from './workload-fault-profiles.js';
 import { backupFaultProfiles } from './backup-fault-profiles.js';
+import { transactionFaultProfiles } from './transaction-fault-profiles.js';
 import { faults, slowDisks, type FaultProfile, type MutationName } from './fault-profile-builders.js';
 import { inUse, type FaultKind, type TargetedFaultKind, type Profile } from './profile.js';
 
@@ -118,6 +119,7 @@ const disagreement: Partial<Record<FaultKind, number>> = {
 const byRule: Partial<Record<MutationName, FaultProfile>> = {
   ...workloadFaultProfiles,
   ...backupFaultProfiles,
+  ...transactionFaultProfiles,
   // Two controllers compete for the same epoch, and many of their swaps time out.
   'epoch-allocation-confirmed': (profile) => {
     swift(profile);

@@ -2,13 +2,16 @@
  * Checks transactions against the committed logs: each is complete before it is acknowledged, and the final state,
  * every consistent cut and every restore point contain all of it or nothing.
  */
-import { decodeCommitRecord, isCommitRecordKey } from '../../../core/protocol/model/transaction-records.js';
+import { isTransactionMessage } from '../../../core/protocol/messages/transaction-message.js';
+import type { Version } from '../../../core/protocol/model/operation.js';
+import { attemptIdOfKey, decodeCommitRecord, isCommitRecordKey } from '../../../core/protocol/model/transaction-records.js';
 import { decodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import type { History, Write } from '../../support/workloads/history.js';
 import { sharedAccounts } from '../../support/workloads/keys.js';
 import type { TransactionRecord } from '../../support/workloads/transaction-history.js';
 import { SimulationFailure } from '../scheduler.js';
+import type { SentMessage } from '../targeted-faults.js';
 import type { World } from '../world.js';
 import { formatVersion, type Finding } from './history.js';
 import {
@@ -19,6 +22,7 @@ import {
   type IntentSpan,
   type LoggedChange,
 } from './intent-log.js';
+import { checkTransactionMessages, type CommitTimes, type SentTransactionMessage } from './transaction-messages.js';
 
 /** A committed change, with its key and value as text. */
 interface Change extends LoggedChange {
@@ -35,6 +39,7 @@ export class TransactionInvariants {
   private readonly commitTimes: number[][];
   /** The last sequence number of each partition in the consistent cuts and restore points. */
   private readonly cuts: number[][] = [];
+  private readonly messages: SentTransactionMessage[] = [];
 
   constructor(private readonly world: World) {
     this.commitTimes = Array.from({ length: world.profile.partitions }, () => []);
@@ -51,13 +56,19 @@ export class TransactionInvariants {
       while (times.length <= invariants.committedSeq(partition)) times.push(scheduler.now);
   }
 
+  messageSent(message: SentMessage): void {
+    if (!isTransactionMessage(message)) return;
+    this.messages.push({ at: this.world.scheduler.now, message });
+    this.world.coverage.count(`message: ${message.type}`);
+  }
+
   cutTaken(seqs: number[]): void {
     this.cuts.push(seqs);
   }
 
   /** @throws SimulationFailure for the first violation. */
   check(history: History): void {
-    const { losesMost, restoresAll } = this.world.profile;
+    const { losesMost, restoresAll, faultless } = this.world.profile;
     // Accepted data loss can discard part of a transaction.
     if (history.transactions.length === 0 || losesMost) return;
     const transactions = uniqueWrites(history);
@@ -65,12 +76,14 @@ export class TransactionInvariants {
     const verdict = (found: string, finding: Finding) => {
       if (finding !== undefined) throw new SimulationFailure(found, finding);
     };
+    if (faultless) verdict('progress', this.checkProgress(history));
     verdict('atomicity', checkAllOrNothing('the final log', log, transactions));
     const intents = findIntents(log);
     verdict('intents', checkIntents(log, intents));
     this.countBranches(log, intents);
     if (restoresAll) return;
     verdict('acknowledged transaction', this.checkAcknowledged(log, transactions));
+    verdict('transaction messages', checkTransactionMessages(this.messages, this.timesOf(log, intents)));
     for (const seqs of this.cuts) {
       const prefix = log.filter(({ partition, version }) => version.seq <= (seqs[partition] ?? 0));
       const completed = completeIntents(prefix).map(withText);
@@ -78,6 +91,17 @@ export class TransactionInvariants {
       const name = `the cut at ${seqs.join()}`;
       verdict('atomicity', checkAllOrNothing(name, [...prefix, ...completed], transactions));
     }
+  }
+
+  /** Checks that conflicts alone cause no timeout, and at most one more attempt. */
+  private checkProgress({ transactions }: History): Finding {
+    const aborts = this.world.nodes.flatMap(({ run }) => run?.worker.stats.transactions.aborts ?? []);
+    const total = (reason: 'timeout' | 'conflict') => aborts.reduce((sum, each) => sum + each[reason], 0);
+    if (total('timeout') > 0) return `${total('timeout')} attempts timed out without a fault`;
+    if (total('conflict') > transactions.length)
+      return `${transactions.length} transactions were restarted ${total('conflict')} times`;
+    const unknown = transactions.find(({ outcome }) => outcome === 'unknown');
+    return unknown && `the outcome of ${unknown.id} is unknown without a fault`;
   }
 
   private countBranches(log: readonly Change[], intents: readonly IntentSpan[]): void {
@@ -111,12 +135,32 @@ export class TransactionInvariants {
     return changes;
   }
 
+  private committedAt(change: { partition: number; version: Version } | undefined): number {
+    if (change === undefined || !this.world.invariants.isCommitted(change.partition, change.version))
+      return Infinity;
+    return this.commitTimes[change.partition]?.[change.version.seq] ?? Infinity;
+  }
+
+  private timesOf(log: readonly Change[], intents: readonly IntentSpan[]): CommitTimes {
+    const records = log.filter(({ kind, key }) => kind === 'put' && isCommitRecordKey(key));
+    const decisions = new Map(records.map((change) => [attemptIdOfKey(change.key), change]));
+    const committed = intents.filter(committedBy(records));
+    const resolves = new Map(
+      committed.map(({ attempt, partition, resolve }) => [`${attempt} ${partition}`, this.committedAt(resolve[0])]),
+    );
+    return {
+      entry: (partition, version) => this.committedAt({ partition, version }),
+      decision: (attempt) => this.committedAt(decisions.get(attempt)),
+      resolve: (attempt, partition) => resolves.get(`${attempt} ${partition}`),
+    };
+  }
+
   private checkAcknowledged(log: readonly Change[], transactions: UniqueWrites): Finding {
     const first = new Map(log.toReversed().map((change) => [change.text, change]));
     for (const [{ id, outcome, end }, writes] of transactions) {
       for (const { key, value = '' } of writes) {
         const change = first.get(value);
-        const committedAt = (change && this.commitTimes[change.partition]?.[change.version.seq]) ?? Infinity;
+        const committedAt = this.committedAt(change);
         if (outcome === 'committed' && committedAt > end)
           return `${id} was acknowledged before its write of ${key} was committed`;
         if (outcome === 'aborted' && change !== undefined) return `${id} was rejected, but wrote ${key}`;
