@@ -87,7 +87,7 @@ export class ReplicaStateMachine {
    */
   readonly queues: QueueReader;
   /** The state of cross-partition transactions, for queries between steps. */
-  readonly transactions: Pick<TransactionManager, 'hasLocks' | 'locksOf' | 'open'>;
+  readonly transactions: Pick<TransactionManager, 'hasLocks' | 'locksOf' | 'open' | 'isIdle'>;
   private readonly components: ReplicaComponents;
   private readonly ticks: ReplicaTimers;
   private readonly peerRouter: PeerMessageRouter;

@@ -186,6 +186,11 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     return this.machine.transactions.open();
   }
 
+  /** True while this worker has any lock, attempt or unfinished commit of a cross-partition transaction. */
+  get hasTransactionState(): boolean {
+    return !this.machine.transactions.isIdle;
+  }
+
   onTransactionChanges(listener: TransactionChangesListener): void {
     this.transactionListener = listener;
   }

@@ -105,7 +105,27 @@ const branches = [
 ] as const;
 
 /** Branches of cross-partition transactions. */
-const transactionBranches = ['data format raised', 'http: 403'] as const;
+const transactionBranches = [
+  'data format raised',
+  'http: 403',
+  'transaction with writes: unknown',
+  'attempt committed',
+  'attempt without changes',
+  'second attempt',
+  'attempt aborted: rejected',
+  'attempt aborted: duplicate',
+  'attempt aborted: timeout',
+  'attempt aborted: unavailable',
+  'attempt aborted: disk_full',
+  'commit of 2 partitions',
+  'commit of 4 partitions',
+  'message: txnInquiry',
+  'message: txnValidated',
+  'intent committed after a failover',
+  'intent released after a failover',
+  'commit record deleted after a failover',
+  'cut with a half-resolved transaction',
+] as const;
 
 /** Returns the faults and branches that a long batch must reach. */
 export function expectedCoverage(workload: 'transactions' | undefined): string[] {

@@ -123,7 +123,8 @@ class SeedRun {
     applications.check();
     await this.awaitTask('stopping the watchers', applications.workloads.stopWatchers());
     await this.waitForRecovery('access policy propagation', healBoundMs, () => world.access.difference());
-    await this.waitForRecovery('expiry', healBoundMs, () => this.leftoverRecord());
+    await this.waitForRecovery('the cleanup of internal rows', healBoundMs, () => this.leftoverRecord());
+    await this.waitForRecovery('transaction cleanup', healBoundMs, () => this.leftoverTransaction());
     // A clock checkpoint can still be in flight, and it leaves no row that the previous wait would see.
     await this.waitForRecovery('the last checkpoint', healBoundMs);
     this.check();
@@ -227,7 +228,7 @@ class SeedRun {
     return this.waitForRecovery(phase, healBoundMs, () => state);
   }
 
-  /** Describes an internal record of a TTL, claim or dependency that should have been removed by now. */
+  /** Describes an internal record of a TTL, claim, dependency or transaction that should have been removed by now. */
   private leftoverRecord(): string | undefined {
     // Imported keys expire by the wall clock, which may have jumped. Unfinished jobs keep their attempt count.
     const mayRemain = (key: string) => key.includes(prefixes.copies) || key.includes(prefixes.queues);
@@ -237,6 +238,11 @@ class SeedRun {
       if (left !== undefined) return `partition ${partition} still has ${JSON.stringify(left)}`;
     }
     return undefined;
+  }
+
+  private leftoverTransaction(): string | undefined {
+    const busy = this.world.nodes.find(({ run }) => run?.worker.hasTransactionState === true);
+    return busy && `${busy.id} still has a lock, an attempt or an unfinished commit`;
   }
 
   /** Runs more calls on the recovered cluster. Any failed call fails the seed. */

@@ -218,6 +218,7 @@ export class WorkerRun implements Endpoint {
 
   /** Terminates the process. With `reset`, peers notice immediately. */
   end(reset: boolean): void {
+    this.world.transactions.processEnded(this.worker.stats.transactions);
     this.process.kill();
     this.worker.end();
     this.world.network.detach(this, reset);
@@ -316,6 +317,7 @@ export class WorkerRun implements Endpoint {
     for (const messages of this.peerOutbox.values()) {
       for (const message of messages) {
         checkPeerMessage(this.name, message, logView);
+        this.world.transactions.messageSent(message);
         this.world.onMessageSent(this, message);
       }
     }

@@ -4,9 +4,14 @@
  */
 import { isTransactionMessage } from '../../../core/protocol/messages/transaction-message.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
-import { attemptIdOfKey, decodeCommitRecord, isCommitRecordKey } from '../../../core/protocol/model/transaction-records.js';
+import {
+  attemptIdOfKey,
+  decodeCommitRecord,
+  isCommitRecordKey,
+} from '../../../core/protocol/model/transaction-records.js';
 import { decodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import type { Entry } from '../../../core/protocol/wire/log-entry.js';
+import type { TransactionStats } from '../../../core/replication/transactions/transaction-stats.js';
 import type { History, Write } from '../../support/workloads/history.js';
 import { sharedAccounts } from '../../support/workloads/keys.js';
 import type { TransactionRecord } from '../../support/workloads/transaction-history.js';
@@ -22,7 +27,11 @@ import {
   type IntentSpan,
   type LoggedChange,
 } from './intent-log.js';
-import { checkTransactionMessages, type CommitTimes, type SentTransactionMessage } from './transaction-messages.js';
+import {
+  checkTransactionMessages,
+  type CommitTimes,
+  type SentTransactionMessage,
+} from './transaction-messages.js';
 
 /** A committed change, with its key and value as text. */
 interface Change extends LoggedChange {
@@ -60,6 +69,14 @@ export class TransactionInvariants {
     if (!isTransactionMessage(message)) return;
     this.messages.push({ at: this.world.scheduler.now, message });
     this.world.coverage.count(`message: ${message.type}`);
+  }
+
+  processEnded({ commits, reads, restarts, aborts }: TransactionStats): void {
+    const { coverage } = this.world;
+    coverage.count('attempt committed', commits);
+    coverage.count('attempt without changes', reads);
+    coverage.count('second attempt', restarts);
+    for (const [reason, count] of Object.entries(aborts)) coverage.count(`attempt aborted: ${reason}`, count);
   }
 
   cutTaken(seqs: number[]): void {
@@ -115,8 +132,7 @@ export class TransactionInvariants {
     const epochs = new Map<string, number>();
     for (const { kind, key, name, value, version } of log) {
       if (!isCommitRecordKey(key)) continue;
-      if (kind === 'put')
-        coverage.count(`commit record with ${decodeCommitRecord(value).length} participants`);
+      if (kind === 'put') coverage.count(`commit of ${decodeCommitRecord(value).length + 1} partitions`);
       else if (epochs.get(name) !== version.epoch) coverage.count('commit record deleted after a failover');
       epochs.set(name, version.epoch);
     }
@@ -146,7 +162,10 @@ export class TransactionInvariants {
     const decisions = new Map(records.map((change) => [attemptIdOfKey(change.key), change]));
     const committed = intents.filter(committedBy(records));
     const resolves = new Map(
-      committed.map(({ attempt, partition, resolve }) => [`${attempt} ${partition}`, this.committedAt(resolve[0])]),
+      committed.map(({ attempt, partition, resolve }) => [
+        `${attempt} ${partition}`,
+        this.committedAt(resolve[0]),
+      ]),
     );
     return {
       entry: (partition, version) => this.committedAt({ partition, version }),

@@ -20,7 +20,10 @@ export interface SentTransactionMessage {
   message: TransactionMessage;
 }
 
-export function checkTransactionMessages(sent: readonly SentTransactionMessage[], times: CommitTimes): Finding {
+export function checkTransactionMessages(
+  sent: readonly SentTransactionMessage[],
+  times: CommitTimes,
+): Finding {
   /** Whether each prepared part is read-only. */
   const parts = new Map<string, boolean>();
   for (const { at, message } of sent) {
@@ -34,7 +37,8 @@ export function checkTransactionMessages(sent: readonly SentTransactionMessage[]
       if (parts.get(part) === false && times.entry(partition, message.token) > at)
         return `${part} voted ${when}, before its intent ${formatVersion(message.token)} was committed`;
     } else if (message.type === 'txnResolve' && message.token !== null) {
-      if (times.decision(attempt) > at) return `${part} was resolved ${when}, before its decision was committed`;
+      if (times.decision(attempt) > at)
+        return `${part} was resolved ${when}, before its decision was committed`;
     } else if (message.type === 'txnResolve' || message.type === 'txnResolved') {
       const action = message.type === 'txnResolve' ? 'aborted' : 'acknowledged';
       if ((times.resolve(attempt, partition) ?? at) > at)

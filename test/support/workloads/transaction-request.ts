@@ -128,7 +128,7 @@ function isComplete(
   { do: operations = [], read = [] }: TransactionRequest,
   { rows = [], versions, truncated }: ResponseBody,
 ): boolean {
-  if (truncated === true || (versions === undefined && operations.length > 0)) return true;
+  if (truncated === true) return true;
   const hasVersions = operations.every(({ op }, index) => (op === 'delete') === !versions?.[index]);
   return hasVersions && rows.map(({ key }) => key).join() === read.join();
 }
