@@ -36,6 +36,11 @@ const queueMax = { requests: 1_024, keys: 65_536 };
 
 const queueFull = notAppliedOutcome('overloaded', 'too many requests are waiting for locked keys');
 const timedOut = notAppliedOutcome('blocked', 'a key is locked by a cross-partition transaction');
+/** This can occur at any data format, so its reason must be one that release 0.2.0 can decode. */
+export const stillLoading = notAppliedOutcome(
+  'unavailable',
+  'a new primary is loading its open transactions',
+);
 
 export class LockTable {
   /** True until a new primary has restored the locks of its intents. Until then, every key counts as locked. */
@@ -79,7 +84,7 @@ export class LockTable {
       proceed();
       return ticket;
     }
-    this.context.stats.transactions.conflicts += 1;
+    if (!this.isLoading) this.context.stats.transactions.conflicts += 1;
     if (this.queue.length >= queueMax.requests || this.queuedKeys >= queueMax.keys) refuse(queueFull);
     else this.enqueue(ticket, 'waiting');
     return ticket;
@@ -181,6 +186,6 @@ export class LockTable {
     // The next review removes the woken waiters, so it must not be scheduled ahead of their resubmission.
     this.isReviewScheduled = false;
     if (ready.some(({ takes }) => !takes)) this.scheduleReview();
-    for (const ticket of expired) ticket.refuse(timedOut);
+    for (const ticket of expired) ticket.refuse(this.isLoading ? stillLoading : timedOut);
   }
 }

@@ -25,6 +25,7 @@ import {
   maxRequestOverheadBytes,
   tryDecodeTransaction,
   type Transaction,
+  namedKeys,
 } from '../../protocol/model/transaction.js';
 import { toKeyString } from '../../protocol/wire/log-entry.js';
 import type { WorkerId } from '../../ring/ring-record.js';
@@ -45,6 +46,7 @@ import {
   type TransactionRuntime,
 } from './transaction-runtime.js';
 import type { OpenTransactions } from './transaction-stats.js';
+import { partitionOf } from '../../ring/hash.js';
 
 /** Size of the values that a vote may contain without `allowsLargeVote`, in bytes. */
 export const smallVoteBytesMax = 64 * 1024;
@@ -117,11 +119,16 @@ export class Participant {
   }
 
   /** Returns the part in the form of a write, or null if it is malformed. */
-  private decodePart({ attempt, part: value, isReadOnly }: Prepare): PartOperation | null {
-    if (value.length > this.runtime.context.limits.maxValueBytes + maxRequestOverheadBytes) return null;
+  private decodePart({ attempt, partition, part: value, isReadOnly }: Prepare): PartOperation | null {
+    const { limits, ring } = this.runtime.context;
+    // No primary would ever resolve an intent whose coordinator partition does not exist.
+    if (ring === null || coordinatorPartitionOf(attempt) >= ring.partitionCount) return null;
+    if (value.length > limits.maxValueBytes + maxRequestOverheadBytes) return null;
     const transaction = tryDecodeTransaction({ value });
     if (transaction === null || !isValidAcrossPartitions(transaction)) return null;
     if (isReadOnly && transaction.operations.length > 0) return null;
+    if (namedKeys(transaction).some((key) => partitionOf(key, ring.partitionCount) !== partition))
+      return null;
     const precondition = { type: 'none', versions: null } as const;
     const key = intentKey(attempt);
     return {

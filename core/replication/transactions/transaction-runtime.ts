@@ -19,7 +19,7 @@ import type { ChangesEntry, StoredWriteState, WriteHandler } from '../primary/wr
 import type { LeaderState } from '../state/leader.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { Replica } from '../state/replica.js';
-import { LockTable } from './lock-table.js';
+import { LockTable, stillLoading } from './lock-table.js';
 
 /** One leadership of one partition. It has ended if `replica.leader` is no longer `leader`. */
 export interface Primary {
@@ -60,7 +60,6 @@ export const resendIntervalMs = 250;
 
 export const steppedDown = notAppliedOutcome('moved', 'the primary of a partition has changed');
 export const malformedTransaction = notAppliedOutcome('unavailable', 'the transaction is malformed');
-const loading = notAppliedOutcome('unavailable', 'a new primary is loading its open transactions');
 const notFinalized = notAppliedOutcome('unavailable', 'the cluster upgrade is not finalized yet');
 
 export class TransactionRuntime {
@@ -90,7 +89,8 @@ export class TransactionRuntime {
   checkServing({ replica, leader }: Primary): NotAppliedOutcome | null {
     if (replica.leader !== leader) return steppedDown;
     return (
-      checkCanServePartition(replica, leader.epoch) ?? (leader.locks?.isLoading === true ? loading : null)
+      checkCanServePartition(replica, leader.epoch) ??
+      (leader.locks?.isLoading === true ? stillLoading : null)
     );
   }
 

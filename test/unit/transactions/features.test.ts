@@ -1,0 +1,294 @@
+/** Cross-partition transactions in combination with other features, limits and malformed input. */
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
+import { encodeTransaction, type TransactionOperation } from '../../../core/protocol/model/transaction.js';
+import type { TransactionCommitOrFailure } from '../../../node/service/store-operations.js';
+import { present } from '../../simulation/present.js';
+import {
+  absent,
+  add,
+  bytes,
+  keyIn,
+  op,
+  put,
+  text,
+  TransactionCluster,
+  type Call,
+} from './transaction-cluster.js';
+
+let cluster: TransactionCluster;
+/** Keys in the low, the middle and the high partition. */
+let [a, m, z] = ['', '', ''];
+
+beforeEach(() => {
+  cluster = new TransactionCluster();
+  [a, m, z] = [keyIn(cluster.low), keyIn(cluster.middle), keyIn(cluster.high)];
+});
+afterEach(() => cluster.scenario.end());
+
+function rowsOf(call: Call<TransactionCommitOrFailure>, field: 'key' | 'value'): string[] {
+  const result = cluster.finish(call);
+  return 'rows' in result ? (result.rows ?? []).map((row) => text(row[field])) : [];
+}
+
+const commit = (...operations: TransactionOperation[]) => cluster.finish(cluster.transact({ operations }));
+
+describe('results', () => {
+  it('returns the rows of all conditions in request order if one fails, and applies nothing', () => {
+    cluster.write(m, 'taken');
+    const call = cluster.transact({
+      conditions: [z, m, a].map(absent),
+      operations: [put(a, 'x'), put(z, 'x')],
+    });
+    expect(rowsOf(call, 'value')).toEqual(['', 'taken', '']);
+    expect(call.result).toMatchObject({ type: 'rejected', cause: 'condition' });
+    expect(cluster.values(a, z)).toEqual(['missing', 'missing']);
+    expect(cluster.leftovers()).toEqual([]);
+  });
+
+  it('reports the first failed operation, whichever partition has it', () => {
+    cluster.write(a, 'text');
+    const [notNumber, tooHigh] = [add(a, 1), op('increment', z, { by: 2, max: 1 })];
+    expect(commit(notNumber, tooHigh)).toMatchObject({ cause: 'notNumber' });
+    expect(commit(tooHigh, notNumber)).toMatchObject({ cause: 'outOfBounds' });
+  });
+
+  it('scopes an idempotency key to the set of keys, not to the coordinator partition', () => {
+    const send = (key: string, by: number) =>
+      cluster.transact({ operations: [add(key, by), add(z, by)], idempotencyKey: 'same' }).result;
+    expect(send(a, 1)).toMatchObject({ type: 'applied' });
+    expect(send(a, 2)).toMatchObject({ reason: 'idempotencyConflict' });
+    expect(send(m, 2)).toMatchObject({ type: 'applied', replayed: false });
+  });
+
+  it('commits with participants on the worker of the coordinator partition', () => {
+    const partitions = [...Array(32).keys()].filter(
+      (each) => cluster.primaryId(each) === cluster.primaryId(cluster.high),
+    );
+    const keys = partitions.map((partition) => keyIn(partition));
+    expect(commit(...keys.map((key) => add(key, 7))).type).toBe('applied');
+    expect(rowsOf(cluster.transact({ reads: keys.map(bytes) }), 'value')).toEqual(keys.map(() => '7'));
+    expect([keys.length > 2, cluster.seen('txnPrepare'), cluster.leftovers()]).toEqual([true, [], []]);
+  });
+
+  it('deletes many commit records with one log entry', () => {
+    const before = cluster.lastSeq(cluster.high);
+    for (let index = 0; index < 20; index += 1)
+      cluster.transact({ operations: [add(`${a}${index}`, 1), add(`${z}${index}`, 1)] }, 0);
+    expect(cluster.leftovers()).toEqual([]);
+    expect(cluster.lastSeq(cluster.high) - before).toBe(21);
+  });
+
+  it('completes without an error when the coordinator partition is handed over after the decision', () => {
+    const resolves = cluster.hold('txnResolve');
+    const call = cluster.transact({ operations: [add(a, 1), add(z, 1)] });
+    const before = cluster.primaryId(cluster.high);
+    cluster.onPrimary('leave', cluster.high);
+    cluster.pass(1_000);
+    expect(cluster.primaryId(cluster.high)).not.toBe(before);
+    resolves.drop();
+    expect(cluster.finish(call)).toMatchObject({ type: 'applied', replayed: false });
+    expect(cluster.leftovers()).toEqual([]);
+  });
+});
+
+describe('TTLs and dependent keys', () => {
+  it('expires keys in every partition, and keeps the TTL of an incremented key', () => {
+    commit(put(a, '1'), op('expire', a, { by: 800 }), add(z, 1), op('limit', z, { by: 800 }));
+    commit(add(a, 1), put(m, 'x'), put(z, '5'), op('keep', z));
+    expect(cluster.values(a, z)).toEqual(['2', '5']);
+    cluster.pass(900);
+    expect(cluster.values(a, m, z)).toEqual(['missing', 'x', 'missing']);
+  });
+
+  it('expires a key that transactions keep locked without a gap', () => {
+    cluster.local(put(a, '1000'), op('expire', a, { by: 150 }));
+    const calls = Array.from({ length: 150 }, () =>
+      cluster.transact({ operations: [add(a, 1), add(z, 1)] }, 3),
+    );
+    const last = cluster.finish(present(calls.at(-1)));
+    expect(last.type === 'applied' && last.numbers[0]).toBeLessThan(1_000);
+  });
+
+  it('renews a key under a shared lock without waiting', () => {
+    cluster.local(put(a, 'x'), op('expire', a, { by: 5_000 }));
+    cluster.hold('txnVote');
+    cluster.transact({ reads: [bytes(a)], operations: [put(z, 'x')] });
+    expect(cluster.local(op('expire', a, { by: 9_000 })).result?.type).toBe('applied');
+  });
+
+  it.each([true, false])('deletes a new dependent key with its owner (the delete waits: %s)', (waits) => {
+    const owner = keyIn(cluster.low, 'owner');
+    cluster.write(owner, 'x');
+    const votes = cluster.hold('txnVote');
+    cluster.transact({ operations: [put(a, 'x'), put(z, 'x'), op('tie', a, { value: bytes(owner) })] });
+    const early = waits ? cluster.write(owner, null) : null;
+    votes.release();
+    cluster.pass(50);
+    expect(cluster.finish(early ?? cluster.write(owner, null)).type).toBe('applied');
+    expect(cluster.values(owner, a, z)).toEqual(['missing', 'missing', 'x']);
+  });
+
+  it('rejects the deletion of an owner that has dependent keys', () => {
+    const owner = keyIn(cluster.low, 'owner');
+    cluster.local(put(owner, 'x'), put(a, 'x'), op('tie', a, { value: bytes(owner) }));
+    expect(commit(op('delete', owner), put(z, 'x'))).toMatchObject({ cause: 'ownerHasDependents' });
+    expect(cluster.values(owner, a, z)).toEqual(['x', 'x', 'missing']);
+  });
+});
+
+describe('queues', () => {
+  it('delivers jobs in commit order, and lets claims and appends wait for a prepared job', () => {
+    const append = (value: string, by = 0) => op('append', a, { value: bytes(value), by });
+    const claim = () => cluster.local(op('claim', a, { by: 9_000 }));
+    const votes = cluster.hold('txnVote');
+    const call = cluster.transact({ operations: [append('delayed', 800), append('first'), put(z, 'x')] });
+    const waiting = [claim(), cluster.local(append('second'))] as const;
+    expect(waiting).toEqual([{}, {}]);
+    votes.release();
+    expect(rowsOf(waiting[0], 'key')).toEqual(rowsOf(call, 'key').slice(1));
+    expect([rowsOf(claim(), 'value'), rowsOf(claim(), 'value')]).toEqual([['second'], []]);
+    cluster.pass(900);
+    expect(rowsOf(claim(), 'value')).toEqual(['delayed']);
+  });
+
+  it('does not give a job a key that a transaction has locked', () => {
+    const [first = ''] = rowsOf(cluster.local(op('append', a)), 'key');
+    // The intent takes one log position, so the next job has the number 3.
+    const predicted = first.replace('1.', '3.');
+    cluster.hold('txnVote');
+    cluster.transact({ conditions: [absent(predicted)], operations: [put(z, 'x')] });
+    expect(rowsOf(cluster.local(op('append', a)), 'key')).toEqual([expect.stringContaining('4.')]);
+  });
+});
+
+describe('listings and watches', () => {
+  it('merges locked and unlocked partitions, and shows no internal rows', () => {
+    const others = [...Array(32).keys()].map((partition) => keyIn(partition, 'other'));
+    commit(...others.map((key) => put(key, 'x')));
+    const resolves = cluster.hold('txnResolve');
+    cluster.transact({ operations: [put(a, 'x'), put(m, 'x'), put(z, 'x')] });
+    const listings = [
+      cluster.list(''),
+      cluster.list('', 'values'),
+      cluster.list('', 'count'),
+      cluster.list('', 'keys', 20),
+    ];
+    resolves.release();
+    const all = [...others, a, m, z].sort();
+    expect(listings.map((call) => cluster.finish(call))).toEqual([all, all, 35, all.slice(0, 20)]);
+  });
+
+  it('does not block other keys behind a listing that waits for a stalled lock', () => {
+    const resolves = cluster.hold('txnResolve');
+    cluster.transact({ operations: [put(a, 'x'), put(z, 'x')] });
+    cluster.pass(700);
+    const listing = cluster.list('');
+    cluster.transact({ operations: [put(`${a}2`, 'x'), put(`${z}2`, 'x')] });
+    expect([listing, cluster.values(`${z}2`)]).toEqual([{}, ['x']]);
+    resolves.release();
+    expect(cluster.finish(listing)).toContain(a);
+  });
+
+  it('lets a plain write through between snapshots that overlap without a gap', () => {
+    const snapshot = () => cluster.transact({ reads: [bytes(a), bytes(z)] }, 0.2);
+    for (let count = 0; count < 30; count += 1) snapshot();
+    const write = cluster.write(a, 'x', 0);
+    for (let count = 0; count < 200; count += 1) snapshot();
+    expect(write.result?.type).toBe('applied');
+  });
+
+  it('reports only the committed changes of data keys to a watcher', () => {
+    const events: string[] = [];
+    const request = {
+      watched: [{ text: '', isPrefix: true }],
+      partitions: [cluster.low, cluster.high],
+      since: null,
+    };
+    cluster.start(({ gateway }) => {
+      const watch = gateway.watch(request, {
+        changes: (changes) => events.push(...changes.map(({ kind, key }) => `${kind} ${text(key)}`)) >= 0,
+        live: () => true,
+        gone: () => undefined,
+        ended: () => undefined,
+      });
+      watch.start();
+    });
+    commit(put(a, 'x'), op('increment', z, { by: 2, max: 1 }));
+    commit(put(a, 'x'), put(z, 'x'));
+    cluster.pass(1_500);
+    expect(events.sort()).toEqual([`put ${a}`, `put ${z}`].sort());
+  });
+});
+
+describe('limits', () => {
+  it('returns large values from several participants', () => {
+    const value = 'x'.repeat(70_000);
+    for (const key of [a, m]) cluster.finish(cluster.write(key, value));
+    const lengths = rowsOf(cluster.transact({ reads: [m, z, a].map(bytes) }), 'value').map(
+      ({ length }) => length,
+    );
+    expect(lengths).toEqual([70_000, 0, 70_000]);
+    expect(cluster.count(({ aborts }) => aborts.large_result)).toBe(1);
+  });
+
+  it('commits 1,000 operations that each write internal rows too', () => {
+    const jobs = Array.from({ length: 999 }, () => op('append', a, { by: 60_000 }));
+    expect(rowsOf(cluster.transact({ operations: [...jobs, put(z, 'x')] }), 'key')).toHaveLength(999);
+    expect(cluster.finish(cluster.list(a, 'count'))).toBe(999);
+  });
+
+  it('rejects a request as overloaded when the lock queue is full', () => {
+    cluster.hold('txnVote');
+    cluster.transact({ operations: [put(a, 'x'), put(z, 'x')] });
+    const writes = Array.from({ length: 1_025 }, () => cluster.write(a, 'y', 0));
+    cluster.pass(50);
+    expect(writes.flatMap(({ result }) => result ?? [])).toMatchObject([{ reason: 'overloaded' }]);
+  });
+
+  it('reports that nothing was applied if a participant cannot commit its intent', () => {
+    const commits = cluster.hold('ack', cluster.low);
+    expect(commit(put(a, 'x'), put(z, 'x'))).toMatchObject({ type: 'notApplied', reason: 'blocked' });
+    commits.release();
+    expect(cluster.values(a, z)).toEqual(['missing', 'missing']);
+    expect(cluster.leftovers()).toEqual([]);
+  });
+});
+
+describe('a prepare from a faulty peer', () => {
+  const partOf = (...operations: TransactionOperation[]) => ({
+    part: encodeTransaction({ conditions: [], operations, reads: [] }),
+  });
+  const long = () => a.padEnd(1_024, 'x');
+
+  it.each<[string, () => Partial<PeerMessageOf<'txnPrepare'>>]>([
+    ['undecodable bytes', () => ({ part: bytes('garbage') })],
+    ['a key of another partition', () => partOf(op('append', z))],
+    ['an owner in another partition', () => partOf(put(a, 'x'), op('tie', a, { value: bytes(z) }))],
+    ['an internal key', () => partOf(put(`\0i${a}`, 'x'))],
+    ['a key that is written twice', () => partOf(put(a, 'x'), put(a, 'y'))],
+    [
+      'a TTL on a key that is too long for one',
+      () => partOf(put(long(), 'x'), op('expire', long(), { by: 1 })),
+    ],
+    ['an operation that only one partition can perform', () => partOf(op('claim', a))],
+    ['writes in a read-only transaction', () => ({ isReadOnly: true })],
+    ['a coordinator partition that does not exist', () => ({ attempt: '999-1-1' })],
+  ])('is refused for %s, and writes nothing', (_title, fields) => {
+    const flags = { waits: true, isReadOnly: false, allowsLargeVote: false, wantsConditionRows: true };
+    const subject = { attempt: `${cluster.high}-1-1`, partition: cluster.low };
+    const message = {
+      type: 'txnPrepare',
+      ...subject,
+      ...flags,
+      ...partOf(put(a, 'x')),
+      ...fields(),
+    } as const;
+    cluster.deliver({ from: cluster.primaryId(cluster.high), to: cluster.primaryId(cluster.low), message });
+    cluster.pass(50);
+    expect(cluster.seen('txnRefusal')).toMatchObject([
+      { message: { detail: 'the transaction is malformed' } },
+    ]);
+    expect(cluster.lastSeq(cluster.low)).toBe(0);
+  });
+});
