@@ -92,8 +92,9 @@ interface Write<Value> extends WriteOptions, Omit<CounterOptions, 'ttl'> {
   by?: number;
 }
 
-const firstPauseMs = 20;
-const maxPauseMs = 500;
+const shortPauseMs = 20;
+const longPauseMs = 2_000;
+const pauseToAttemptRatio = 12;
 /** Errors of a commit that a callback can cause by computing its writes from inconsistent reads. */
 const inputErrors = [InvalidRequestError, InvalidValueError, OutOfBoundsError];
 
@@ -135,18 +136,16 @@ export async function transaction<Value, Result>(
   const callOptions = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
   let known: Reads = new Map();
   let unexplainedConflicts = 0;
-  for (let conflicts = 0, startedAt = performance.now(); ; conflicts += 1) {
+  for (let startedAt = performance.now(); ;) {
     const attempt = new Attempt(store, known, callOptions);
     let outcome: Outcome<Result>;
     try {
       outcome = await attempt.run(work);
     } catch (error) {
       if (!(error instanceof ConflictError) || attempt.reads.size === 0) throw error;
-      // A commit that is cut off by the deadline has an unknown outcome, so leave time for a whole attempt.
-      const spareMs = remainingMs() - (performance.now() - startedAt);
-      if (spareMs < firstPauseMs) throw error;
-      // The pause grows to reduce contention, and shrinks near the deadline to favor the oldest callers.
-      await sleep(Math.random() * Math.min(firstPauseMs * 2 ** conflicts, maxPauseMs, spareMs / 8), signal);
+      const pauseMs = maxPauseAfter(performance.now() - startedAt, attempt.hasWrites, remainingMs());
+      if (pauseMs === undefined) throw error;
+      await sleep(Math.random() * pauseMs, signal);
       startedAt = performance.now();
       known = await readAgain(store, attempt.reads, callOptions());
       // One conflict with unchanged reads can be a key that was created and deleted in between.
@@ -158,6 +157,19 @@ export async function transaction<Value, Result>(
     if ('error' in outcome) throw outcome.error;
     return outcome.result;
   }
+}
+
+/**
+ * Returns the upper bound of the random pause after a conflict, in milliseconds, or undefined if there is no
+ * time for another attempt. A commit that is cut off by the deadline would have an unknown outcome.
+ *
+ * Commits that queue for a lock become stale while they wait. The pause is therefore proportional to the
+ * duration of the attempt, which lets the queue drain. It shrinks near the deadline to favor the oldest calls.
+ */
+function maxPauseAfter(attemptMs: number, hasWrites: boolean, remainingMs: number): number | undefined {
+  const spareMs = remainingMs - attemptMs;
+  if (spareMs < shortPauseMs) return undefined;
+  return Math.min(shortPauseMs + (hasWrites ? pauseToAttemptRatio * attemptMs : 0), longPauseMs, spareMs / 4);
 }
 
 type Outcome<Result> = { result: Result } | { error: unknown };
@@ -184,6 +196,10 @@ class Attempt<Value> implements Transaction<Value> {
     private readonly known: Reads,
     private readonly callOptions: () => CallOptions,
   ) {}
+
+  get hasWrites(): boolean {
+    return this.writes.size + this.enqueues.length > 0;
+  }
 
   get(key: string): Promise<Entry<Value> | undefined> {
     if (this.writes.has(key))
@@ -276,7 +292,7 @@ class Attempt<Value> implements Transaction<Value> {
   private async commit(): Promise<void> {
     const { store, writes, enqueues } = this;
     const conditions = await Promise.all(this.conditions());
-    if (writes.size + enqueues.length === 0) return this.validateReads();
+    if (!this.hasWrites) return this.validateReads();
     const operations = [];
     for (const { value, ...write } of [...writes.values(), ...enqueues]) {
       const hasValue = write.op === 'put' || write.op === 'enqueue';

@@ -210,7 +210,11 @@ const retryPolicy = {
 const ownerPut = request('put', { key: oneOf('@{t}o'), ttl: maybe(50, ...seconds) }, { content });
 const dependentPut = request('put', { key: taggedKey, owner: oneOf('@{t}o') }, { content });
 
+/** Sets up a dead letter: the only permitted attempt of the job expires. */
+const lastClaim = request('claim', { prefix: oneOf(queue), ttl: oneOf(shortSeconds), maxAttempts: oneOf(1) });
+
 const anyRequest = weighted(
+  [3, lastClaim],
   [4, ownerPut],
   [6, dependentPut],
   [6, request('get', readQuery, headerConditions)],
@@ -264,7 +268,7 @@ const anyRequest = weighted(
       { ...requiredCondition, ...idempotent('key') },
     ),
   ],
-  [2, request('redrive', { key: weighted([5, oneOf('<dead job>')], [1, anyKey]) }, idempotent('key'))],
+  [3, request('redrive', { key: weighted([5, oneOf('<dead job>')], [1, anyKey]) }, idempotent('key'))],
   [6, request('batch', {}, { rows: batchRows, ...idempotent('batch') })],
   [16, request('transaction', {}, { transaction, ...idempotent('transaction') })],
   [
