@@ -23,8 +23,7 @@ export interface IdempotentWrite {
 export function applyOnce(store: ReferenceStore, write: IdempotentWrite, apply: () => Outcome): Outcome {
   const { scope, idempotencyKey, identity, replay } = write;
   if (idempotencyKey === undefined) return apply();
-  const responses = responsesByStore.get(store) ?? new Map<string, StoredResponse>();
-  responsesByStore.set(store, responses);
+  const responses = responsesOf(store);
   const [name, fingerprint] = [`${scope} ${idempotencyKey}`, JSON.stringify(identity)];
   const stored = responses.get(name);
   if (stored === undefined) {
@@ -37,4 +36,26 @@ export function applyOnce(store: ReferenceStore, write: IdempotentWrite, apply: 
   if (stored.fingerprint !== fingerprint) return { status: 422 };
   const outcome = replay?.(stored.outcome) ?? stored.outcome;
   return outcome.status < 300 ? { ...outcome, replayed: true } : outcome;
+}
+
+/**
+ * Stores the status of a batch write that changed nothing, or returns that status for its retry. This applies
+ * if the batch writes the key again, because the retry must not overwrite that later write.
+ */
+export function applyNoOpOnce(
+  store: ReferenceStore,
+  key: string,
+  idempotencyKey: string,
+  outcome: Outcome,
+): Outcome {
+  const [responses, name, { status }] = [responsesOf(store), `${key} ${idempotencyKey}`, outcome];
+  if (status === 404 || status === 412) responses.set(name, { fingerprint: 'no-op', outcome: { status } });
+  const stored = responses.get(name);
+  return status === 422 && stored?.fingerprint === 'no-op' ? stored.outcome : outcome;
+}
+
+function responsesOf(store: ReferenceStore): Map<string, StoredResponse> {
+  const responses = responsesByStore.get(store) ?? new Map<string, StoredResponse>();
+  responsesByStore.set(store, responses);
+  return responses;
 }
