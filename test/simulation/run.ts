@@ -115,8 +115,10 @@ class SeedRun {
     await this.probeWatchers();
     if (profile.lasting !== null) await this.workBeside(profile.lasting);
     if (profile.applications.restartsWhenIdle) await this.restartWhenIdle();
-    await this.workAfterHealing();
-    await this.readEverything();
+    if (world.clients.length > 0) {
+      await this.workAfterHealing();
+      await this.readEverything();
+    }
     await this.waitForRecovery('the final recovery', healBoundMs);
     if (applications.isCheckable)
       await this.awaitTask('reading the final state', applications.workloads.readFinalState());

@@ -29,6 +29,15 @@ function slowAttempts(profile: Profile): void {
   faults(profile, { slowLink: 4, pause: 1 }, 300);
 }
 
+/** Makes every commit so slow that attempts reach their timeout in all stages. */
+function slowCommits(profile: Profile): void {
+  contention(profile);
+  profile.chaosMs = 20_000;
+  profile.limits.requestDeadlineMs = 2_000;
+  Object.assign(profile.disk, { commitMs: 20, commitJitterMs: 150 });
+  faults(profile, {});
+}
+
 function duplicatedMessages(profile: Profile): void {
   contention(profile);
   Object.assign(profile.network, { duplicateChance: 0.3, reorderChance: 0.05, lateMs: 60 });
@@ -56,8 +65,8 @@ export const transactionFaultProfiles: Partial<Record<SafetyRuleName, FaultProfi
   'unlock-after-resolve-commit': contention,
   'attempt-id-has-epoch': failovers,
   'resolve-after-decision-commit': contention,
-  'no-timeout-after-decision': slowAttempts,
-  'no-decision-after-abort': slowAttempts,
+  'no-timeout-after-decision': slowCommits,
+  'no-decision-after-abort': slowCommits,
   'intents-never-time-out': slowAttempts,
   'inquiry-waits-for-attempt': slowAttempts,
   'stray-vote-is-inquiry': duplicatedMessages,
@@ -75,8 +84,9 @@ export const transactionFaultProfiles: Partial<Record<SafetyRuleName, FaultProfi
   // The commands to pause and resume writes reach the workers at different times.
   'protocol-entries-obey-write-pause': (profile) => {
     contention(profile);
-    profile.markEveryMs = 100;
-    Object.assign(profile.network, { delayMs: 1, jitterMs: 1, reorderChance: 0.2, lateMs: 60 });
+    Object.assign(profile, { markEveryMs: 100, chaosMs: 10_000 });
+    Object.assign(profile.disk, { commitMs: 0.2, commitJitterMs: 1 });
+    Object.assign(profile.network, { delayMs: 1, jitterMs: 1, reorderChance: 0.1, lateMs: 100 });
     faults(profile, {});
   },
 };
