@@ -381,6 +381,5 @@ export function faultProfileFor(rule: MutationName): FaultProfile {
 /** Returns one rule per fault profile. Rules without their own profile share the default one. */
 export function distinctFaultProfiles(): MutationName[] {
   const rules = [...Object.keys(safetyRules), ...clientMutations] as MutationName[];
-  const plain = rules.find((rule) => byRule[rule] === undefined);
-  return rules.filter((rule) => rule === plain || byRule[rule] !== undefined);
+  return rules.filter((rule) => rule === rules.find((other) => byRule[other] === byRule[rule]));
 }

@@ -45,6 +45,14 @@ const coveredElsewhere: Partial<Record<MutationName, string>> = {
   'delete-needs-command': 'unit/replication/data-retention',
   // A primary is rarely deposed in the milliseconds that a consistent cut takes.
   'cut-needs-lease': 'unit/replication/write-barrier',
+  // These need several events within one step of a transaction, which a script arranges.
+  'presumed-abort-needs-lease': 'unit/transactions/protocol',
+  'retry-checked-before-conditions': 'unit/transactions/protocol',
+  'read-locks-validated': 'unit/transactions/protocol',
+  'validation-needs-lease': 'unit/transactions/protocol',
+  'validation-matches-token': 'unit/transactions/protocol',
+  'protocol-entries-obey-write-pause': 'unit/transactions/protocol',
+  'resolve-admitted-on-low-disk': 'unit/transactions/protocol',
   // The controller never sends a restore command to a worker that holds data.
   'restore-needs-empty-store': 'unit/replication/restore-precondition',
   // The simulation does not write backups.

@@ -76,17 +76,8 @@ export const transactionFaultProfiles: Partial<Record<SafetyRuleName, FaultProfi
   'participants-inquire': failovers,
   'records-loaded-at-takeover': failovers,
   'retry-checked-at-decision': concurrentRetries,
-  'retry-checked-before-conditions': concurrentRetries,
   'reply-after-resolve': contention,
   'waiting-prepares-are-ordered': contention,
   'coordinator-is-highest-partition': contention,
   'second-attempt-waits': contention,
-  // The commands to pause and resume writes reach the workers at different times.
-  'protocol-entries-obey-write-pause': (profile) => {
-    contention(profile);
-    Object.assign(profile, { markEveryMs: 100, chaosMs: 10_000 });
-    Object.assign(profile.disk, { commitMs: 0.2, commitJitterMs: 1 });
-    Object.assign(profile.network, { delayMs: 1, jitterMs: 1, reorderChance: 0.1, lateMs: 100 });
-    faults(profile, {});
-  },
 };
