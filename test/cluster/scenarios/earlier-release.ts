@@ -2,8 +2,8 @@
  * Scenario: a cluster of release 0.2.0 with authentication, TLS, backups and non-default settings is upgraded,
  * rolled back and upgraded again under load, by the documented commands. The upgrade is then finalized.
  */
-import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import { generateToken, hashToken } from '../../../platform/access/static-token.js';
 import { previousLoopbackField } from '../../support/previous-names.js';
 import { helm, waitFor } from '../commands.js';
 import type { Kubernetes } from '../kubernetes.js';
@@ -17,7 +17,7 @@ const stepMsMax = 300_000;
 const prefix = 'before-upgrade/';
 const rows = generateRows(prefix, 0, 200);
 /** A static token that may only read the keys under `prefix`. */
-const readerToken = 'earlier-release-reader-0123456789abcdef';
+const readerToken = generateToken();
 const untaggedKeys = ['accounts/ada', 'accounts/bob', 'accounts/eve'];
 
 /** The worker variables that follow from {@link earlierValues}. Both releases set them under these names. */
@@ -86,7 +86,7 @@ export async function earlierRelease(trial: Trial): Promise<void> {
 /** Returns the Helm value `cluster`, with the names of release 0.2.0. */
 async function earlierValues(trial: Trial): Promise<object> {
   const { target, credentials } = await createBackupTarget(trial);
-  const tokenSha256 = createHash('sha256').update(readerToken).digest('hex');
+  const tokenSha256 = hashToken(readerToken);
   return {
     reads: 'confirmed',
     replacementDelaySeconds: 90,
