@@ -1,4 +1,5 @@
 /** The profile of `--workload transactions`: short runs that draw from all faults and do little but transactions. */
+import { faults } from './fault-profile-builders.js';
 import { addVariety, type Profile } from './profile.js';
 import type { Random } from './random.js';
 
@@ -22,4 +23,9 @@ export function transactionWorkload(profile: Profile, random: Random): void {
   profile.faultEveryMs = random.pick([300, 600, 1_200]);
   profile.awayMs = random.pick([100, 300, 1_000]);
   profile.markEveryMs = random.pick([0, 150, 400]);
+  // A disk is rolled back only after a restart and while the cluster is settled, which a short run rarely offers.
+  if (profile.faultWeights.rollBack !== undefined && random.chance(0.04)) {
+    Object.assign(profile, { chaosMs: 8_000, awayMs: 50 });
+    faults(profile, { rollBack: 8, kill: 1 }, 100);
+  }
 }
