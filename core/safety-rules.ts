@@ -108,11 +108,12 @@ export const safetyRules = {
     'A listing waits for exclusive locks in its range, even on keys that do not exist yet.',
   'unlock-after-resolve-commit': 'The keys of an intent stay locked until its resolve is committed.',
   'attempt-id-has-epoch': 'An attempt ID contains the epoch, so that the next primary cannot reuse it.',
-  'resolve-after-decision-commit': 'Participants are told to commit only after the decision is committed.',
+  'resolve-after-decision-commit':
+    'A commit is sent to the participants only after the decision is committed.',
   'no-timeout-after-decision': 'An attempt is never aborted once its decision is in the log.',
   'no-decision-after-abort': 'An attempt that has been aborted is never decided.',
   'intents-never-time-out':
-    'A participant never discards an intent unless the coordinator partition says so.',
+    'A participant discards an intent only on an abort from the coordinator partition.',
   'inquiry-waits-for-attempt': 'An inquiry about a running attempt is not answered.',
   'presumed-abort-needs-lease':
     'A primary presumes an abort only under a read lease or after a quorum round.',

@@ -28,7 +28,7 @@ import { mergeRangeResults } from '../cluster/coordinator/ranges/merge-results.j
 import type { LocalReplicas } from '../ports.js';
 
 /** Queues a request in the lock table of a partition. Exactly one of the callbacks is called. */
-export type WaitForLocks = (
+type WaitForLocks = (
   partition: number,
   locks: LockSet,
   retry: () => void,

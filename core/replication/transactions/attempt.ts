@@ -21,7 +21,7 @@ import { smallVoteBytesMax } from './participant.js';
 import type { Primary } from './transaction-runtime.js';
 
 /** A transaction, divided between the coordinator partition and the participants. */
-export interface TransactionPlan {
+interface TransactionPlan {
   transaction: Transaction;
   own: TransactionPart;
   /** The parts of the participants, in lock order. */
@@ -37,7 +37,7 @@ export interface TransactionRequest extends TransactionPlan {
   /** Must be called from an effect. */
   done: WriteCallback;
   giveUpAt: number;
-  /** True if participants are prepared one by one and wait for locks, and false if all are asked at once. */
+  /** True if participants are prepared one by one and wait for locks, and false if all are prepared in parallel. */
   waits: boolean;
   allowsLargeVotes: boolean;
 }
@@ -55,7 +55,7 @@ export interface Attempt {
   request: TransactionRequest;
   stage: Stage;
   /** The worker to which each participant's prepare was sent, by partition. */
-  asked: Map<number, WorkerId>;
+  workers: Map<number, WorkerId>;
   /** The participants whose vote or validation is outstanding. */
   awaited: Set<number>;
   votes: { partition: number; token: Version; hasChanges: boolean }[];

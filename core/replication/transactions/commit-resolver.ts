@@ -24,7 +24,7 @@ import { resendIntervalMs, type Primary, type TransactionRuntime } from './trans
  * Receives the version that each participant has written, if it is known. Receives null if the wait ended
  * before all participants had applied the transaction.
  */
-export type VersionsCallback = (versions: ReadonlyMap<number, Version | null> | null) => void;
+type VersionsCallback = (versions: ReadonlyMap<number, Version | null> | null) => void;
 
 interface Resolution {
   attempt: AttemptId;
@@ -68,7 +68,7 @@ export class CommitResolver {
   }
 
   /** Calls `done` when all participants of an attempt have acknowledged. Requires {@link has}. */
-  await(attempt: AttemptId, done: VersionsCallback): void {
+  whenResolved(attempt: AttemptId, done: VersionsCallback): void {
     const { now, limits } = this.runtime.context;
     const resolution = this.resolutions.get(attempt);
     if (resolution === undefined || !isRuleEnabled('reply-after-resolve')) return done(new Map());

@@ -15,7 +15,7 @@ import type { ReplicaContext } from '../state/replica-context.js';
 import { LockIndex, type LockSet } from './lock-set.js';
 
 /** A request for locks. Its callbacks are called within a step, and at most one of them is called. */
-export interface LockRequest {
+interface LockRequest {
   locks: LockSet;
   /** True if the request takes the locks, and false if it only waits until they are free. */
   takes: boolean;

@@ -5,7 +5,7 @@
  *                                                 └─▶ (read-only) confirmed ──▶ vote ──▶ validate ──▶ unlocked
  *
  * A part without an intent exists only in memory and may be dropped at any time. A part with an intent ends only
- * when the coordinator partition says how, or when this worker steps down and the next primary takes it over.
+ * with an outcome from the coordinator partition, or when this worker steps down and the next primary takes it over.
  */
 import { largeValueThresholdBytes, lockWaitMs } from '../../limits.js';
 import type { PartResult, TransactionMessageOf } from '../../protocol/messages/transaction-message.js';
@@ -64,7 +64,7 @@ type Subject = Pick<Prepare, 'attempt' | 'partition'>;
 type Refusal = 'busy' | 'large' | 'tooLarge' | NotAppliedOutcome;
 type PartOperation = WriteOperation & { transaction: Transaction };
 
-/** What one primary has of one attempt. */
+/** The state of one attempt in one participant. */
 interface Part extends Subject {
   primary: Primary;
   /** The worker that is waiting for the vote, or null once a vote or a refusal has been sent. */
@@ -95,7 +95,7 @@ export class Participant {
     const operation = this.decodePart(message);
     if (operation === null) return this.sendRefusal(from, message, malformedTransaction);
     const bytes = message.isReadOnly ? 0 : message.part.length;
-    if (!this.hasRoomFor(bytes)) return this.sendRefusal(from, message, tooManyIntents);
+    if (!this.hasCapacityFor(bytes)) return this.sendRefusal(from, message, tooManyIntents);
 
     const locks = locksOfTransaction(operation.transaction);
     if (!isRuleEnabled('prepare-locks-read-keys')) locks.shared = [];
@@ -142,7 +142,7 @@ export class Participant {
     };
   }
 
-  private hasRoomFor(bytes: number): boolean {
+  private hasCapacityFor(bytes: number): boolean {
     const share = reserveShare * (bytes < largeValueThresholdBytes ? 1 : largeShare);
     const bytesMax = share * this.runtime.context.diskPressure.reserveSize;
     return bytes === 0 || this.intentBytes === 0 || this.intentBytes + bytes <= bytesMax;

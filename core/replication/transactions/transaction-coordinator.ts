@@ -43,7 +43,6 @@ import {
   malformedTransaction,
   steppedDown,
   type LoadedPart,
-  type Primary,
   type TransactionRuntime,
 } from './transaction-runtime.js';
 import type { TransactionAbortReason } from './transaction-stats.js';
@@ -121,7 +120,7 @@ export class TransactionCoordinator {
       ),
       request,
       stage: 'preparing',
-      asked: new Map(),
+      workers: new Map(),
       awaited: new Set(),
       votes: [],
       result: new CombinedResult(request.transaction),
@@ -139,7 +138,7 @@ export class TransactionCoordinator {
     for (const { partition, transaction } of parts) {
       const worker = this.runtime.workerOf(partition);
       if (worker === null) return this.fail(attempt, unreachable(partition));
-      attempt.asked.set(partition, worker);
+      attempt.workers.set(partition, worker);
       attempt.awaited.add(partition);
       this.runtime.send(worker, {
         type: 'txnPrepare',
@@ -168,7 +167,7 @@ export class TransactionCoordinator {
     if (attempt === null || part === undefined) return;
     attempt.votes.push({ partition, token, hasChanges: result.hasChanges });
     attempt.result.add(part, result);
-    const next = attempt.asked.size;
+    const next = attempt.workers.size;
     this.prepare(attempt, attempt.request.others.slice(next, next + 1));
   }
 
@@ -189,7 +188,7 @@ export class TransactionCoordinator {
     stage: Attempt['stage'],
   ): Attempt | null {
     const attempt = this.attempts.get(id);
-    if (attempt?.stage !== stage || attempt.asked.get(partition) !== from) return null;
+    if (attempt?.stage !== stage || attempt.workers.get(partition) !== from) return null;
     return attempt.awaited.delete(partition) ? attempt : null;
   }
 
@@ -273,7 +272,7 @@ export class TransactionCoordinator {
   private confirm(attempt: Attempt, needSeq: number): void {
     attempt.stage = 'confirming';
     this.runtime.confirm(attempt.request.primary, needSeq, (failure) => {
-      const { id, request, stage, votes, asked } = attempt;
+      const { id, request, stage, votes, workers } = attempt;
       if (stage !== 'confirming') return;
       if (failure !== null) return this.fail(attempt, failure);
       // Intents are held for as long as the attempt runs. Read locks may have been dropped.
@@ -281,7 +280,7 @@ export class TransactionCoordinator {
       attempt.stage = 'validating';
       for (const { partition, token } of votes) {
         attempt.awaited.add(partition);
-        this.runtime.send(asked.get(partition) ?? null, {
+        this.runtime.send(workers.get(partition) ?? null, {
           type: 'txnValidate',
           attempt: id,
           partition,
@@ -294,7 +293,7 @@ export class TransactionCoordinator {
   validated(from: WorkerId, message: TransactionMessageOf<'txnValidated'>): void {
     const attempt = this.takeAwaited(from, message, 'validating');
     if (attempt === null) return;
-    attempt.asked.delete(message.partition);
+    attempt.workers.delete(message.partition);
     if (!message.isValid && isRuleEnabled('read-locks-validated')) this.restart(attempt, 'conflict');
     else if (attempt.awaited.size === 0) this.finishUnchanged(attempt);
   }
@@ -335,7 +334,7 @@ export class TransactionCoordinator {
         participants.map(({ partition }) => partition),
       );
     }
-    this.resolver.await(attempt, (versions) => {
+    this.resolver.whenResolved(attempt, (versions) => {
       if (versions === null) return this.respond(request, unresolved);
       for (const participant of participants)
         participant.version = versions.get(participant.partition) ?? null;
@@ -343,7 +342,7 @@ export class TransactionCoordinator {
     });
   }
 
-  /** Tells a participant the outcome of an attempt. Sends nothing while that outcome is open or not known here. */
+  /** Sends the outcome of an attempt to a participant. Sends nothing while that outcome is open or not known here. */
   inquired(from: WorkerId, { attempt, partition }: { attempt: AttemptId; partition: number }): void {
     const { runtime } = this;
     if (this.attempts.has(attempt) && isRuleEnabled('inquiry-waits-for-attempt')) return;
@@ -372,15 +371,15 @@ export class TransactionCoordinator {
   /** Aborts the attempts that are waiting for a worker that has disconnected or is no longer the primary. */
   failUnreachable(): void {
     for (const attempt of this.attempts.values()) {
-      const { awaited, asked } = attempt;
+      const { awaited, workers } = attempt;
       const lost = [...awaited].find(
-        (partition) => this.runtime.workerOf(partition) !== asked.get(partition),
+        (partition) => this.runtime.workerOf(partition) !== workers.get(partition),
       );
       if (lost !== undefined) this.fail(attempt, unreachable(lost));
     }
   }
 
-  steppedDown(leader: Primary['leader']): void {
+  steppedDown(leader: LeaderState): void {
     for (const attempt of this.attempts.values())
       if (attempt.request.primary.leader === leader && attempt.stage !== 'committing')
         this.fail(attempt, steppedDown);
@@ -412,7 +411,7 @@ export class TransactionCoordinator {
   private abort(attempt: Attempt, reason: TransactionAbortReason | null): void {
     this.end(attempt);
     if (reason !== null) this.runtime.context.stats.transactions.aborts[reason] += 1;
-    for (const partition of attempt.asked.keys())
+    for (const partition of attempt.workers.keys())
       this.sendAbort(this.runtime.workerOf(partition), attempt.id, partition);
   }
 
