@@ -150,9 +150,6 @@ function toOpenApi30(value: Json): Json {
   const entries = Object.entries(value).flatMap(([name, part]): [string, Json][] => {
     if (name === 'contentMediaType' && part === 'application/octet-stream') return [['format', 'binary']];
     if (name === 'exclusiveMinimum') return Object.entries<Json>({ minimum: part, exclusiveMinimum: true });
-    // A list of types is used only to allow null as well.
-    if (name === 'type' && Array.isArray(part))
-      return Object.entries<Json>({ type: part[0] as Json, nullable: true });
     // `allOf` holds conditional rules, which 3.0 cannot express.
     if (name === 'allOf') return [];
     return [[name, toOpenApi30(part)]];

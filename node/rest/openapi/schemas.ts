@@ -190,7 +190,8 @@ export const componentSchemas = {
       'The new version of all written keys. Present only if there is one key or all keys share a {tag}.',
     ),
     'versions?': arraySchema(
-      { ...keyVersionSchema, type: ['string', 'null'] },
+      // Has no `type`, because client generators do not support a union with null.
+      { pattern: keyVersionSchema.pattern },
       'For each item of `do`, the new version of its key, or null for a delete.',
     ),
     'incrementResults?': arraySchema(int64Schema, 'The value after each increment, in order.'),
