@@ -21,7 +21,7 @@ import { Leadership } from './roles/leadership.js';
 import { RingReconciler } from './roles/ring-reconciler.js';
 import type { ReplicaContext } from './state/replica-context.js';
 import { LogEntryApplier } from './table/log-entry-applier.js';
-import { TransactionManager } from './transactions/transaction-manager.js';
+import { TransactionProtocol } from './transactions/transaction-protocol.js';
 import type { TransactionHost } from './transactions/transaction-runtime.js';
 
 export type ReplicaComponents = Readonly<ReturnType<typeof createReplicaComponents>>;
@@ -32,7 +32,7 @@ export function createReplicaComponents(context: ReplicaContext, host: Transacti
   const reads = new ReadHandler(context);
   const writes = new WriteHandler(context, applier, reads);
   const writeBarrier = new WriteBarrier(context, reads);
-  const transactions = new TransactionManager({ context, host, reads, writes, writeBarrier });
+  const transactions = new TransactionProtocol({ context, host, reads, writes, writeBarrier });
   const leadership = new Leadership(context, applier, snapshots, transactions);
   const catchUp = new FollowerCatchUp(context, applier);
   const logReceiver = new LogReceiver(context, applier, catchUp, leadership);

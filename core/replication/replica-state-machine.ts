@@ -44,7 +44,7 @@ import { createReplicaFromDiskState, type Replica } from './state/replica.js';
 import type { CachedRow } from './state/row-cache.js';
 import { acceptsNonMemberMessage } from './sender-membership-check.js';
 import type { LockSet } from './transactions/lock-set.js';
-import type { TransactionManager } from './transactions/transaction-manager.js';
+import type { TransactionProtocol } from './transactions/transaction-protocol.js';
 import type { TransactionHost } from './transactions/transaction-runtime.js';
 
 export interface ReplicaMachineOptions {
@@ -87,7 +87,7 @@ export class ReplicaStateMachine {
    */
   readonly queues: QueueReader;
   /** The state of cross-partition transactions, for queries between steps. */
-  readonly transactions: Pick<TransactionManager, 'hasLocks' | 'locksOf' | 'open' | 'isIdle'>;
+  readonly transactions: Pick<TransactionProtocol, 'hasLocks' | 'locksOf' | 'open' | 'isIdle'>;
   private readonly components: ReplicaComponents;
   private readonly ticks: ReplicaTimers;
   private readonly peerRouter: PeerMessageRouter;

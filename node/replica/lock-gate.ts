@@ -23,7 +23,7 @@ import {
   locksOfWrite,
   type LockSet,
 } from '../../core/replication/transactions/lock-set.js';
-import type { TransactionManager } from '../../core/replication/transactions/transaction-manager.js';
+import type { TransactionProtocol } from '../../core/replication/transactions/transaction-protocol.js';
 import { mergeRangeResults } from '../cluster/coordinator/ranges/merge-results.js';
 import type { LocalReplicas } from '../ports.js';
 
@@ -38,7 +38,7 @@ type WaitForLocks = (
 /** Each method returns true if it has taken over the request, and false if the caller may execute it now. */
 export class LockGate {
   constructor(
-    private readonly transactions: Pick<TransactionManager, 'locksOf'>,
+    private readonly transactions: Pick<TransactionProtocol, 'locksOf'>,
     private readonly local: Pick<LocalReplicas, 'read' | 'write' | 'readRange'>,
     private readonly wait: WaitForLocks,
   ) {}

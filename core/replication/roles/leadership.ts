@@ -24,7 +24,7 @@ import type { Replica, UnresolvedWrite } from '../state/replica.js';
 import type { WriteOutcome } from '../../protocol/model/operation.js';
 import { isReplicaSuspended } from './fencing.js';
 import { notAppliedOutcome } from '../primary/request-admission.js';
-import type { TransactionManager } from '../transactions/transaction-manager.js';
+import type { TransactionProtocol } from '../transactions/transaction-protocol.js';
 
 type LeadingItem = WorkerReportOf<'leading'>['items'][number];
 type LeadItem = ControlRequestOf<'lead'>['items'][number];
@@ -37,7 +37,7 @@ export class Leadership {
     private readonly context: ReplicaContext,
     private readonly applier: LogEntryApplier,
     private readonly snapshots: SnapshotSender,
-    private readonly transactions: TransactionManager,
+    private readonly transactions: TransactionProtocol,
   ) {}
 
   lead(controller: string, request: ControlRequestOf<'lead'>): void {

@@ -32,7 +32,7 @@ import {
 } from './transaction-runtime.js';
 import type { OpenTransactions } from './transaction-stats.js';
 
-export class TransactionManager {
+export class TransactionProtocol {
   readonly coordinator: TransactionCoordinator;
   private readonly runtime: TransactionRuntime;
   private readonly participant: Participant;
