@@ -85,12 +85,13 @@ export class LogArchiveAssignment {
 
   /**
    * Unassigns a partition from its archiving worker if that worker's replica is lagging and an in-sync
-   * replica is available.
+   * replica is available. Returns that worker, or null if nothing changed.
    */
-  releaseIfLagging(partition: number, now: number, cluster: BackupSourceSelectionInput): void {
+  releaseIfLagging(partition: number, now: number, cluster: BackupSourceSelectionInput): WorkerId | null {
     const worker = this.workerOf(partition);
     const inSync = listBackupSourceWorkers(cluster, partition, false).flat();
-    if (worker !== null && inSync.length > 0 && !inSync.includes(worker))
-      this.release(partition, worker, now);
+    if (worker === null || inSync.length === 0 || inSync.includes(worker)) return null;
+    this.release(partition, worker, now);
+    return worker;
   }
 }

@@ -284,7 +284,11 @@ export class LogArchiveCoordinator {
     if (state === 'passed') return this.waitUntil(now + Math.min(retryMs, this.options.everyMs));
     if (state === 'waiting') {
       const late = now - since < laggingMs ? [] : cut.positions.filter((at) => positions.isBehind(at));
-      for (const { partition } of late) this.assignment.releaseIfLagging(partition, now, cluster);
+      for (const { partition } of late) {
+        const released = this.assignment.releaseIfLagging(partition, now, cluster);
+        // That worker needs a new request, because the previous one also waits for this partition.
+        if (released !== null) step.requested.delete(released);
+      }
       return this.sealLaggingWorkers(positions, step);
     }
     const draft = positions.draft(cut);

@@ -11,7 +11,7 @@ import type {
   LogRangeReadRequest,
 } from '../../core/protocol/messages/history-message.js';
 import { retainLogAfterCursor } from '../../core/replication/state/archive-cursors.js';
-import type { Replica } from '../../core/replication/state/replica.js';
+import { hasReadableLog, type Replica } from '../../core/replication/state/replica.js';
 import { packEntryGroups } from '../storage/entry-batch.js';
 
 /** The methods of the worker that are needed to read committed log entries for a backup. */
@@ -23,6 +23,16 @@ export interface CommittedEntrySource {
     read: LogRangeReadRequest,
     done: (outcome: LogRangeReadOutcome) => void,
   ): void;
+}
+
+/** Returns the logs that can be read, by partition. A replica that has moved to another worker has none. */
+export function readableLogs(source: CommittedEntrySource): Map<number, Replica['log']> {
+  return new Map(
+    source
+      .inspect()
+      .filter(hasReadableLog)
+      .map(({ partition, log }) => [partition, log]),
+  );
 }
 
 export interface CommittedEntryFeedOptions {

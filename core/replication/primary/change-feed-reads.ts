@@ -14,7 +14,7 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { LeaderState } from '../state/leader.js';
 import { epochAtLogPosition, type PartitionLog } from '../state/partition-log.js';
-import { takeEntriesUpToBytes, type Replica } from '../state/replica.js';
+import { hasReadableLog, takeEntriesUpToBytes, type Replica } from '../state/replica.js';
 import { notAppliedOutcome } from './request-admission.js';
 import type { ReadHandler } from './reads.js';
 
@@ -90,7 +90,7 @@ export class ChangeFeedReader {
     const { fromSeq, throughSeq, bytesMax } = read;
     const { log } = replica;
     const answer = (outcome: LogRangeReadOutcome) => this.answer(done, outcome);
-    if (replica.deleting || log.syncedEpoch === 0)
+    if (!hasReadableLog(replica))
       return answer(notAppliedOutcome('moved', 'this worker has no replica of the partition'));
     const { baseSeq } = log.durable;
     const lastSeq = isRuleEnabled('history-committed-only') ? log.durableCommitSeq : log.durable.lastSeq;

@@ -329,3 +329,11 @@ export function recordLeaseGrant(grants: GrantedLeases, epoch: number, until: nu
     grants.until = Math.max(grants.until, until);
   }
 }
+
+/**
+ * Returns whether the worker has a log of the partition from which entries can be read. A deleted replica remains as
+ * an empty placeholder, which retains its promised epoch.
+ */
+export function hasReadableLog({ deleting, log }: Replica): boolean {
+  return !deleting && log.syncedEpoch !== 0;
+}

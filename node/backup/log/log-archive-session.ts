@@ -10,7 +10,7 @@ import type {
   LogArchiveReport,
   LogArchiveReportOf,
 } from '../../../core/backup/log-archive-message.js';
-import { CommittedEntryFeed, type CommittedEntrySource } from '../committed-entry-feed.js';
+import { CommittedEntryFeed, readableLogs, type CommittedEntrySource } from '../committed-entry-feed.js';
 import type { LogArchiverReport, LogArchiverCommand } from './log-archive-ipc.js';
 import type { BackupChildProcess } from '../child-process-starter.js';
 
@@ -93,7 +93,7 @@ export class LogArchiveSession {
   }
 
   private follow(items: LogArchiveCommandOf<'follow'>['items']): void {
-    const logs = new Map(this.replicas.inspect().map(({ partition, log }) => [partition, log]));
+    const logs = readableLogs(this.replicas);
     const started: PartitionPosition[] = [];
     const compacted: number[] = [];
     const missing: number[] = [];
@@ -152,9 +152,11 @@ export class LogArchiveSession {
    */
   feed(): void {
     if (this.isEnded) return;
-    const hosted = new Set(this.replicas.inspect().map(({ partition }) => partition));
+    const hosted = readableLogs(this.replicas);
     const removed = this.committedFeed.partitions.filter((partition) => !hosted.has(partition));
-    this.reportLost(removed, 'the replica was moved to another worker');
+    for (const partition of removed) this.committedFeed.unfollow(partition);
+    // A move is not a failure, so the controller can assign the partition to another replica at once.
+    if (removed.length > 0) this.report({ type: 'short', run: this.run, partitions: removed });
     this.committedFeed.poll();
     this.seal();
   }

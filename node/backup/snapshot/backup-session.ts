@@ -12,9 +12,9 @@ import {
   type BackupReport,
 } from '../../../core/backup/backup-message.js';
 import { epochAtLogPosition } from '../../../core/replication/state/partition-log.js';
-import type { Replica } from '../../../core/replication/state/replica.js';
+import { hasReadableLog, type Replica } from '../../../core/replication/state/replica.js';
 import type { BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
-import { CommittedEntryFeed, type CommittedEntrySource } from '../committed-entry-feed.js';
+import { CommittedEntryFeed, readableLogs, type CommittedEntrySource } from '../committed-entry-feed.js';
 import type { BackupChildProcess } from '../child-process-starter.js';
 
 /** The worker's replicas, as needed by a backup session. */
@@ -85,7 +85,7 @@ export class BackupSession {
    * fixed end, continuing client writes would keep the backup from finishing.
    */
   private resolveEndSeq({ partition, seq }: BackupCommandOf<'finish'>['items'][number]) {
-    return { partition, seq: seq === 0 ? (this.replica(partition)?.log.durableCommitSeq ?? 0) : seq };
+    return { partition, seq: seq === 0 ? (this.logOf(partition)?.durableCommitSeq ?? 0) : seq };
   }
 
   private drop(partition: number): void {
@@ -119,8 +119,9 @@ export class BackupSession {
     if (partitions.length > 0) this.report({ ...report, partitions });
   }
 
-  private replica(partition: number): Replica | undefined {
-    return this.replicas.inspect().find((replica) => replica.partition === partition);
+  private logOf(partition: number): Replica['log'] | undefined {
+    const replica = this.replicas.inspect().find((each) => each.partition === partition);
+    return replica !== undefined && hasReadableLog(replica) ? replica.log : undefined;
   }
 
   /**
@@ -129,7 +130,7 @@ export class BackupSession {
    * therefore in the copied rows, in the entries sent, or in both.
    */
   private follow(partition: number): void {
-    const log = this.replica(partition)?.log;
+    const log = this.logOf(partition);
     if (log === undefined) return this.reportLost([partition], 'this worker has no replica of the partition');
     this.readId += 1;
     const afterSeq = log.appliedSeq;
@@ -154,7 +155,7 @@ export class BackupSession {
 
   /** Sends newly committed entries to the child. Call it periodically. */
   feed(): void {
-    const hosted = new Set(this.replicas.inspect().map(({ partition }) => partition));
+    const hosted = readableLogs(this.replicas);
     const removed = [...this.readIds.keys()].filter((partition) => !hosted.has(partition));
     if (removed.length > 0) this.reportLost(removed, 'the replica was moved to another worker');
     if (!this.isEnded) this.committedFeed.poll();
@@ -175,7 +176,7 @@ export class BackupSession {
       const partitions = removed.map(({ partition }) => partition);
       return this.reportLost(partitions, 'this worker no longer tracks the partition for this backup');
     }
-    const logs = new Map(this.replicas.inspect().map(({ partition, log }) => [partition, log]));
+    const logs = readableLogs(this.replicas);
     const items = [];
     for (const { partition, seq } of pendingFinish.items) {
       const sentSeq = this.committedFeed.readSeq(partition) ?? 0;

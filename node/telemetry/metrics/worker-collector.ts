@@ -1,7 +1,11 @@
 /** Registers the worker's metrics, which are read from its components at scrape time. */
 import { slowestVoterLag } from '../../../core/replication/state/replica-lag.js';
 import type { LeaderState } from '../../../core/replication/state/leader.js';
-import { sumEntryBytesUpToSeq, type Replica } from '../../../core/replication/state/replica.js';
+import {
+  hasReadableLog,
+  sumEntryBytesUpToSeq,
+  type Replica,
+} from '../../../core/replication/state/replica.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { Metrics } from '../../../platform/metrics/metrics.js';
 import type { WorkerTelemetrySources } from '../status/status-providers.js';
@@ -27,7 +31,7 @@ type Gauge = typeof replicationMetrics.replicas;
 export function registerWorkerMetrics(metrics: Metrics, sources: WorkerMetricsSource): void {
   const { worker } = sources;
   metrics.gauge(replicationMetrics.primaries, () => worker.primaryCount);
-  metrics.gauge(replicationMetrics.replicas, () => worker.inspect().length);
+  metrics.gauge(replicationMetrics.replicas, () => worker.inspect().filter(hasReadableLog).length);
   metrics.gauge(replicationMetrics.leases, () => worker.leaseCount);
   metrics.gauge(replicationMetrics.ringVersion, () => worker.ring()?.version ?? 0);
   metrics.gauge(replicationMetrics.controllers, () => worker.controllerCount);

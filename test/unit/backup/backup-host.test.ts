@@ -16,15 +16,15 @@ interface Child {
 }
 
 const log = { appliedSeq: 4, durableCommitSeq: 4, syncedEpoch: 5, epochStarts: [{ epoch: 5, firstSeq: 1 }] };
-const replicas = [0, 1, 2].map((partition) => ({ partition, log }) as unknown as Replica);
 
 class PlannerFixture {
+  readonly replicas = [0, 1, 2].map((partition) => ({ partition, log }) as unknown as Replica);
   readonly children: Child[] = [];
   readonly reports: BackupReport[] = [];
   readonly host = new BackupSupervisor({
     ...{ worker: 'w', tablePath: 'table.db' },
     replicas: () => ({
-      inspect: () => replicas,
+      inspect: () => this.replicas,
       readHistory: () => undefined,
       foundCorruption: () => undefined,
     }),
@@ -57,6 +57,25 @@ describe('partitions assigned to a worker for backup', () => {
     fixture.children[0]?.report({ type: 'follow', partition: 0 });
     fixture.children[0]?.ended('SIGKILL');
     expect(fixture.reports).toMatchObject([{ type: 'lost', run: 'r', partitions: [0, 1, 2] }]);
+    fixture.end('r');
+  });
+
+  it('are reported as failed if their replica is deleted, so that the backup does not wait for it', () => {
+    const fixture = new PlannerFixture();
+    fixture.archive('r', [0, 1]);
+    fixture.children[0]?.report({ type: 'follow', partition: 0 });
+    const emptyLog = { appliedSeq: 0, durableCommitSeq: 0, syncedEpoch: 0, epochStarts: [] };
+    for (const partition of [0, 1])
+      fixture.replicas[partition] = { partition, log: emptyLog } as unknown as Replica;
+    fixture.children[0]?.report({ type: 'follow', partition: 1 });
+    expect(fixture.reports).toMatchObject([{ type: 'lost', partitions: [1] }]);
+    fixture.host.handleCommand('controller', {
+      type: 'finish',
+      run: 'r',
+      round: 1,
+      items: [{ partition: 0, seq: 9 }],
+    });
+    expect(fixture.reports[1]).toMatchObject({ type: 'lost', partitions: [0] });
     fixture.end('r');
   });
 

@@ -13,8 +13,7 @@ interface Child {
   isOver: boolean;
 }
 
-const log = { durableCommitSeq: 4, durable: { baseSeq: 2 } };
-const replicas = [{ partition: 0, log } as unknown as Replica];
+const log = { syncedEpoch: 5, durableCommitSeq: 4, durable: { baseSeq: 2 } };
 const placeOf = (run: string) => ({ run, target: '{}', directory: 'c/life', branch: 0 });
 const stored = {
   ...{ type: 'stored' as const, run: 'one', name: 'file', bytes: 1, sha256: '', rows: 1 },
@@ -22,11 +21,12 @@ const stored = {
 };
 
 class PlannerFixture {
+  replicas = [{ partition: 0, log } as unknown as Replica];
   readonly children: Child[] = [];
   readonly reports: [controller: string, report: LogArchiveReport][] = [];
   readonly host = new LogArchiveSupervisor({
     worker: 'w',
-    replicas: () => ({ inspect: () => replicas, readHistory: () => undefined }),
+    replicas: () => ({ inspect: () => this.replicas, readHistory: () => undefined }),
     report: (controller, report) => this.reports.push([controller, report]),
     logger: createLogger({ level: 'silent', format: 'json', fields: {} }),
     startChild: (report, ended) => {
@@ -97,5 +97,18 @@ it('a worker reports that it no longer archives its partitions when the archiver
   expect(fixture.last()).toMatchObject(['first', { type: 'lost', partitions: [0] }]);
   fixture.follow('first', 'one');
   expect(fixture.children).toHaveLength(2);
+  fixture.host.handleCommand('first', { type: 'end', run: 'one' });
+});
+
+it('a worker gives up a partition whose replica was deleted, instead of waiting for its entries', () => {
+  const fixture = new PlannerFixture();
+  fixture.follow('first', 'one');
+  const emptyLog = { syncedEpoch: 0, durableCommitSeq: 0, durable: { baseSeq: 0 } };
+  fixture.replicas = [{ partition: 0, log: emptyLog } as unknown as Replica];
+  fixture.host.handleCommand('first', { type: 'seal', run: 'one', items: [{ partition: 0, seq: 9 }] });
+  expect(fixture.reports.slice(1)).toMatchObject([['first', { type: 'short', partitions: [0] }]]);
+  expect(fixture.children[0]?.sent.at(-1)).toBe('seal');
+  fixture.follow('first', 'one');
+  expect(fixture.reports.slice(2)).toMatchObject([['first', { type: 'lost', partitions: [0] }]]);
   fixture.host.handleCommand('first', { type: 'end', run: 'one' });
 });

@@ -157,6 +157,27 @@ describe('the log archive', () => {
     expect(scenario.logs.restorePoints.at(-1)).toMatchObject({ first: next + 1 });
   });
 
+  it('does not let a lagging replica delay the other partitions that its worker archives', () => {
+    const scenario = new Scenario();
+    const { archive, input, logs } = scenario;
+    scenario.goOn(40);
+    const written = logs.restorePoints.length;
+    while (logs.restorePoints.length === written) scenario.goOn(1);
+    for (let partition = 0; partition < partitionCount; partition += 1) logs.write(partition, 1);
+    const sealsDuring = (ticks: number) =>
+      Array.from({ length: ticks }, () => archive.tick((scenario.now += 250), input))
+        .flat()
+        .flatMap(({ worker, command }) =>
+          command.type === 'seal'
+            ? { worker, partitions: command.items.map(({ partition }) => partition) }
+            : [],
+        );
+    const { worker = '', partitions = [] } = sealsDuring(10).find((seal) => seal.partitions.length > 1) ?? {};
+    const [lagging = -1, ...others] = partitions;
+    Object.assign(input.workers.get(worker)?.replicas.get(lagging) ?? {}, { copying: true });
+    expect(sealsDuring(30)).toContainEqual({ worker, partitions: others });
+  });
+
   it('keeps storing log entries when it cannot create a restore point, and reports the reason', () => {
     const scenario = new Scenario();
     scenario.logs.rejectsRestorePoint = 'partition 3 has no primary';
