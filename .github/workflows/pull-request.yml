@@ -95,7 +95,7 @@ jobs:
           docker build --tag kvorum:ci .
           kind load docker-image kvorum:ci --name kvorum
       - name: Install the chart and run the scenarios
-        run: npm test -- --cluster --image kvorum:ci --keep install documented-commands helm-test access-control pod-deleted connect-application documented-manifests
+        run: npm test -- --cluster --image kvorum:ci --keep install documented-commands helm-test access-control pod-deleted transactions connect-application documented-manifests
       - name: Collect the cluster logs
         if: failure()
         run: kind export logs "$RUNNER_TEMP/kind-logs" --name kvorum

@@ -33,6 +33,7 @@ import { changeEveryField } from './spec-changes.js';
 import { crdDowngrade } from './crd-downgrade.js';
 import { operationsGuides } from './operations-guides.js';
 import { operatorsKilled } from './operator-loss.js';
+import { transactions } from './transactions.js';
 import { ringAndVolumeDeleted, staleVolume, volumesSwapped } from './wrong-volumes.js';
 import { podDeleted, processKilled, volumeDeleted } from './worker-loss.js';
 
@@ -55,6 +56,7 @@ export const scenarios: Scenario[] = [
   { name: 'unauthenticated-peers', needs: [], run: unauthenticatedPeers },
   { name: 'access-control', needs: [], run: accessControl },
   { name: 'pod-deleted', needs: [], run: podDeleted, isRepeated: true },
+  { name: 'transactions', needs: [], run: transactions },
   { name: 'process-killed', needs: ['NODE_EXEC'], run: processKilled, isRepeated: true },
   { name: 'volume-deleted', needs: [], run: volumeDeleted, isRepeated: true },
   { name: 'volumes-swapped', needs: [], run: volumesSwapped },

@@ -17,12 +17,15 @@ export class ManualCluster {
   readonly directory = mkdtempSync(path.join(tmpdir(), 'kvorum-lone-'));
   /** The compiled release from which the next process is started. */
   build = currentBuild;
+  /** The number of partitions with which the controller creates the cluster. */
+  partitions = 8;
   private readonly keyFile = path.join(this.directory, 'cluster.key');
   private readonly running = new Map<string, ChildProcess>();
 
   private constructor(
     private readonly port: number,
-    private readonly workers: number,
+    /** The number of workers that the next controller expects. */
+    public workers: number,
     private readonly clusterId: string,
   ) {
     writeFileSync(this.keyFile, testKeyText, { mode: 0o600 });
@@ -46,8 +49,13 @@ export class ManualCluster {
       const client = this.port + 1 + index;
       return `worker-${index + 1}@127.0.0.1:${client + peerDistance}:${client}`;
     });
-    const settings = ['--port', String(this.port), '--workers', list.join(','), '--partitions', '8'];
-    this.start('controller', 'operator/main.js', [...settings, ...further]);
+    const settings = ['--port', String(this.port), '--workers', list.join(',')];
+    this.start('controller', 'operator/main.js', [
+      ...settings,
+      '--partitions',
+      String(this.partitions),
+      ...further,
+    ]);
   }
 
   startWorker(number: number, ...further: string[]): void {
@@ -79,6 +87,12 @@ export class ManualCluster {
 
   logOf(name: string): string {
     return readFileSync(path.join(this.directory, `${name}.log`), 'utf8');
+  }
+
+  /** Sends a signal to a process. @throws Error with the end of its log if the process is not running. */
+  signal(name: string, signal: NodeJS.Signals | 0): void {
+    if (this.running.get(name)?.kill(signal) !== true)
+      throw new Error(`${name} has exited:\n${this.logOf(name).slice(-4_000)}`);
   }
 
   async kill(name: string): Promise<void> {
