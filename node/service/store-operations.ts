@@ -158,8 +158,12 @@ export function encodeTransactionWrite(
   const { conditions, operations, reads } = transaction;
   const key = operations[0]?.key ?? conditions[0]?.key ?? reads[0] ?? noValue;
   const value = encodeTransaction(transaction);
-  if (value.length > limits.maxValueBytes + maxRequestOverheadBytes)
-    throw notAppliedError('body-too-large', 'the transaction is too large');
+  const bytesMax = limits.maxValueBytes + maxRequestOverheadBytes;
+  if (value.length > bytesMax) {
+    const problem = `the encoded transaction has ${value.length} bytes, the limit is ${bytesMax}`;
+    const cause = 'the key of a write counts again for its ttl or owner, and for each of its conditions';
+    throw notAppliedError('body-too-large', `${problem}; ${cause}`);
+  }
   const operation: WriteOperation = {
     type: 'transaction',
     key,

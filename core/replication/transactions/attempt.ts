@@ -7,9 +7,7 @@ import {
 } from '../../protocol/model/transaction-parts.js';
 import type { AttemptId } from '../../protocol/model/transaction-records.js';
 import {
-  maxResultValueBytes,
   transactionPartitionsMax,
-  transactionReadSet,
   tryDecodeTransaction,
   type Transaction,
 } from '../../protocol/model/transaction.js';
@@ -17,8 +15,8 @@ import type { WorkerId } from '../../ring/ring-record.js';
 import type { WriteCallback } from '../state/replica-effect.js';
 import type { LockTicket } from './lock-table.js';
 import type { CombinedResult } from './part-results.js';
-import { smallVoteBytesMax } from './participant.js';
 import type { Primary } from './transaction-runtime.js';
+import type { VoteReservation } from './vote-memory.js';
 
 /** A transaction, divided between the coordinator partition and the participants. */
 interface TransactionPlan {
@@ -62,7 +60,7 @@ export interface Attempt {
   result: CombinedResult;
   /** The locks on the keys of the coordinator partition, held only while its part is being loaded. */
   ticket: LockTicket | null;
-  reservedBytes: number;
+  memory: VoteReservation;
 }
 
 /** Divides a transaction that was routed to `partition`. Returns null if it is malformed. */
@@ -81,25 +79,13 @@ export function planTransaction(
 }
 
 /**
- * Limits the memory for the values in the votes that one worker collects, and thereby the data that participants
- * can queue for it. A request of a few kilobytes can otherwise read 8 MiB from each of 127 partitions.
+ * Returns the time at which an undecided attempt is aborted. Half of `waitMs` is divided among the participants,
+ * and the shares of those that have not received a prepare yet cannot be spent on waiting.
+ *
+ * Otherwise, in a long queue, each attempt would get its lock just before it times out, and none would commit.
  */
-export class VoteMemoryBudget {
-  private bytes = 0;
-
-  /** Reserves memory for one attempt. Returns the number of bytes to release later, or null if there is none. */
-  reserve({ others, allowsLargeVotes }: TransactionRequest): number | null {
-    const readers = others.filter(({ transaction }) => transactionReadSet(transaction).length > 0);
-    // Large votes arrive one at a time, and the rows of conditions and of reads are each kept up to the limit.
-    const bytes = allowsLargeVotes ? 2 * maxResultValueBytes : readers.length * smallVoteBytesMax;
-    // Attempts of up to 1 MiB can use a quarter of the budget that larger ones cannot.
-    const bytesMax = (bytes > 16 * smallVoteBytesMax ? 6 : 8) * maxResultValueBytes;
-    if (bytes > 0 && this.bytes + bytes > bytesMax) return null;
-    this.bytes += bytes;
-    return bytes;
-  }
-
-  release(bytes: number): void {
-    this.bytes -= bytes;
-  }
+export function abortTimeOf({ request, stage, workers }: Attempt, waitMs: number): number {
+  const { giveUpAt, others } = request;
+  const remaining = stage === 'preparing' ? others.length - workers.size : 0;
+  return remaining === 0 ? giveUpAt : giveUpAt - ((waitMs / 2) * remaining) / others.length;
 }

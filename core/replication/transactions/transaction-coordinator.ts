@@ -35,7 +35,7 @@ import { encodeOutput } from '../primary/transactions.js';
 import { buildPutChange, type Change } from '../primary/ttl-operations.js';
 import type { LeaderState } from '../state/leader.js';
 import type { WriteCallback } from '../state/replica-effect.js';
-import { planTransaction, VoteMemoryBudget, type Attempt, type TransactionRequest } from './attempt.js';
+import { abortTimeOf, planTransaction, type Attempt, type TransactionRequest } from './attempt.js';
 import type { CommitResolver } from './commit-resolver.js';
 import { locksOfTransaction } from './lock-set.js';
 import { CombinedResult, evaluatePart } from './part-results.js';
@@ -46,6 +46,7 @@ import {
   type TransactionRuntime,
 } from './transaction-runtime.js';
 import type { TransactionAbortReason } from './transaction-stats.js';
+import { VoteMemoryBudget } from './vote-memory.js';
 
 const timedOut = notAppliedOutcome('blocked', 'the transaction could not lock all of its keys in time');
 const outOfMemory = notAppliedOutcome('unavailable', 'too many transactions are reading values');
@@ -108,8 +109,6 @@ export class TransactionCoordinator {
     const { replica, leader } = primary;
     const missing = others.find(({ partition }) => this.runtime.workerOf(partition) === null);
     if (missing !== undefined) return this.respond(request, unreachable(missing.partition));
-    const reservedBytes = this.voteMemory.reserve(request);
-    if (reservedBytes === null) return this.respond(request, outOfMemory);
     const counter = (this.counters.get(leader) ?? 0) + 1;
     this.counters.set(leader, counter);
     const attempt: Attempt = {
@@ -125,7 +124,7 @@ export class TransactionCoordinator {
       votes: [],
       result: new CombinedResult(request.transaction),
       ticket: null,
-      reservedBytes,
+      memory: { allowsLargeVotes: request.allowsLargeVotes, bytes: 0 },
     };
     this.attempts.set(attempt.id, attempt);
     const isOrdered = waits && isRuleEnabled('waiting-prepares-are-ordered');
@@ -135,6 +134,7 @@ export class TransactionCoordinator {
   /** Sends the prepares for `parts`. Continues with the coordinator partition if no vote is outstanding. */
   private prepare(attempt: Attempt, parts: readonly TransactionPart[]): void {
     const { id, request, result } = attempt;
+    if (!this.voteMemory.reserve(attempt.memory, parts)) return this.fail(attempt, outOfMemory);
     for (const { partition, transaction } of parts) {
       const worker = this.runtime.workerOf(partition);
       if (worker === null) return this.fail(attempt, unreachable(partition));
@@ -167,6 +167,7 @@ export class TransactionCoordinator {
     if (attempt === null || part === undefined) return;
     attempt.votes.push({ partition, token, hasChanges: result.hasChanges });
     attempt.result.add(part, result);
+    this.voteMemory.received(attempt.memory, part, result);
     const next = attempt.workers.size;
     this.prepare(attempt, attempt.request.others.slice(next, next + 1));
   }
@@ -360,8 +361,9 @@ export class TransactionCoordinator {
 
   tick(): void {
     const { runtime } = this;
+    const waitMs = lockWaitMs(runtime.context.limits);
     for (const attempt of this.attempts.values()) {
-      const isOverdue = runtime.context.now >= attempt.request.giveUpAt;
+      const isOverdue = runtime.context.now >= abortTimeOf(attempt, waitMs);
       if (isOverdue && (attempt.stage !== 'committing' || !isRuleEnabled('no-timeout-after-decision')))
         this.fail(attempt, timedOut);
     }
@@ -416,7 +418,7 @@ export class TransactionCoordinator {
   }
 
   private end(attempt: Attempt): void {
-    if (this.attempts.delete(attempt.id)) this.voteMemory.release(attempt.reservedBytes);
+    if (this.attempts.delete(attempt.id)) this.voteMemory.release(attempt.memory);
     if (!isRuleEnabled('no-decision-after-abort')) return;
     attempt.stage = 'ended';
     this.unlock(attempt);

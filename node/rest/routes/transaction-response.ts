@@ -33,7 +33,7 @@ const rejections: Record<RejectedTransaction['cause'], [ErrorCode, string]> = {
   ],
   ownerHasDependents: [
     'owner-has-dependents',
-    'a transaction whose keys do not share a {tag} cannot delete an owner of dependent keys; delete the owner separately',
+    'a transaction whose keys do not share a {tag} cannot delete a key that has or had dependent keys; delete the owner separately',
   ],
   tooLarge: ['body-too-large', 'the values that the transaction reads exceed 8 MiB'],
   outOfBounds: ['out-of-bounds', 'the result would be out of bounds'],

@@ -232,6 +232,40 @@ describe('limits', () => {
     expect(cluster.count(({ aborts }) => aborts.large_result)).toBe(1);
   });
 
+  it.each([
+    ['many partitions', 60, 1],
+    ['large values', 3, 70_000],
+  ])('commits other transactions while some that read %s wait for a lock', (_title, waiters, length) => {
+    const keysNamed = (name: string) => [...Array(32).keys()].map((partition) => keyIn(partition, name));
+    const [first = '', last] = [keyIn(0), keyIn(31)];
+    const [hot, other] = [keyIn(1), keysNamed('other')];
+    cluster.finish(cluster.write(first, 'x'.repeat(length)));
+    cluster.hold('txnResolve', 1);
+    cluster.transact({ operations: [put(hot, 'x'), put(last, 'x')] });
+    const reads = (length === 1 ? keysNamed('key') : [first, hot, last]).map(bytes);
+    const waiting = Array.from({ length: waiters }, () => cluster.transact({ reads }, 3));
+    cluster.pass(100);
+    const snapshot = cluster.transact({ reads: other.map(bytes) });
+    expect([snapshot.result?.type, waiting.flatMap(({ result }) => result ?? [])]).toEqual(['unchanged', []]);
+  });
+
+  it('keeps committing when transactions on the same keys arrive faster than they can commit', () => {
+    const operations = [...Array(32).keys()].map((partition) => put(keyIn(partition), 'x'));
+    const calls: Call<TransactionCommitOrFailure>[] = [];
+    const commitsAfter = (arrivals: number) => {
+      for (let count = 0; count < arrivals; count += 1) calls.push(cluster.transact({ operations }, 10));
+      return calls.filter(({ result }) => result?.type === 'applied').length;
+    };
+    const beforeTimeouts = commitsAfter(180);
+    expect(commitsAfter(100) - beforeTimeouts).toBeGreaterThan(4);
+  });
+
+  it('explains why a transaction is too large if its keys count twice', () => {
+    const keys = Array.from({ length: 500 }, (_, index) => String(index).padEnd(900, 'x'));
+    const operations = keys.flatMap((key) => [put(key, 'x'.repeat(500)), op('expire', key, { by: 1 })]);
+    expect(() => cluster.encode({ operations })).toThrow(/has \d+ bytes, the limit is 1056768; .* ttl/);
+  });
+
   it('commits 1,000 operations that each write internal rows too', () => {
     const jobs = Array.from({ length: 999 }, () => op('append', a, { by: 60_000 }));
     expect(rowsOf(cluster.transact({ operations: [...jobs, put(z, 'x')] }), 'key')).toHaveLength(999);
