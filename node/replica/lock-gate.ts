@@ -99,7 +99,7 @@ export class LockGate {
     done: RangeReadCallback,
   ): void {
     const outcomes: RangeReadOutcome[] = [];
-    const collect = (outcome: RangeReadOutcome) => {
+    const collect = (outcome: RangeReadOutcome): void => {
       if (outcomes.push(outcome) < groups.length) return;
       const rejections = outcomes.filter((each) => each.type === 'notApplied');
       if (rejections[0] !== undefined)

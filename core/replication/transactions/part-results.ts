@@ -161,6 +161,6 @@ export class CombinedResult {
 }
 
 /** Returns the assigned elements of a sparse array. */
-function withoutGaps<T>(items: readonly T[]): T[] {
-  return items.filter(() => true);
+function withoutGaps<T>(items: readonly (T | undefined)[]): T[] {
+  return items.filter((item) => item !== undefined);
 }

@@ -180,7 +180,7 @@ function writeUnderLock(
   done: (result: UpdateStateResult) => void,
 ): void {
   const { action, lockKey: key } = command;
-  const attempt = (lockId: string | null, lock: Row | null, attemptsLeft: number) => {
+  const attempt = (lockId: string | null, lock: Row | null, attemptsLeft: number): void => {
     const verdict = checkLock(action, lockId, lock?.value ?? null);
     if (verdict !== null) return done(verdict);
     if (attemptsLeft === 0) return done(notAppliedOutcome('unavailable', 'the lock keeps changing'));

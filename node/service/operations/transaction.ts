@@ -102,7 +102,7 @@ export const runTransactionOperation: Operation<TransactionCommand, TransactionR
     return [...conditions.map(({ key }) => read(key)), ...writes.flatMap(permissionsOf), ...reads.map(read)];
   },
 
-  run(command, caller, context, done) {
+  run(command, caller, context, done): void {
     const request = translate(command, context.clock.wall());
     const { idempotencyKey } = command;
     const ring = isTagged(request) ? undefined : context.store.ring();

@@ -53,7 +53,9 @@ export async function earlierRelease(trial: Trial): Promise<void> {
   const { image, earlier } = trial.installation;
   const { release, namespace } = trial.kubernetes;
   const upgrade = () => upgradeRelease(trial, ...imageValues(image));
-  const rollBack = async () => void (await helm(['rollback', release, '--namespace', namespace]));
+  const rollBack = async () => {
+    await helm(['rollback', release, '--namespace', namespace]);
+  };
   const steps = [
     { name: 'upgrade', image, begin: upgrade },
     { name: 'rollback', image: earlier.image, begin: rollBack },

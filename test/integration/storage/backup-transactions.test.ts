@@ -27,6 +27,7 @@ import { encodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-cha
 import { partitionOf } from '../../../core/ring/hash.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { buildLocalStore } from '../../../node/backup/restore/build-local-store.js';
+import { present } from '../../simulation/present.js';
 import { openPointInTime } from '../../support/backup-listing.js';
 import { bytesOf, textOf } from './entries.js';
 import { LogArchiveHarness } from './log-archive-harness.js';
@@ -100,13 +101,13 @@ function write(partition: number, ...changes: Change[]): void {
   archive.source.write(partition, { kind: 'changes', key: textOf(changes[0]?.key ?? value), value });
 }
 
-const prepare = (partition: number, intent = intents[partition] as Intent) =>
+const prepare = (partition: number, intent = present(intents[partition])) =>
   write(partition, put(intentKey(attempt), encodeIntent(intent)));
 const abort = (partition: number) => write(partition, remove(intentKey(attempt)));
 const resolve = (partition: number) =>
   write(
     partition,
-    ...committedChanges(intents[partition] as Intent, { epoch: 5, seq: 3 }),
+    ...committedChanges(present(intents[partition]), { epoch: 5, seq: 3 }),
     remove(intentKey(attempt)),
   );
 
@@ -220,7 +221,7 @@ describe.each([
     await take(halfResolved);
     expect(await restoreTransactionRows()).toEqual([
       null,
-      [...encodeIntent(intents[1] as Intent)],
+      [...encodeIntent(present(intents[1]))],
       [...record],
     ]);
   });

@@ -237,7 +237,7 @@ describe('limits', () => {
     ['large values', 3, 70_000],
   ])('commits other transactions while some that read %s wait for a lock', (_title, waiters, length) => {
     const keysNamed = (name: string) => [...Array(32).keys()].map((partition) => keyIn(partition, name));
-    const [first = '', last] = [keyIn(0), keyIn(31)];
+    const [first, last] = [keyIn(0), keyIn(31)];
     const [hot, other] = [keyIn(1), keysNamed('other')];
     cluster.finish(cluster.write(first, 'x'.repeat(length)));
     cluster.hold('txnResolve', 1);
