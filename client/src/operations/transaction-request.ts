@@ -19,6 +19,8 @@ export interface TransactionResponse {
   /** One entry per write: its version, or null for a delete. Release 0.2.0 omits it. */
   versions?: (string | null)[];
   rows: JsonRow[];
+  /** Set if all writes were deletes of absent keys. The cluster has then not recorded the idempotency key. */
+  unchanged?: boolean;
 }
 
 interface TransactionCall extends CallOptions {
@@ -33,6 +35,15 @@ interface TransactionCall extends CallOptions {
 const legacyRejection = /is no field of it|increment or append/;
 
 /**
+ * Returns the failure that replaces the success of a retry that changed nothing. Its idempotency key is not
+ * recorded, so a delayed earlier attempt could still delete keys that the caller writes next.
+ */
+function unrecordedRetry(response: ParsedResponse): ParsedResponse {
+  const detail = 'The keys to delete are absent, but an earlier attempt may still be in progress.';
+  return { ...response, code: 'outcome-unknown', detail, applied: 'unknown' };
+}
+
+/**
  * Sends a transaction and returns its response. A transaction without writes is sent as a read, so its
  * outcome is never unknown.
  *
@@ -45,7 +56,8 @@ export async function sendTransaction(
   const operations = call.content.do ?? [];
   const isRead = operations.length === 0;
   const sent = { hasUnknownNames: false };
-  const review = (response: ParsedResponse): ParsedResponse => {
+  const review = (response: ParsedResponse, body: object, isUncertain: boolean): ParsedResponse => {
+    if (isUncertain && (body as TransactionResponse).unchanged === true) return unrecordedRetry(response);
     sent.hasUnknownNames = response.code === 'malformed-body' && legacyRejection.test(response.detail);
     if (!sent.hasUnknownNames && response.code !== 'different-tags') return response;
     const detail = `The worker runs release 0.2.0; upgrade the cluster to run this transaction. ${response.detail}`;

@@ -161,6 +161,7 @@ function commit(table: FakeStoreTable, { writes, reads, placements }: Transactio
   if (writes.length === 0) return okResponse({ rows });
   // As in a cluster, only keys with the same tag are certain to get the same version.
   const versionByPlacement = new Map([...placements].map((placement) => [placement, table.nextVersion()]));
+  const isUnchanged = writes.every(({ op, key }) => op === 'delete' && table.get(key) === undefined);
   const incrementResults: unknown[] = [];
   const enqueued: string[] = [];
   const versions = writes.map((write) => {
@@ -182,5 +183,6 @@ function commit(table: FakeStoreTable, { writes, reads, placements }: Transactio
     ...(incrementResults.length > 0 && { incrementResults }),
     ...(enqueued.length > 0 && { enqueued }),
     rows,
+    ...(isUnchanged && { unchanged: true }),
   });
 }

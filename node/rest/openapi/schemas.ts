@@ -197,6 +197,7 @@ export const componentSchemas = {
     'incrementResults?': arraySchema(int64Schema, 'The value after each increment, in order.'),
     'enqueued?': arraySchema(stringSchema, 'The keys of the enqueued jobs, in order.'),
     rows: arraySchema(transactionRow, 'The keys requested in `read`.'),
+    'unchanged?': booleanSchema('`do` only deletes absent keys, so the response is not stored for retries.'),
     'truncated?': booleanSchema(
       'This is a retry, and the rows were too large to be stored or `versions` is no longer known.',
     ),

@@ -97,6 +97,7 @@ export function formatTransactionResponse(_command: unknown, result: Transaction
     ...(numbers.length > 0 ? { incrementResults: numbers } : {}),
     ...(enqueued.length > 0 ? { enqueued: enqueued.map(decodeKey) } : {}),
     rows: rows.map(transactionRowToJson),
+    ...(result.type === 'unchanged' && versions.length > 0 ? { unchanged: true } : {}),
     ...(isTruncated ? { truncated: true } : {}),
   };
   return jsonResponse(200, body, idempotencyHeadersFor(result));

@@ -32,6 +32,14 @@ const increment = (key: string, query: string, headers: Record<string, string> =
   api.fetch(`/v1/kv/${key}?${query}`, { method: 'POST', headers });
 
 describe('a transaction', () => {
+  it('reports `unchanged` only if all of its writes are deletes of absent keys', async () => {
+    const deletion = { do: [{ op: 'delete', key: 'a' }] };
+    expect(await done(deletion)).toMatchObject({ status: 200, unchanged: true });
+    expect(await done({ read: ['a'] })).not.toHaveProperty('unchanged');
+    await api.put('a', 'x');
+    expect(await done(deletion)).not.toHaveProperty('unchanged');
+  });
+
   it('gives all the keys that it writes the same version, and its reads return the values from before its writes', async () => {
     await api.put('%7Bt%7Dlines', 'two');
     const result = await done({

@@ -56,6 +56,17 @@ it('a transaction without deletes runs again if its commit times out and the ret
   expect((await kv.get('{s}'))?.value).toBe('was active');
 });
 
+it('a transaction throws UnknownOutcomeError if its commit times out and the retry deletes only absent keys', async () => {
+  const remove = (kv: Collection<string>, keys: string[]) =>
+    transaction(kv, (t) => {
+      for (const key of keys) t.delete(key);
+    });
+  const { kv, direct } = await interrupted();
+  await expect(remove(kv, ['a', 'b'])).rejects.toThrow(UnknownOutcomeError);
+  await expect(remove(direct, ['a', 'b'])).resolves.toBeUndefined();
+  await expect(remove((await interrupted()).kv, ['a', '{s}'])).resolves.toBeUndefined();
+});
+
 describe.each([
   {
     name: 'batch',

@@ -185,6 +185,7 @@ function applyTransaction({ transaction = {} }: Request, store: ReferenceStore):
     version: hasChanges && isTagged ? [...versions.values()][0] : undefined,
     versions:
       writes.length === 0 ? undefined : writes.map((row) => (row.op === 'delete' ? null : versionOf(row))),
+    unchanged: writes.length > 0 && !hasChanges ? true : undefined,
     ...results,
   };
 }
