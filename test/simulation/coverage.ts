@@ -5,6 +5,8 @@
 
 /** Minimum batch size, in seeds, at which every fault and branch must occur at least once. */
 export const coverageSeedsMin = 500;
+/** The same minimum for the transaction workload, whose shorter seeds inject fewer faults each. */
+export const transactionCoverageSeedsMin = 2_000;
 
 const faults = [
   'message lost',
