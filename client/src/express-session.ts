@@ -1,7 +1,7 @@
 /** `@kvorum/client/express-session`: a session store for `express-session`. */
 import { json } from './codecs.js';
 import type { Collection } from './collection.js';
-import { ConflictError, invalidRequestError } from './errors.js';
+import { ConflictError, invalidRequestError, KvorumError } from './errors.js';
 import { deleteKeys } from './operations/delete-keys.js';
 import { maxTtlSeconds } from './operations/export-format.js';
 import { count, list } from './operations/list.js';
@@ -57,7 +57,7 @@ export function createSessionStore<Store extends object>(
     return data;
   };
   const destroy = async (id: string) => {
-    await sessions.delete(id);
+    await sessions.delete(id).catch(ignoreAbsentSession);
   };
   const set = async (id: string, data: Session) => {
     const seconds = ttlOf(data, ttl);
@@ -108,6 +108,14 @@ function ttlOf({ cookie }: Session, defaultTtl: number): number {
 /** Rethrows an error unless it is a conflict, which means that the session has expired or was destroyed. */
 function ignoreEndedSession(error: unknown): void {
   if (!(error instanceof ConflictError)) throw error;
+}
+
+/**
+ * Rethrows an error unless a retried deletion found no session, as happens when a login regenerates an unsaved
+ * one. An earlier attempt may still be in progress, which is harmless because session IDs are not reused.
+ */
+function ignoreAbsentSession(error: unknown): void {
+  if (!(error instanceof KvorumError && error.code === 'key-not-found')) throw error;
 }
 
 /** Passes the outcome of a promise to a Node.js-style callback. */

@@ -4,7 +4,7 @@ import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { connect, json } from '@kvorum/client';
+import { connect, json, type Fetch } from '@kvorum/client';
 import { createSessionStore } from '@kvorum/client/express-session';
 import { KeyvKvorum } from '@kvorum/client/keyv';
 import express from 'express';
@@ -68,6 +68,19 @@ describe('the session store', () => {
     const methods = store as unknown as Record<string, (...args: unknown[]) => void>;
     return promisify((done: (error: unknown) => void) => methods[method]?.(...args, done))();
   }
+
+  it('destroys an absent session if the first attempt gets no response, but not if all attempts do', async () => {
+    function destroyAfter(failures: number): Promise<void> {
+      let attempts = 0;
+      const flaky: Fetch = (url, init) =>
+        (attempts += 1) <= failures ? Promise.reject(new Error('Connection reset')) : fetch(url, init);
+      const timeoutMs = failures === Infinity ? 100 : 15_000;
+      const store = createSessionStore(session, connect(api.url(''), { fetch: flaky, timeoutMs }));
+      return promisify(store.destroy.bind(store))('unsaved');
+    }
+    await expect(destroyAfter(1)).resolves.toBeUndefined();
+    await expect(destroyAfter(Infinity)).rejects.toMatchObject({ applied: 'unknown' });
+  });
 
   it('expires a session with its cookie, or else after the default TTL', async () => {
     await call('set', 'cookie', withCookie(120_000));
