@@ -4,6 +4,7 @@ import { KvorumError, UnknownOutcomeError } from '../errors.js';
 import {
   partialDeletionFailure,
   requestJsonWrite,
+  unrecordedRetry,
   type JsonRequest,
   type JsonRow,
 } from '../transport/json-request.js';
@@ -23,7 +24,6 @@ interface ResponseBody {
   results: BatchResultRow[];
 }
 
-const conflictStatus = 412;
 /** Maximum number of operations in one batch request, as enforced by the server. */
 const maxOperations = 1_000;
 /**
@@ -43,7 +43,7 @@ export async function* executeBatchRows(
     const keys = content.map(({ key }) => key.slice(store.prefix.length));
     const isRead = content.every(({ op }) => op === 'get');
     const request = { method: 'POST', isRead, target: '/v1/batch', field: 'results', content } as const;
-    const call = { ...callOptions, ...request, review: detectPartialDeletion(content) };
+    const call = { ...callOptions, ...request, review: reviewDeletions(content) };
     const extractVersions = ({ results }: ResponseBody) => results.map(({ version }) => version);
     try {
       yield* (await requestJsonWrite<ResponseBody>(store, keys, call, extractVersions)).results;
@@ -58,14 +58,21 @@ export async function* executeBatchRows(
   }
 }
 
-function detectPartialDeletion(rows: readonly BatchOperationRow[]): JsonRequest['review'] {
-  return (response, body, isUncertain) => {
-    if (!isUncertain || response.code !== 'done') return response;
-    const { results } = body as ResponseBody;
-    const hasFailed = results.some(
-      ({ status }, at) => status === conflictStatus && rows[at]?.op === 'delete',
-    );
-    return hasFailed ? partialDeletionFailure(response) : response;
+/** Returns a hook that fails a successful retry if an earlier attempt makes the result of a deletion unreliable. */
+function reviewDeletions(rows: readonly BatchOperationRow[]): JsonRequest['review'] {
+  // An attempt with a definite result for every operation, even if some failed, cannot be applied later.
+  let finishedAttempts = 0;
+  return (response, body, isUncertain, attempts) => {
+    const { results } = body as Partial<ResponseBody>;
+    if (results === undefined) return response;
+    if (isUncertain && response.code === 'done')
+      for (const [at, { status }] of results.entries()) {
+        if (rows[at]?.op !== 'delete') continue;
+        if (status === 412) return partialDeletionFailure(response);
+        if (status === 404 && attempts > finishedAttempts) return unrecordedRetry(response);
+      }
+    if (response.status !== 504) finishedAttempts += 1;
+    return response;
   };
 }
 

@@ -45,7 +45,7 @@ const tooLargeStatus = 413;
  * @returns One result per operation, in order. Missing keys and unmet conditions are results, not errors.
  * @throws {@link InvalidValueError} if a value cannot be encoded or decoded.
  * @throws {@link UnknownOutcomeError} if a `delete` fails its condition on a retry, because the earlier attempt
- *   may have deleted dependent keys.
+ *   may have deleted dependent keys, or finds no key while an earlier attempt may still be in progress.
  * @throws {@link KvorumError} if an operation cannot be executed. If `applied` is `unknown`, other operations
  *   may have been applied.
  * @example

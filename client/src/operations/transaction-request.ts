@@ -1,7 +1,7 @@
 /** Requests to `/v1/txn`, including their translation for workers of release 0.2.0. */
 import { UnsupportedError } from '../errors.js';
 import type { HttpCollection } from '../http-collection.js';
-import { requestJsonWrite, type JsonRow } from '../transport/json-request.js';
+import { requestJsonWrite, unrecordedRetry, type JsonRow } from '../transport/json-request.js';
 import type { ParsedResponse } from '../transport/response.js';
 import type { CallOptions } from '../transport/transport.js';
 import { toLegacyOperation } from './legacy-names.js';
@@ -33,15 +33,6 @@ interface TransactionCall extends CallOptions {
 
 /** Matches the messages with which release 0.2.0 rejects an unknown field or operation. */
 const legacyRejection = /is no field of it|increment or append/;
-
-/**
- * Returns the failure that replaces the success of a retry that changed nothing. Its idempotency key is not
- * recorded, so a delayed earlier attempt could still delete keys that the caller writes next.
- */
-function unrecordedRetry(response: ParsedResponse): ParsedResponse {
-  const detail = 'The keys to delete are absent, but an earlier attempt may still be in progress.';
-  return { ...response, code: 'outcome-unknown', detail, applied: 'unknown' };
-}
 
 /**
  * Sends a transaction and returns its response. A transaction without writes is sent as a read, so its

@@ -25,9 +25,9 @@ export interface JsonRequest extends Omit<TransportCall, 'body' | 'headers' | 'r
   field: string;
   /**
    * Hook that can replace a response after its JSON body has been parsed. `isUncertain` is true if an earlier
-   * attempt may have been applied.
+   * attempt may have been applied, and `attempts` is the number of earlier attempts.
    */
-  review?: (response: ParsedResponse, body: object, isUncertain: boolean) => ParsedResponse;
+  review?: (response: ParsedResponse, body: object, isUncertain: boolean, attempts: number) => ParsedResponse;
 }
 
 /**
@@ -35,8 +35,17 @@ export interface JsonRequest extends Omit<TransportCall, 'body' | 'headers' | 'r
  * earlier attempt may have been applied. A cascading delete is not atomic, so a plain conflict would be wrong.
  */
 export function partialDeletionFailure(response: ParsedResponse): ParsedResponse {
-  const detail = 'A deletion failed its condition, but an earlier attempt may have deleted dependent keys.';
+  const detail = 'A deletion failed its condition. An earlier attempt may have deleted dependent keys.';
   return { ...response, code: 'precondition-failed', detail, applied: 'unknown' };
+}
+
+/**
+ * Returns the failure that replaces the success of a retry that deleted an absent key. Such a deletion is not
+ * recorded, so a delayed earlier attempt could still delete keys that the caller writes next.
+ */
+export function unrecordedRetry(response: ParsedResponse): ParsedResponse {
+  const detail = 'A deletion found no key.';
+  return { ...response, code: 'outcome-unknown', detail, applied: 'unknown' };
 }
 
 /** The result of a batch operation that could not be executed. */
@@ -83,10 +92,10 @@ export async function requestJson<Answer>(
     if (failed === undefined) return response;
     return { ...response, code: failed.code ?? '', detail: failed.detail ?? '', applied: 'unknown' };
   };
-  const read = (response: ParsedResponse, isUncertain: boolean): ParsedResponse => {
+  const read = (response: ParsedResponse, isUncertain: boolean, attempts: number): ParsedResponse => {
     parsed = parseObject(response.body);
     const classified = classify(response);
-    return review?.(classified, parsed, isUncertain) ?? classified;
+    return review?.(classified, parsed, isUncertain, attempts) ?? classified;
   };
   const type = lines === undefined ? 'application/json' : 'application/x-ndjson';
   const body = lines ?? (content && JSON.stringify(content));

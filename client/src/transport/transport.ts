@@ -52,9 +52,10 @@ export interface TransportCall extends CallOptions {
   /**
    * Hook that can reclassify a parsed response. By default, a response without a version header is treated as
    * unexpected. Calls whose successful responses lack that header use this hook to mark them as successful.
-   * `isUncertain` is true if an earlier attempt of the call may have been applied.
+   * `isUncertain` is true if an earlier attempt of the call may have been applied, and `attempts` is the number
+   * of earlier attempts.
    */
-  read?: (response: ParsedResponse, isUncertain: boolean) => ParsedResponse;
+  read?: (response: ParsedResponse, isUncertain: boolean, attempts: number) => ParsedResponse;
 }
 
 export interface TransportOptions {
@@ -140,7 +141,7 @@ export class Transport {
       const batcher = state.attempts < 2 ? this.batcher : undefined;
       let outcome = await this.attempt(url, request, bearer, remainingMs, batcher);
       if (outcome.type === 'answer')
-        outcome = tokens.explain(url, call.read?.(outcome, state.uncertain) ?? outcome);
+        outcome = tokens.explain(url, call.read?.(outcome, state.uncertain, state.attempts) ?? outcome);
       state = recordAttempt(state, outcome);
       if (call.retry !== undefined && state.attempts === 1) {
         Object.assign(request, call.retry, { waitMs: 0 });

@@ -67,6 +67,46 @@ it('a transaction throws UnknownOutcomeError if its commit times out and the ret
   await expect(remove((await interrupted()).kv, ['a', '{s}'])).resolves.toBeUndefined();
 });
 
+describe('a batch that deletes an absent key', () => {
+  const operations = [
+    { op: 'delete', key: 'absent' },
+    { op: 'put', key: 'a', value: '1' },
+  ] as const;
+
+  /** Runs the batch. Its first attempts end with these statuses for the deletion, or without a response if null. */
+  function runAfter(...failures: (number | null)[]) {
+    const store = new MemoryStore();
+    const fetch: Fetch = (url, init) => {
+      const status = init.method === 'POST' ? failures.shift() : undefined;
+      if (status === undefined) return store.fetch(url, init);
+      if (status === null) return Promise.reject(new Error('Connection reset'));
+      const results = [{ status, code: 'failed', detail: 'Failed.' }, { status: 201 }];
+      return Promise.resolve(new Response(JSON.stringify({ results }), { status }));
+    };
+    return batch(connect('http://store', { fetch }), operations);
+  }
+
+  it.each([[[504]], [[null]], [[503, null]], [[504, 503]]])(
+    'throws UnknownOutcomeError after the attempts %j',
+    async (failures) => {
+      await expect(runAfter(...failures)).rejects.toThrow(UnknownOutcomeError);
+    },
+  );
+
+  it('succeeds if no earlier attempt can still be applied', async () => {
+    expect(await runAfter(503, 429)).toMatchObject([{ type: 'absent' }, { type: 'done' }]);
+  });
+
+  it('succeeds after a timeout if only a get finds no key', async () => {
+    const { kv } = await interrupted();
+    const results = await batch(kv, [
+      { op: 'get', key: 'absent' },
+      { op: 'delete', key: '{s}' },
+    ]);
+    expect(results).toMatchObject([{ type: 'absent' }, { type: 'done' }]);
+  });
+});
+
 describe.each([
   {
     name: 'batch',
