@@ -242,7 +242,14 @@ describe('a transaction', () => {
     const run = () =>
       txn({ do: [{ op: 'increment', key: '{t}n', by: 7 }], read: ['{t}large'] }, { 'Idempotency-Key': 'n' });
     const { version } = await run();
-    expect(await run()).toEqual({ status: 200, version, incrementResults: [7], rows: [], truncated: true });
+    expect(await run()).toEqual({
+      status: 200,
+      version,
+      versions: [version],
+      incrementResults: [7],
+      rows: [],
+      truncated: true,
+    });
   });
 
   it('fails with 412 if it both writes a dependent key and deletes the owner of that key', async () => {
