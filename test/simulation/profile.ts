@@ -215,7 +215,11 @@ export function addVariety(profile: Profile, random: Random): void {
   profile.limits.historyBytes = random.derive('history').pick([1, 2_000, defaultLimits.historyBytes]);
   if (random.chance(0.3)) profile.reads = 'quorum';
   profile.changesAccess = random.derive('access').chance(0.2);
-  if (profile.faultless) return;
+  if (profile.faultless) {
+    // A lock timeout counts as a deadlock in these runs. With a shortened deadline, a slow disk could cause one.
+    profile.limits.requestDeadlineMs = defaultLimits.requestDeadlineMs;
+    return;
+  }
   // Epochs derive from the wall clock. Without one, versions after a restore could repeat earlier ones.
   profile.restoresAll = profile.clockSetAt === inUse && random.chance(0.1);
   if (profile.restoresAll && random.derive('from a backup').chance(0.5)) fromBackup(profile);
