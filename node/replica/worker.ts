@@ -186,7 +186,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     return this.machine.transactions.open();
   }
 
-  /** True while this worker has any lock, attempt or unfinished commit of a cross-partition transaction. */
+  /** True if this worker has any lock, attempt or unfinished commit of a cross-partition transaction. */
   get hasTransactionState(): boolean {
     return !this.machine.transactions.isIdle;
   }

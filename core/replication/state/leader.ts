@@ -221,7 +221,7 @@ export interface LeaderState {
   idempotency: Map<string, number>;
   /** Queue caches. Null until the first queue operation. */
   queues: QueueCache | null;
-  /** The locks of cross-partition transactions. Null while there are none. */
+  /** The locks of cross-partition transactions. Null if there are none. */
   locks: LockTable | null;
   /** Time of the last read. Read leases are renewed only while there are reads. */
   readAt: number;

@@ -300,7 +300,7 @@ export class Coordinator {
   }
 
   /**
-   * Returns whether a rejected write is retried. One that has waited for a lock is retried only if it can wait
+   * Returns whether a rejected write is retried. After a lock timeout, it is retried only if it has time to wait
    * once more. If it were still on the primary at its deadline, its outcome would have to be reported as unknown.
    */
   private mayRetryWrite(request: WriteRequest, reason: NotAppliedReason): boolean {
