@@ -54,7 +54,7 @@ export interface UnconfirmedDataLoss {
   unreachable: WorkerId[];
   /** Workers whose disk was replaced. */
   replaced: WorkerId[];
-  /** Workers with a stale disk, which has less data than it once had. */
+  /** Workers whose disk has less data than it once had, because of a rollback or a corrupt log. */
   stale: WorkerId[];
   /** Workers whose disk belongs to another cluster. */
   foreign: WorkerId[];
@@ -71,11 +71,13 @@ export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss
   const unreachable = new Set<WorkerId>();
   const replaced = new Set<WorkerId>();
   const stale = new Set<WorkerId>();
-  for (const voter of partitions.flatMap(({ record }) => record.voters)) {
-    const worker = view.workers.get(voter.id);
-    if (worker?.liveness !== 'alive') unreachable.add(voter.id);
-    else if (worker.storeId !== voter.storeId) replaced.add(voter.id);
-    else if (worker.distrustReason !== '') stale.add(voter.id);
+  for (const { partition, record } of partitions) {
+    for (const voter of record.voters) {
+      const worker = view.workers.get(voter.id);
+      if (worker?.liveness !== 'alive') unreachable.add(voter.id);
+      else if (worker.storeId !== voter.storeId) replaced.add(voter.id);
+      else if (worker.distrustReason !== '' || hasDiscardedLog(worker, partition)) stale.add(voter.id);
+    }
   }
   return {
     code: dataLossConfirmationToken(view.workers, partitions),
@@ -116,10 +118,22 @@ function isLost(view: PlannerInput, partition: number): boolean {
   const answering = record.voters.filter((voter) => hasReported(view.workers.get(voter.id), voter));
   const others = record.voters.filter((voter) => !answering.includes(voter));
   if (!others.every((voter) => voterLossReason(view, voter) !== '')) return false;
-  const trusted = answering.filter((voter) => isWorkerUp(view.workers.get(voter.id), voter));
+  const trusted = answering.filter((voter) => {
+    const worker = view.workers.get(voter.id);
+    return isWorkerUp(worker, voter) && (record.epoch === 0 || !hasDiscardedLog(worker, partition));
+  });
   const { length } = record.voters;
   const needed = isDataLossConfirmed(record) ? length : fenceQuorumSize(length);
   return trusted.length < needed || view.hasLostData(partition);
+}
+
+/**
+ * Returns whether a worker has discarded its log of the partition as corrupt. Such a replica does not vote in a
+ * failover, and only a primary can rebuild it.
+ */
+function hasDiscardedLog(worker: WorkerRecord | undefined, partition: number): boolean {
+  const replica = worker?.replicas.get(partition);
+  return replica?.corrupt === true && replica.syncedEpoch === 0;
 }
 
 /**

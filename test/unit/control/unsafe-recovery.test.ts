@@ -141,6 +141,44 @@ it('the confirmation code for accepting data loss changes whenever the affected 
   expect(new Set(codes).size).toBe(others.length);
 });
 
+describe('a voter with a corrupt replica', () => {
+  const discardedLog = { ...report(false), syncedEpoch: 0, lastSeq: 0, corrupt: true };
+
+  /** Returns the data loss that is reported while the partition is unavailable. */
+  function lossAfter(change: (fixture: PlannerFixture) => void) {
+    const fixture = new PlannerFixture(change);
+    fixture.unserved = 'only 1 of the 2 required voters responded';
+    return findUnconfirmedDataLoss(fixture.view());
+  }
+
+  it('counts as lost if it has discarded its log', () => {
+    const found = lossAfter((fixture) => {
+      fixture.wiped('a');
+      fixture.worker('b').replicas.set(0, discardedLog);
+    });
+    expect(found).toMatchObject({ replaced: ['a'], stale: ['b'], partitions: [{ voters: [{ id: 'c' }] }] });
+  });
+
+  it('counts as lost together with a second voter that has discarded its log', () => {
+    const found = lossAfter((fixture) => {
+      for (const id of ['a', 'b']) fixture.worker(id).replicas.set(0, discardedLog);
+    });
+    expect(found).toMatchObject({ stale: ['a', 'b'], partitions: [{ voters: [{ id: 'c' }] }] });
+  });
+
+  it('does not count as lost if only its table is corrupt', () => {
+    const found = lossAfter((fixture) => {
+      fixture.wiped('a');
+      fixture.worker('b').replicas.set(0, { ...report(false), corrupt: true });
+    });
+    expect(found).toBeNull();
+  });
+
+  it('does not cause a data loss while the other two voters are intact', () => {
+    expect(lossAfter((fixture) => fixture.worker('b').replicas.set(0, discardedLog))).toBeNull();
+  });
+});
+
 describe('recovery of a partition after all its voters have lost their disks', () => {
   /** Returns the recovery plan when all three voters have new disks and `d` is a learner with data. */
   function allWiped(change: Partial<WorkerRecord> = {}) {
