@@ -1,6 +1,10 @@
 /** Sends a request to `/v1/txn` with the retries of the real client, and records it in the history. */
 import { KvorumError } from '../../../client/src/index.js';
-import { asHttpCollection, requestJson } from '../../../client/src/transport/json-request.js';
+import {
+  asHttpCollection,
+  requestJson,
+  unrecordedRetry,
+} from '../../../client/src/transport/json-request.js';
 import type { Actor } from './actor.js';
 import { parseVersion, type Write } from './history.js';
 import type { KeyRead, KeyWrite, TransactionRecord } from './transaction-history.js';
@@ -31,6 +35,7 @@ interface ResponseBody {
   versions?: (string | null)[];
   incrementResults?: number[];
   truncated?: boolean;
+  unchanged?: boolean;
 }
 
 /** Returns the rows of `read` if the transaction committed. Does not throw. */
@@ -64,9 +69,10 @@ export async function sendTransaction(
     const response = await requestJson<ResponseBody>(asHttpCollection(actor.kv), {
       ...{ method: 'POST', target: '/v1/txn', field: 'rows', content: request },
       isRead: operations.length === 0,
-      review: (reply, body) => {
+      review: (reply, body, isUncertain) => {
         review(reply.status, body);
-        return reply;
+        // As in the client: a delayed earlier attempt can still commit if this one changed nothing.
+        return isUncertain && (body as ResponseBody).unchanged === true ? unrecordedRetry(reply) : reply;
       },
     });
     ({ rows } = response);
