@@ -226,11 +226,15 @@ function isNeededByNoOther(
   );
 }
 
+/**
+ * Returns the voters with which a partition can restart empty. A replica that has discarded its log is not
+ * eligible, because its table may still have rows that an empty log would not match.
+ */
 function freshVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
   return (view.desired?.[partition]?.voters ?? []).flatMap((id) => {
     const worker = view.workers.get(id);
     if (!canAcceptReplicaRole(worker) || worker?.distrustReason !== '' || worker.storeId === '') return [];
-    return [{ id, storeId: worker.storeId }];
+    return hasDiscardedLog(worker, partition) ? [] : [{ id, storeId: worker.storeId }];
   });
 }
 

@@ -7,7 +7,7 @@
  *   get W KEY [eventual|atleast VERSION]
  *   delete W KEY                               prefix a request with `&` to run it in the background
  *   crash W..    power W..    start W..    pause W MS    suspend W MS    leave W
- *   twin W    wipe W    full W    free W    corrupt W
+ *   twin W    wipe W    full W    free W    corrupt W    corrupt-log W..
  *   partition 1|2,3,c    one-way 1>2    isolate W    heal
  *   drain W    remove W    stay W    controller stop|start    store down|up
  *   run MS    status    rows W
@@ -252,6 +252,10 @@ export class ScenarioCluster {
     // Confirming the loss also abandons the local stores of workers that are running but unreachable.
     for (const { state, storeId } of status?.workers ?? [])
       if (state !== 'ready') this.cluster.lostStores.add(storeId);
+    // The same applies to local stores that have discarded the log of an affected partition.
+    for (const { engine } of this.cluster.nodes.map(({ disk }) => disk))
+      if (loss.partitions.some((partition) => engine.logView(partition)?.lostLog === true))
+        this.cluster.lostStores.add(engine.storeId);
     this.cluster.disaster.give(loss.token);
     return [`accepted: ${loss.message}`];
   }
@@ -288,12 +292,24 @@ export class ScenarioCluster {
         return ['ok'];
       case 'corrupt':
         return [first?.disk.engine.corruptRow(this.random) === true ? 'a row is corrupted' : 'no row'];
+      case 'corrupt-log':
+        return nodes.map((node) => this.corruptLog(node));
       case 'leave':
         first?.run?.process.enter(() => first.run?.worker.leave());
         return ['ok'];
       default:
         return null;
     }
+  }
+
+  /** Cuts the power of a worker and corrupts an entry of its log. */
+  private corruptLog(node: WorkerNode): string {
+    node.stop('power');
+    const { engine } = node.disk;
+    const partition = engine.corruptLog(this.random);
+    if (partition === null) return 'no log entry';
+    this.cluster.invariants.logCorrupted(engine.storeId, partition);
+    return 'a log entry is corrupted';
   }
 
   private twin(node: WorkerNode): void {
