@@ -1,12 +1,13 @@
 /** `kvorum lock` and `kvorum consume` stop all processes of their command. The cluster is in memory. */
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { buffer } from 'node:stream/consumers';
+import { buffer, text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { enqueue, claim, connect, withLock } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
@@ -20,6 +21,8 @@ const kv = connect('http://store', { fetch: store.fetch });
 /** Requests for these locks get no response. */
 const unreachable = new Set<string>();
 const children: ChildProcess[] = [];
+/** The standard error of all child processes, which explains why a command has not started. */
+let errorOutput = '';
 
 const server = createServer((request, response) => {
   const { method = '', url = '' } = request;
@@ -61,24 +64,32 @@ function start(command: string, args: readonly string[], stdio: 'ignore' | 'pipe
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const child = spawn(command, args, {
     cwd: directory,
-    stdio,
+    stdio: [stdio, stdio, 'pipe'],
     env: { ...process.env, KVORUM_URL: url, KVORUM_TOKEN: '', SHELL: '/bin/sh' },
   });
+  child.stderr?.on('data', (chunk: Buffer) => (errorOutput += chunk.toString()));
   children.push(child);
   return child;
 }
 
 const cli = (...args: string[]) => start(process.execPath, [program, ...args]);
 
+/** Waits for the process ID of a `loop` script. It must not block, because this process also serves the CLI. */
 function pidOf(name: string): Promise<number> {
-  return eventually(`${name} has started`, () => {
-    const { stdout } = spawnSync('cat', [`${name}.pid`], { cwd: directory, encoding: 'utf8' });
-    return Promise.resolve(stdout.endsWith('\n') ? Number(stdout) : undefined);
-  });
+  return eventually(
+    () => `${name} has started (standard error: ${errorOutput})`,
+    async () => {
+      const line = await readFile(path.join(directory, `${name}.pid`), 'utf8');
+      return line.endsWith('\n') ? Number(line) : undefined;
+    },
+  );
 }
 
-function isRunning(pid: number): boolean {
-  return /^\s*[^Z\s]/.test(spawnSync('ps', ['-o', 'stat=', '-p', String(pid)], { encoding: 'utf8' }).stdout);
+/** Returns whether a process exists and is not a zombie. Rejects if `ps` cannot be started. */
+async function isRunning(pid: number): Promise<boolean> {
+  const ps = spawn('ps', ['-o', 'stat=', '-p', String(pid)]);
+  const [state] = await Promise.all([text(ps.stdout), once(ps, 'exit')]);
+  return /^\s*[^Z\s]/.test(state);
 }
 
 /** Returns whether a process is running at the moment when the next holder acquires the lock. */
@@ -111,7 +122,7 @@ it('on SIGTERM, `kvorum consume` stops the child processes of the running job an
   const pid = await pidOf('job');
   consumer.kill('SIGTERM');
   expect(await once(consumer, 'exit')).toEqual([null, 'SIGTERM']);
-  expect(isRunning(pid)).toBe(false);
+  expect(await isRunning(pid)).toBe(false);
   expect((await claim(kv, '{jobs}/'))?.attempt).toBe(1);
 });
 
@@ -126,7 +137,7 @@ itWith('linux')('an interactive command reads /dev/tty and receives Ctrl-C', asy
   terminal.stdin?.write('\x03');
   expect(await once(terminal, 'exit')).toEqual([130, null]);
   expect(readFileSync(path.join(directory, 'answer'), 'utf8')).toBe('yes\n');
-  expect([isRunning(foreground), isRunning(orphan), await kv.get('terminal')]).toEqual([
+  expect([await isRunning(foreground), await isRunning(orphan), await kv.get('terminal')]).toEqual([
     false,
     false,
     undefined,
