@@ -120,7 +120,7 @@ function isLost(view: PlannerInput, partition: number): boolean {
   if (!others.every((voter) => voterLossReason(view, voter) !== '')) return false;
   const trusted = answering.filter((voter) => {
     const worker = view.workers.get(voter.id);
-    return isWorkerUp(worker, voter) && (record.epoch === 0 || !hasDiscardedLog(worker, partition));
+    return isWorkerUp(worker, voter) && !hasDiscardedLog(worker, partition);
   });
   const { length } = record.voters;
   const needed = isDataLossConfirmed(record) ? length : fenceQuorumSize(length);

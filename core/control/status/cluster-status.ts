@@ -234,7 +234,7 @@ function lossText({ code, partitions, unreachable, replaced, stale, foreign }: U
   ];
   const cause = causes.length === 0 ? 'disks lost acknowledged writes' : causes.join('; ');
   const emptyText = empty === 0 ? '' : `, and ${formatPartitionCount(empty)} would restart empty`;
-  const lost = `writes to ${formatPartitionCount(partitions.length)} that are on no remaining disk`;
+  const lost = `writes to ${formatPartitionCount(partitions.length)} that are on no intact replica`;
   const atomicity =
     'cross-partition transactions could be left partially applied, which a point-in-time restore avoids';
   return `${lost} would be lost${emptyText} (${cause}); ${atomicity}; to confirm, use the token ${code}`;

@@ -7,6 +7,7 @@
  * been released, so that the old leader can no longer serve reads.
  */
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/messages/control-message.js';
+import { isDataLossConfirmed } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import { acknowledgedPositions } from '../table/log-entry-applier.js';
 import type { ReplicaContext } from '../state/replica-context.js';
@@ -105,11 +106,14 @@ export class Fencing {
 
 /**
  * Returns whether a replica must be left out when a new leader is selected. That is the case if its log was
- * discarded as corrupt and has not been rebuilt yet. It does not apply to a partition that is being
- * initialized (epoch 0), because there is no committed data to lose.
+ * discarded as corrupt and has not been rebuilt yet. It does not apply to a partition that has never
+ * had a primary, because there is no committed data to lose.
  */
 export function isReplicaSuspended({ ring }: ReplicaContext, { lostLog, partition }: Replica): boolean {
-  return lostLog && ring?.partitions[partition]?.epoch !== 0 && isRuleEnabled('discarded-log-has-no-vote');
+  if (!lostLog) return false;
+  const record = ring?.partitions[partition];
+  const isNew = record?.epoch === 0 && !isDataLossConfirmed(record);
+  return !isNew && isRuleEnabled('discarded-log-has-no-vote');
 }
 
 function fencedItem(replica: Replica): FencedItem {
