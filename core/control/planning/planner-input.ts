@@ -13,7 +13,12 @@ import {
   type RingRecord,
   type WorkerId,
 } from '../../ring/ring-record.js';
-import { canAcceptReplicaRole, isWorkerUp, type WorkerDirectory } from '../workers/worker-directory.js';
+import {
+  canAcceptReplicaRole,
+  isWorkerUp,
+  type WorkerDirectory,
+  type WorkerRecord,
+} from '../workers/worker-directory.js';
 
 export interface PlannerInput {
   now: number;
@@ -88,6 +93,31 @@ export function liveVoters(view: PlannerInput, record: PartitionRecord): Replica
  */
 export function hasQuorum(view: PlannerInput, record: PartitionRecord): boolean {
   return liveVoters(view, record).length >= commitQuorumSize(record.voters.length);
+}
+
+/**
+ * Returns whether a worker has discarded its log of the partition as corrupt. Such a replica does not vote in a
+ * failover, and only a primary can rebuild it.
+ */
+export function hasDiscardedLog(worker: WorkerRecord | undefined, partition: number): boolean {
+  const replica = worker?.replicas.get(partition);
+  return replica?.corrupt === true && replica.syncedEpoch === 0;
+}
+
+/**
+ * Returns whether a majority of the partition's voters is up and has its log, which is required to commit
+ * writes. Unlike {@link hasQuorum}, it excludes replicas that are waiting to be rebuilt. It also excludes a worker
+ * that has not reported since it restarted, because corrupt logs are discarded at startup.
+ */
+export function hasIntactQuorum(view: PlannerInput, partition: number): boolean {
+  const record = view.record.partitions[partition];
+  if (record === undefined) return false;
+  const intact = liveVoters(view, record).filter(({ id }) => {
+    const worker = view.workers.get(id);
+    const hasReported = worker !== undefined && (worker.complete || worker.replicas.has(partition));
+    return hasReported && !hasDiscardedLog(worker, partition);
+  });
+  return intact.length >= commitQuorumSize(record.voters.length);
 }
 
 /**

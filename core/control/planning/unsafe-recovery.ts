@@ -27,7 +27,7 @@ import {
 } from '../workers/worker-directory.js';
 import { isSamePartitionConfig } from '../reconfiguration/partition-reconfiguration.js';
 import { voterLossReason } from './plan-voter-replacement.js';
-import type { PlannerInput } from './planner-input.js';
+import { hasDiscardedLog, type PlannerInput } from './planner-input.js';
 
 export interface LostPartition {
   partition: number;
@@ -125,15 +125,6 @@ function isLost(view: PlannerInput, partition: number): boolean {
   const { length } = record.voters;
   const needed = isDataLossConfirmed(record) ? length : fenceQuorumSize(length);
   return trusted.length < needed || view.hasLostData(partition);
-}
-
-/**
- * Returns whether a worker has discarded its log of the partition as corrupt. Such a replica does not vote in a
- * failover, and only a primary can rebuild it.
- */
-function hasDiscardedLog(worker: WorkerRecord | undefined, partition: number): boolean {
-  const replica = worker?.replicas.get(partition);
-  return replica?.corrupt === true && replica.syncedEpoch === 0;
 }
 
 /**

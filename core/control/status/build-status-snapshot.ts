@@ -185,7 +185,8 @@ function stateOf(view: PlannerInput, record: PartitionRecord, partition: number)
     return isLed && view.isAboutToServe(partition) ? stateWhilePaused(view, record) : 'leaderless';
   }
   if (unreported > 0) return 'unreported';
-  if (partitionState(view, partition) !== 'fullyReplicated') return 'under';
+  const state = partitionState(view, partition);
+  if (state !== 'fullyReplicated') return state === 'withoutQuorum' ? 'noQuorum' : 'under';
   return record.voters.length < safeReplicationFactor ? 'few' : 'full';
 }
 

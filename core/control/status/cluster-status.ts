@@ -16,7 +16,12 @@ import {
 } from '../../ring/ring-record.js';
 import { isFullyReplicated } from './out-of-sync-partitions.js';
 import { voterLossReason } from '../planning/plan-voter-replacement.js';
-import { hasQuorum, isPartitionHealthy, type PlannerInput } from '../planning/planner-input.js';
+import {
+  hasIntactQuorum,
+  hasQuorum,
+  isPartitionHealthy,
+  type PlannerInput,
+} from '../planning/planner-input.js';
 import {
   findUnconfirmedDataLoss,
   type UnconfirmedDataLoss,
@@ -141,7 +146,7 @@ export type ReplicationState = 'fullyReplicated' | 'underReplicated' | 'withoutQ
 
 export function partitionState(view: PlannerInput, partition: number): ReplicationState {
   const record = view.record.partitions[partition];
-  if (record === undefined || record.epoch === 0 || !hasQuorum(view, record)) return 'withoutQuorum';
+  if (record === undefined || record.epoch === 0 || !hasIntactQuorum(view, partition)) return 'withoutQuorum';
   if (view.unavailableReason(partition) !== '') return 'withoutQuorum';
   const isFull = record.voters.length >= view.record.replicationFactor && isPartitionHealthy(view, partition);
   return isFull ? 'fullyReplicated' : 'underReplicated';
@@ -197,9 +202,11 @@ function describeMissingQuorum(view: PlannerInput, names: string): string {
     waitingFor.push(`a majority of their replicas${names === '' ? '' : `: ${names} unreachable`}`);
   }
   for (const [partition, record] of view.record.partitions.entries()) {
-    const reason = hasQuorum(view, record) ? view.unavailableReason(partition) : '';
-    if (reason === '') continue;
-    waitingFor.push(`a primary for partition ${partition}: ${reason}`);
+    if (!hasQuorum(view, record)) continue;
+    const reason = view.unavailableReason(partition);
+    if (reason !== '') waitingFor.push(`a primary for partition ${partition}: ${reason}`);
+    else if (hasIntactQuorum(view, partition)) continue;
+    else waitingFor.push(`replicas of partition ${partition} to report or to be rebuilt`);
     break;
   }
   return waitingFor.join('; ');

@@ -4,6 +4,7 @@
  */
 import { describe, expect, it } from '@jest/globals';
 import { findUnconfirmedDataLoss } from '../../../core/control/planning/unsafe-recovery.js';
+import { partitionState } from '../../../core/control/status/cluster-status.js';
 import type { WorkerRecord } from '../../../core/control/workers/worker-directory.js';
 import { expectFullyReplicated, expectIntact, settledCluster } from './expectations.js';
 import type { FakeCluster } from './fake-cluster.js';
@@ -176,6 +177,25 @@ describe('a voter with a corrupt replica', () => {
 
   it('does not cause a data loss while the other two voters are intact', () => {
     expect(lossAfter((fixture) => fixture.worker('b').replicas.set(0, discardedLog))).toBeNull();
+  });
+
+  // The operator deletes the volume of a removed node only while every partition has a quorum.
+  it.each([
+    ['has discarded its log', discardedLog, 'withoutQuorum'],
+    ['has only a corrupt table', { ...report(false), corrupt: true }, 'underReplicated'],
+  ])('counts toward the quorum only with its log: one voter is down and one %s', (_title, replica, state) => {
+    const fixture = new PlannerFixture((changed) => changed.worker('b').replicas.set(0, replica));
+    expect(partitionState(fixture.view(), 0)).toBe('underReplicated');
+    fixture.dead('c', 1_000);
+    expect(partitionState(fixture.view(), 0)).toBe(state);
+  });
+
+  it('does not count toward the quorum between its restart and its first report', () => {
+    const fixture = new PlannerFixture((changed) => changed.dead('c', 1_000));
+    fixture.worker('b').complete = false;
+    expect(partitionState(fixture.view(), 0)).toBe('underReplicated');
+    fixture.worker('b').replicas.clear();
+    expect(partitionState(fixture.view(), 0)).toBe('withoutQuorum');
   });
 });
 
