@@ -70,3 +70,8 @@ export function formatTable(rows: readonly (readonly string[])[]): string {
   const lineOf = (row: readonly string[]) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0));
   return rows.map((row) => `${lineOf(row).join('  ').trimEnd()}\n`).join('');
 }
+
+/** Formats a count with the singular or the regular plural of `noun`, such as `1 key` or `2 keys`. */
+export function formatCount(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}

@@ -19,7 +19,7 @@ import {
 } from '../dump-formats.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { readInput, InputTempFile } from '../input-file.js';
-import { printNotice, writeData, writeJson } from '../output.js';
+import { formatCount, printNotice, writeData, writeJson } from '../output.js';
 import {
   bulkRequestTimeoutMs,
   createClient,
@@ -83,7 +83,7 @@ async function runImport(name: string, options: ImportCommandOptions): Promise<C
     await verifyExport(spool.record(rows), { partial });
     if (counts.invalid > 0 && !options.skipInvalid)
       throw new InvalidDumpError(
-        `${counts.invalid} keys cannot be imported; add --skip-invalid to omit them.`,
+        `${formatCount(counts.invalid, 'key')} cannot be imported; add --skip-invalid to omit them.`,
       );
     const timeoutMs = await bulkRequestTimeoutMs(options);
     const preview = dryRun && ({ dryRun, onConflict: 'overwrite' } as const);
@@ -113,17 +113,17 @@ async function reportImport(
   const { rows, expired, ownerMissing, conflicts, created, replaced, unchanged } = result;
   const stored = options.dryRun ? { created, replaced, unchanged } : { rows };
   if (options.output === 'json') return writeJson({ ...stored, expired, ownerMissing, conflicts, ...dump });
-  const preview = `dry run: would create ${created} keys, replace ${replaced} and leave ${unchanged} unchanged`;
-  printNotice(options.dryRun ? preview : `imported ${rows} rows`);
+  const preview = `dry run: would create ${formatCount(created, 'key')}, replace ${replaced} and leave ${unchanged} unchanged`;
+  printNotice(options.dryRun ? preview : `imported ${formatCount(rows, 'row')}`);
   const { leased = 0, flagged = 0, invalid = 0 } = dump ?? {};
-  const leaseEffect = options.skipLeased ? 'are skipped' : 'do not expire; --skip-leased omits them';
-  if (leased > 0) printNotice(`${leased} keys with a lease ${leaseEffect}`);
-  if (flagged > 0) printNotice(`the flags of ${flagged} keys are not stored`);
-  if (invalid > 0) printNotice(`${invalid} keys that cannot be imported are skipped`);
-  if (expired > 0) printNotice(`${expired} rows were skipped because they have expired`);
+  const leaseEffect = options.skipLeased ? 'skipped' : 'no TTL is set; add --skip-leased to omit such keys';
+  if (leased > 0) printNotice(`${formatCount(leased, 'key')} with a lease: ${leaseEffect}`);
+  if (flagged > 0) printNotice(`the flags of ${formatCount(flagged, 'key')} are not stored`);
+  if (invalid > 0) printNotice(`skipped ${formatCount(invalid, 'key')} that cannot be imported`);
+  if (expired > 0) printNotice(`skipped ${formatCount(expired, 'expired row')}`);
   if (ownerMissing > 0)
-    printNotice(`${ownerMissing} dependent rows were skipped because their owner does not exist`);
-  if (conflicts > 0) printNotice(`${conflicts} rows were skipped because their condition did not hold`);
+    printNotice(`skipped ${formatCount(ownerMissing, 'dependent row')} whose owner does not exist`);
+  if (conflicts > 0) printNotice(`skipped ${formatCount(conflicts, 'row')} whose condition did not hold`);
 }
 
 const differenceTexts: Record<Difference, string> = {

@@ -37,7 +37,7 @@ it('`kvorum export` and `import` preserve TTLs, and report expired rows', async 
   const input = `${row}\n{"key":"old","value":"","expiresAt":"2001-01-01T00:00:00Z"}\n`;
   const { code, stderr } = await run(['import', '--partial', '-'], { input });
   expect(code).toBe(0);
-  expect(stderr).toContain('1 rows were skipped because they have expired');
+  expect(stderr).toContain('skipped 1 expired row\n');
   expect((await api.fetch('/v1/kv/lock?includeTtl=true')).headers.has('Kvorum-Expires-In')).toBe(true);
 });
 
