@@ -65,11 +65,13 @@ describe('a process that writes to a local store', () => {
   it('loses no acknowledged write when killed at a dozen different times', async () => {
     const acks: Acks = new Map();
     let acknowledged = 0;
-    for (const killAfterMs of [40, 5, 150, -120, 1, 300, -250, 20, 80, -400, 220, 60]) {
-      acknowledged += await writeAndKill(directory, killAfterMs, acks);
-      await expectAcknowledgedWrites(directory, acks);
+    // A slow machine needs more than one pass to acknowledge enough writes.
+    while (acknowledged <= 50) {
+      for (const killAfterMs of [40, 5, 150, -120, 1, 300, -250, 20, 80, -400, 220, 60]) {
+        acknowledged += await writeAndKill(directory, killAfterMs, acks);
+        await expectAcknowledgedWrites(directory, acks);
+      }
     }
-    expect(acknowledged).toBeGreaterThan(50);
   }, 180_000);
 
   it('exits on a write error, and recovers all acknowledged writes', async () => {

@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { checkVersions } from '../../simulation/checkers/version-witness.js';
-import { eventually, ProcessCluster, sleep } from './cluster.js';
+import { eventually, ProcessCluster } from './cluster.js';
 import { Recorder } from './recorder.js';
 
 const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`);
@@ -30,10 +30,17 @@ function directoryOf(worker: string): string {
   return path.join(running.directory, name);
 }
 
-async function writeFor(ms: number): Promise<void> {
-  const until = Date.now() + ms;
-  const stop = () => Date.now() >= until;
-  await Promise.all(Array.from({ length: 8 }, () => recorder.clientLoop(urls, keys, stop)));
+/** Runs clients until 100 writes are acknowledged, then calls `fault` while they are still writing. */
+async function write(fault = () => Promise.resolve()): Promise<void> {
+  let stopped = false;
+  const clients = Array.from({ length: 8 }, () => recorder.clientLoop(urls, keys, () => stopped));
+  try {
+    await recorder.moreWrites(100);
+    await fault();
+  } finally {
+    stopped = true;
+    await Promise.all(clients);
+  }
 }
 
 /**
@@ -62,20 +69,14 @@ describe('a multi-process cluster', () => {
 
   it(`keeps every acknowledged write after kill -9 of all processes under load, ${rounds} times`, async () => {
     for (let round = 0; round < rounds; round += 1) {
-      const load = writeFor(1_100);
-      await sleep(1_000);
-      await running.killAll();
-      await load;
+      await write(() => running.killAll());
       await running.launch();
       await readAll();
     }
-    expect(recorder.history.filter(({ result }) => result.type === 'applied').length).toBeGreaterThan(
-      50 * rounds,
-    );
   });
 
   it('rebuilds a worker whose data directory was deleted', async () => {
-    await writeFor(1_000);
+    await write();
     const { primary } = await running.explain('key-0');
     const pid = await running.pidOf(primary);
     process.kill(pid, 'SIGKILL');
@@ -94,7 +95,7 @@ describe('a multi-process cluster', () => {
     await cp(directory, copy, { recursive: true });
     await running.waitForRestart(primary, first);
     await running.fullyReplicated();
-    await writeFor(1_000);
+    await write();
     const second = await running.pidOf(primary);
     process.kill(second, 'SIGKILL');
     await rm(directory, { recursive: true });

@@ -43,9 +43,9 @@ async function underLoad({ recorder, urls }: PlannerFixture, act: () => Promise<
   let stopped = false;
   const clients = Array.from({ length: 4 }, () => recorder.clientLoop(urls, keys, () => stopped));
   try {
-    await sleep(1_000);
+    await recorder.moreWrites(25);
     await act();
-    await sleep(1_000);
+    await recorder.moreWrites(25);
   } finally {
     stopped = true;
     await Promise.all(clients);

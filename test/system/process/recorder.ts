@@ -2,6 +2,7 @@
 import { partitionOf } from '../../../core/ring/hash.js';
 import type { Precondition, Version } from '../../../core/protocol/model/operation.js';
 import type { HistoryCall, ReadResult, WriteResult } from '../../simulation/checkers/history.js';
+import { eventually } from './cluster.js';
 
 const noPrecondition: Precondition = { type: 'none', versions: null };
 
@@ -84,6 +85,15 @@ export class Recorder {
         await this.put(url, key);
       }
     }
+  }
+
+  /** Waits until the running clients have had `count` more writes acknowledged. */
+  async moreWrites(count: number): Promise<void> {
+    const applied = () => this.history.filter(({ result }) => result.type === 'applied').length;
+    const target = applied() + count;
+    await eventually(`${count} more acknowledged writes`, () =>
+      Promise.resolve(applied() >= target || undefined),
+    );
   }
 
   private call(id: number, key: string, invokedAt: number, timedOut: boolean) {

@@ -92,7 +92,7 @@ describe('restore after total cluster loss', () => {
     await put(url, 'ending?ttl=20', 'for a while');
     const workload = new ConsistentCutWorkload(urls);
     workload.start();
-    await sleep(2_000);
+    await eventually('200 writes', () => Promise.resolve(workload.count > 200 || undefined));
     const startedAt = performance.now();
     const created = await backup(lost);
     const endedAt = performance.now();
@@ -119,7 +119,6 @@ describe('restore after total cluster loss', () => {
       found.set(key, reply.status === 200 ? value : null);
       if (reply.status === 200) expect(epochOf(reply)).toBeGreaterThan(workload.highestEpoch);
     }
-    expect(workload.count).toBeGreaterThan(200);
     expect([...found.values()].filter((value) => value !== null).length).toBeGreaterThan(20);
     expect(workload.check(found, startedAt, endedAt)).toBeUndefined();
 

@@ -5,7 +5,9 @@ import { sleep } from './cluster.js';
 import type { Recorder } from './recorder.js';
 
 const clientCount = 8;
+/** Minimum duration and number of acknowledged writes, both before and after the fault. */
 const restMs = 1_000;
+const minWrites = 25;
 
 export interface Load {
   recorder: Recorder;
@@ -17,14 +19,14 @@ export interface Load {
 export async function underLoad({ recorder, urls, keys }: Load, act: () => Promise<void>): Promise<void> {
   let stopped = false;
   const clients = Array.from({ length: clientCount }, () => recorder.clientLoop(urls, keys, () => stopped));
+  const steadyLoad = () => Promise.all([sleep(restMs), recorder.moreWrites(minWrites)]);
   try {
-    await sleep(restMs);
+    await steadyLoad();
     await act();
-    await sleep(restMs);
+    await steadyLoad();
   } finally {
     stopped = true;
     await Promise.all(clients);
   }
-  expect(recorder.history.length).toBeGreaterThan(50);
   expect(checkVersions(recorder.history)).toBeUndefined();
 }
