@@ -27,6 +27,8 @@ export interface Row {
 }
 
 export interface Expectation {
+  /** Requests per second that the load generator sends. Defaults to 300. */
+  ratePerSecond?: number;
   /**
    * No request may fail. During a `Disturbance`, requests may time out but must not fail earlier, because the
    * time to complete interrupted work depends on the host.
@@ -193,7 +195,8 @@ export class Trial {
     try {
       await this.kubernetes.waitUntilReplicated(replicationTimeoutMs);
       const load = await this.loadOnSomeNode();
-      const plan = await this.plan(expectation.retries);
+      const { retries, ratePerSecond = loadPlan.ratePerSecond } = expectation;
+      const plan = { ...(await this.plan(retries)), ratePerSecond };
       await load.start(plan);
       try {
         await this.execute(row, plan, expectation, act, load);

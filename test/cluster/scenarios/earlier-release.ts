@@ -14,6 +14,11 @@ import { recordScenario } from './installation.js';
 import { rollOut } from './planned-changes.js';
 
 const stepMsMax = 300_000;
+/**
+ * Lower than in other scenarios, because TLS, confirmed reads and backups need more CPU. At 300 requests per second,
+ * a two-core host starves the workers, and the controller fails over healthy ones.
+ */
+const ratePerSecond = 75;
 const prefix = 'before-upgrade/';
 const rows = generateRows(prefix, 0, 200);
 /** A static token that may only read the keys under `prefix`. */
@@ -62,7 +67,7 @@ export async function earlierRelease(trial: Trial): Promise<void> {
     { name: 'second upgrade', image, begin: upgrade },
   ];
   const title = 'earlier release: upgrade, rollback, upgrade, finalize';
-  await trial.underLoad(title, { failsNothing: true, retries: 1 }, async () => {
+  await trial.underLoad(title, { failsNothing: true, retries: 1, ratePerSecond }, async () => {
     const faultAt = performance.now();
     const problems: string[] = [];
     const remarks: string[] = [];
