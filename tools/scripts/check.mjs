@@ -2,7 +2,8 @@
 //   npm run check               runs all checks
 //   npm run check -- types      runs only the named checks
 //   npm run check -- --fix      also applies the fixes of ESLint and Prettier
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { checkDocuments } from './lint/documents.mjs';
@@ -28,14 +29,23 @@ if (unknown !== undefined) {
   console.error(`Unknown check "${unknown}". Available checks: ${Object.keys(checks).join(', ')}`);
   process.exit(2);
 }
-for (const name of positionals.length > 0 ? positionals : Object.keys(checks)) {
-  const passed = checks[name]();
-  console.log(`${name}: ${passed ? 'ok' : 'FAILED'}`);
-  if (!passed) process.exitCode = 1;
+const names = positionals.length > 0 ? positionals : Object.keys(checks);
+// ESLint takes as long as all other checks together, so it runs concurrently with them unless files are being fixed.
+const concurrent = values.fix ? [] : names.filter((name) => name === 'lint');
+await Promise.all([runChecks(concurrent), runChecks(names.filter((name) => !concurrent.includes(name)))]);
+
+async function runChecks(selected) {
+  for (const name of selected) {
+    const passed = await checks[name]();
+    console.log(`${name}: ${passed ? 'ok' : 'FAILED'}`);
+    if (!passed) process.exitCode = 1;
+  }
 }
 
-function run(program, ...options) {
-  return spawnSync(process.execPath, [program, ...options], { cwd: root, stdio: 'inherit' }).status === 0;
+async function run(program, ...options) {
+  const child = spawn(process.execPath, [program, ...options], { cwd: root, stdio: 'inherit' });
+  const [code] = await once(child, 'exit');
+  return code === 0;
 }
 
 function report(faults) {

@@ -26,12 +26,13 @@ const tiers = {
   },
   system: { 'system tests': () => jest('--selectProjects', 'system') },
   extended: {
-    'slow tests': () => jest('--selectProjects', 'slow'),
     'exclusive tests': () => jest('--selectProjects', 'exclusive', '--runInBand'),
     'more simulation seeds': () =>
       simulate('--from', defaultSeeds + 1, '--seeds', extendedSeeds - defaultSeeds),
     'fault profiles': () => simulate('--fault-profiles'),
     mutations: () => simulate('--mutations', '--everywhere'),
+    // Last, because only this step observes KVORUM_TEST_DEADLINE.
+    'slow tests': () => jest('--selectProjects', 'slow'),
   },
 };
 
