@@ -159,6 +159,16 @@ export class LocalStoreRegistry {
     return isFirst && !report.votes;
   }
 
+  /**
+   * Returns whether the records in memory show that a worker's disk was rolled back, although {@link compare} has
+   * not verified the disk yet. Such a worker may already vote, if its peers were rolled back too and approved it.
+   */
+  isUnverifiedAndStale({ id, store }: WorkerRecord): boolean {
+    if (store === null || store.report.votes) return false;
+    const known = this.find(id, store.report.storeId);
+    return known !== undefined && detectStaleDisk(known, store.report.runs) !== '';
+  }
+
   private rememberReported(id: string, { storeId, bootCount, runId, position }: StoreReport): void {
     this.remember({ id, storeId, bootCount, runId, position });
   }
