@@ -114,8 +114,9 @@ export function hasIntactQuorum(view: PlannerInput, partition: number): boolean 
   if (record === undefined) return false;
   const intact = liveVoters(view, record).filter(({ id }) => {
     const worker = view.workers.get(id);
-    const hasReported = worker !== undefined && (worker.complete || worker.replicas.has(partition));
-    return hasReported && !hasDiscardedLog(worker, partition);
+    if (worker === undefined || hasDiscardedLog(worker, partition)) return false;
+    // A worker that is reached only through a relay sends no heartbeats, so no report is expected from it.
+    return !worker.connected || worker.complete || worker.replicas.has(partition);
   });
   return intact.length >= commitQuorumSize(record.voters.length);
 }

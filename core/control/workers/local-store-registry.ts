@@ -160,13 +160,18 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Returns whether the records in memory show that a worker's disk was rolled back, although {@link compare} has
-   * not verified the disk yet. Such a worker may already vote, if its peers were rolled back too and approved it.
+   * Returns whether the records in memory show that a fence response comes from a rolled-back disk that no controller
+   * has verified. Such a worker may already vote, if its peers were rolled back too and approved it.
    */
-  isUnverifiedAndStale({ id, store }: WorkerRecord): boolean {
-    if (store === null || store.report.votes) return false;
-    const known = this.find(id, store.report.storeId);
-    return known !== undefined && detectStaleDisk(known, store.report.runs) !== '';
+  isUnverifiedAndStale(
+    { id, store }: WorkerRecord,
+    { storeId, bootCount, runId }: WorkerReportOf<'fenced'>,
+  ): boolean {
+    const report = store?.report.runId === runId ? store.report : undefined;
+    const known = this.find(id, storeId);
+    if (known === undefined || report?.votes === true) return false;
+    // A worker that is reached through a relay sends no boot history, so only its current boot can be checked.
+    return detectStaleDisk(known, report?.runs ?? [{ bootCount, runId, startPosition: 0 }]) !== '';
   }
 
   private rememberReported(id: string, { storeId, bootCount, runId, position }: StoreReport): void {

@@ -88,7 +88,7 @@ export class WorkerEventHandler {
         return;
       case 'fenced':
         updater.observePromises(worker, 0, report.items, now);
-        if (!stores.isUnverifiedAndStale(worker)) reconfigurations.handleResponse(id, report, now);
+        if (!stores.isUnverifiedAndStale(worker, report)) reconfigurations.handleResponse(id, report, now);
         break;
       case 'leading':
       case 'writesPaused':

@@ -15,28 +15,35 @@ function startRolledBack(worker: FakeWorker): void {
   worker.start();
 }
 
-it('does not select a leader with the vote of a stale disk whose verification is pending', () => {
-  const cluster = settledCluster({ partitionCount: 1, workers: 3 });
-  const record = () => cluster.document?.partitions[0];
-  const epoch = record()?.epoch ?? 0;
-  const primary = cluster.worker(record()?.primary.id ?? '');
-  const [lagging, follower] = [...cluster.workers.values()].filter((worker) => worker !== primary);
-  if (lagging === undefined || follower === undefined) throw new Error('the partition has no followers');
-  lagging.kill();
-  expect(cluster.writeAll()).toBe(1);
-  for (const worker of [primary, follower]) worker.kill();
+it.each(['whose verification is pending', 'that is reached through a relay'])(
+  'does not count the vote of a stale disk %s',
+  (situation) => {
+    const cluster = settledCluster({ partitionCount: 1, workers: 3 });
+    const record = () => cluster.document?.partitions[0];
+    const epoch = record()?.epoch ?? 0;
+    const primary = cluster.worker(record()?.primary.id ?? '');
+    const [lagging, follower] = [...cluster.workers.values()].filter((worker) => worker !== primary);
+    if (lagging === undefined || follower === undefined) throw new Error('the partition has no followers');
+    lagging.kill();
+    expect(cluster.writeAll()).toBe(1);
+    for (const worker of [primary, follower]) worker.kill();
 
-  lagging.start();
-  startRolledBack(primary);
-  expect(cluster.runUntil(() => (record()?.attempt ?? 0) > epoch, 10_000)).not.toBe(-1);
-  // The controller verifies a disk only after it has reread the ring.
-  cluster.unreadable = 'timeout';
-  cluster.run(20);
-  startRolledBack(follower);
-  cluster.run(3_000);
-  expect(record()?.epoch).toBe(epoch);
+    lagging.start();
+    startRolledBack(primary);
+    expect(cluster.runUntil(() => (record()?.attempt ?? 0) > epoch, 10_000)).not.toBe(-1);
+    // The controller verifies a disk only over a direct connection, and after it has reread the ring.
+    if (situation.includes('relay')) cluster.cut('c1', follower.id);
+    else cluster.unreadable = 'timeout';
+    cluster.run(20);
+    // The follower reuses its boot count, which the controller can detect without its boot history.
+    follower.bootCount -= 1;
+    startRolledBack(follower);
+    cluster.run(15_000);
+    expect(record()?.epoch).toBe(epoch);
 
-  cluster.unreadable = '';
-  cluster.run(30_000);
-  expect(cluster.controllers.get('c1')?.status().unconfirmedDataLoss).toMatchObject({ partitions: [0] });
-});
+    cluster.unreadable = '';
+    cluster.heal();
+    cluster.run(30_000);
+    expect(cluster.controllers.get('c1')?.status().unconfirmedDataLoss).toMatchObject({ partitions: [0] });
+  },
+);
