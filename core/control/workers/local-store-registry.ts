@@ -167,6 +167,7 @@ export class LocalStoreRegistry {
     { id, store }: WorkerRecord,
     { storeId, bootCount, runId }: WorkerReportOf<'fenced'>,
   ): boolean {
+    if (!isRuleEnabled('no-vote-until-verified')) return false;
     const report = store?.report.runId === runId ? store.report : undefined;
     const known = this.find(id, storeId);
     if (known === undefined || report?.votes === true) return false;
