@@ -5,9 +5,9 @@
 //                 builds the artifacts that this host can build, without publishing
 //   npm run release -- --registry HOST/PATH
 //                 publishes the image and chart there, and the packages to the configured npm registry
-// Artifacts are written to dist/release, or to the directory given by --into.
+// Artifacts are written to dist/release, or to the new or empty directory given by --into.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { tryCapture, main, step } from './kind/steps.mjs';
@@ -16,6 +16,7 @@ import { ArtifactSkipped, releaseArtifacts } from './release/artifacts.mjs';
 import { checkBackupFixture, setVersion, checkVersions, versionOf } from './release/versions.mjs';
 
 const root = path.resolve(import.meta.dirname, '../..');
+const defaultDirectory = path.join(root, 'dist', 'release');
 const usage =
   'specify --prepare, --dry-run or --registry HOST/PATH; see the header of tools/scripts/release.mjs';
 
@@ -25,7 +26,7 @@ await main(async () => {
       prepare: { type: 'boolean', default: false },
       'dry-run': { type: 'boolean', default: false },
       registry: { type: 'string' },
-      into: { type: 'string', default: path.join(root, 'dist', 'release') },
+      into: { type: 'string', default: defaultDirectory },
     },
   });
   if (values.prepare) return prepare();
@@ -36,6 +37,7 @@ await main(async () => {
   const blocker = findPublishBlocker(version);
   if (!values['dry-run'] && blocker !== undefined) throw new Error(blocker);
   const directory = path.resolve(values.into);
+  createOutputDirectory(directory);
   const registry = values.registry ?? 'registry.example';
   const artifacts = releaseArtifacts({ root, directory, version, registry });
   console.log(`Kvorum ${version}, in ${directory}`);
@@ -73,13 +75,19 @@ function findPublishBlocker(version) {
   return changed === '' ? undefined : 'some files are not committed';
 }
 
+/** Creates an empty output directory. Only the default one is cleared, because another may hold unrelated files. */
+function createOutputDirectory(directory) {
+  if (directory === defaultDirectory) rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory, { recursive: true });
+  if (readdirSync(directory).length > 0)
+    throw new Error(`${directory} is not empty; nothing was built. Pass a new or empty directory to --into.`);
+}
+
 /**
  * Builds the artifacts and returns the names of those that this host cannot build. Artifacts without an
  * output file are built only in a dry run, because publishing builds them.
  */
 async function build(artifacts, directory, isDryRun) {
-  rmSync(directory, { recursive: true, force: true });
-  mkdirSync(directory, { recursive: true });
   const skipped = [];
   for (const [name, { file, build: make }] of Object.entries(artifacts)) {
     if (make === undefined || (file === undefined && !isDryRun)) continue;

@@ -1,7 +1,7 @@
 /**
- * Tests `npm run release -- --prepare` with the real Changesets CLI, on a copy of the files that it changes.
+ * Tests the release script with the real Changesets CLI, on a copy of the files that it changes.
  */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   cpSync,
   mkdirSync,
@@ -105,4 +105,15 @@ it.each([
   expect(readFileSync(path.join(clone, 'cli/package.json'))).toEqual(
     readFileSync(path.join(root, 'cli/package.json')),
   );
+});
+
+it('the release script rejects an output directory that contains files, and keeps them', () => {
+  const directory = path.join(clone, 'downloads');
+  mkdirSync(directory);
+  writeFileSync(path.join(directory, 'notes.txt'), 'unrelated');
+  const command = [path.join(root, 'tools/scripts/release.mjs'), '--dry-run', '--into', directory];
+  // Without a PATH, the script cannot start an image build if it accepts the directory.
+  const { status, stderr } = spawnSync(process.execPath, command, { env: { PATH: '' }, encoding: 'utf8' });
+  expect(readdirSync(directory)).toEqual(['notes.txt']);
+  expect([status, stderr]).toEqual([1, expect.stringContaining(`${directory} is not empty`)]);
 });
