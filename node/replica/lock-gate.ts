@@ -48,8 +48,6 @@ export class LockGate {
     if (table === null || operation.isCrossPartition === true) return false;
     const locks = locksOfWrite(operation);
     if (!table.blocks({ locks, takes: false })) return false;
-    // The partition may have its first dependent key by the time the write is evaluated.
-    operation.mayHaveDependents = true;
     this.wait(partition, locks, () => this.local.write(partition, epoch, operation, done), done);
     return true;
   }

@@ -246,9 +246,14 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
   write(partition: number, epoch: number, operation: WriteOperation, done: WriteCallback): void {
     if (this.effects.ended) return done(shuttingDown);
     const { machine } = this;
-    if (machine.holdsWrites && machine.waitForWrites(() => this.write(partition, epoch, operation, done)))
+    const isDelayed =
+      (machine.holdsWrites && machine.waitForWrites(() => this.write(partition, epoch, operation, done))) ||
+      (machine.transactions.hasLocks && this.locks.delaysWrite(partition, epoch, operation, done));
+    if (isDelayed) {
+      // A cross-partition transaction may commit the partition's first dependent key in the meantime.
+      operation.mayHaveDependents = true;
       return;
-    if (machine.transactions.hasLocks && this.locks.delaysWrite(partition, epoch, operation, done)) return;
+    }
     if (operation.type === 'transaction') return this.transact(partition, epoch, operation, done);
     const version = this.lookup.version(partition, operation);
     if (version === 'corrupt') return done(corruptRow);

@@ -129,6 +129,22 @@ describe('TTLs and dependent keys', () => {
     expect(cluster.values(owner, a, z)).toEqual(['missing', 'missing', 'x']);
   });
 
+  it('deletes a dependent key that is committed while the delete of its owner is paused for a backup', () => {
+    const owner = keyIn(cluster.low, 'owner');
+    cluster.write(owner, 'x');
+    cluster.pass(1_000);
+    const resolves = cluster.hold('txnResolve');
+    cluster.transact({ operations: [put(a, 'x'), put(z, 'x'), op('tie', a, { value: bytes(owner) })] });
+    const acks = cluster.hold('ack');
+    resolves.release();
+    const { process, worker } = cluster.primary(cluster.low);
+    process.enter(() => worker.controllerRequest('test', { type: 'mark', requestId: 1, step: 'hold' }));
+    const deletion = cluster.write(owner, null, 10);
+    acks.release();
+    expect(cluster.finish(deletion).type).toBe('applied');
+    expect(cluster.values(owner, a, z)).toEqual(['missing', 'missing', 'x']);
+  });
+
   it('rejects the deletion of an owner that has dependent keys', () => {
     const owner = keyIn(cluster.low, 'owner');
     cluster.local(put(owner, 'x'), put(a, 'x'), op('tie', a, { value: bytes(owner) }));
