@@ -32,6 +32,7 @@ import {
   ownerKeysBlockingWrite,
   type OwnerKeyWithDependents,
 } from '../../../core/replication/primary/dependent-key-operations.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import type { WriteCallback } from '../../../core/replication/state/replica-effect.js';
@@ -81,11 +82,21 @@ export class CascadeDeleter {
   private readonly inFlight = new Map<number, number>();
   /** Retries to run on the next tick. */
   private waiting: (() => void)[] = [];
+  /** For each batch that is waiting for locked dependent keys, the owners of those keys. */
+  private readonly blockedOwners = new Set<ReadonlySet<string>>();
 
+  /** @param onBlocked - Called when a cascading delete starts to wait for a locked dependent key. */
   constructor(
     private readonly local: LocalReplicas,
     private readonly clock: Clock,
+    private readonly onBlocked: (partition: number) => void,
   ) {}
+
+  /** Returns whether the deletion of `owner` is waiting for a dependent key that a transaction has locked. */
+  isBlocked(owner: Uint8Array): boolean {
+    for (const owners of this.blockedOwners) if (owners.has(toKeyString(owner))) return true;
+    return false;
+  }
 
   /** Removes a partition from the cache of partitions that are known to have no dependent keys. */
   invalidate(partition: number): void {
@@ -240,7 +251,16 @@ export class CascadeDeleter {
     // The remaining dependents are not committed yet.
     if (batch.operations.length === 0) return done('later');
     const operation = toInternalTransaction(batch.operations, batch.conditions);
+    const locked = batch.operations.filter(
+      ({ type, key }) => type === 'endTied' && this.local.isLocked(partition, key),
+    );
+    const owners = new Set(locked.map(({ value }) => toKeyString(value)));
+    if (owners.size > 0) {
+      this.blockedOwners.add(owners);
+      this.onBlocked(partition);
+    }
     this.local.write(partition, epoch, operation, (outcome) => {
+      this.blockedOwners.delete(owners);
       if (outcome.type === 'notApplied' || outcome.type === 'unknown') done(outcome);
       else done(outcome.type === 'applied' ? 'done' : 'later');
     });

@@ -72,7 +72,10 @@ export class ExpirySweeper {
     private readonly clock: Clock,
     private readonly local: LocalReplicas,
   ) {
-    this.cascades = new CascadeDeleter(local, clock);
+    // Another scan expires the keys that share a write with the blocked owner.
+    this.cascades = new CascadeDeleter(local, clock, (partition) =>
+      this.scheduleScan(partition, batchDelayMs),
+    );
     this.clockCheckpoints = new ClockCheckpoints(clock, (partition) => this.checkpointClock(partition));
     local.onTransactionChanges((partition, changes) => this.onTransactionChanges(partition, changes));
     this.replicas = interceptWrites(local, (partition, epoch, operation, done) => {
@@ -184,12 +187,15 @@ export class ExpirySweeper {
   /**
    * Expires keys and schedules the next scan. Keys that a cross-partition transaction has locked get a write of
    * their own, which waits its turn for the locks. They then neither delay the other keys nor outlive their TTL
-   * by being locked at every scan.
+   * by being locked at every scan. An owner counts as locked while its deletion waits for a dependent key.
    */
   private expire(partition: number, epoch: number, due: readonly DueKey[]): void {
     const locked: DueKey[] = [];
     const unlocked: DueKey[] = [];
-    for (const each of due) (this.local.isLocked(partition, each.key) ? locked : unlocked).push(each);
+    for (const each of due) {
+      const isLocked = this.local.isLocked(partition, each.key) || this.cascades.isBlocked(each.key);
+      (isLocked ? locked : unlocked).push(each);
+    }
     if (locked.length > 0) this.lockedCounts.set(partition, locked.length);
     if (locked.length > 0 && !this.awaitingLocks.has(partition)) {
       this.awaitingLocks.add(partition);

@@ -145,6 +145,20 @@ describe('TTLs and dependent keys', () => {
     expect(cluster.values(owner, a, z)).toEqual(['missing', 'missing', 'x']);
   });
 
+  it('expires other keys while a dependent key of an expired owner is locked', () => {
+    const [owner, other] = [keyIn(cluster.low, 'owner'), keyIn(cluster.low, 'other')];
+    cluster.local(put(owner, 'x'), op('expire', owner, { by: 500 }));
+    cluster.local(put(a, '1'), op('tie', a, { value: bytes(owner) }));
+    cluster.local(put(other, 'x'), op('expire', other, { by: 1_000 }));
+    const resolves = cluster.hold('txnResolve');
+    cluster.transact({ operations: [add(a, 1), add(z, 1)] });
+    cluster.pass(1_500);
+    expect(cluster.values(owner, other)).toEqual(['x', 'missing']);
+    resolves.release();
+    cluster.pass(1_000);
+    expect(cluster.values(owner, a)).toEqual(['missing', 'missing']);
+  });
+
   it('rejects the deletion of an owner that has dependent keys', () => {
     const owner = keyIn(cluster.low, 'owner');
     cluster.local(put(owner, 'x'), put(a, 'x'), op('tie', a, { value: bytes(owner) }));
