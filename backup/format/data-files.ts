@@ -9,7 +9,7 @@ import { Readable } from 'node:stream';
 import type { BackupFile } from '../../core/backup/manifest.js';
 import { AgeError, decryptStream, ageEncrypt } from '../../platform/age-encryption.js';
 import { decryptionKeyVariable } from '../../platform/configuration/backup-decryption-key-setting.js';
-import { uploadAndVerifyFile, TargetError, type BackupTarget } from '../targets/target.js';
+import { openStoredFile, uploadAndVerifyFile, TargetError, type BackupTarget } from '../targets/target.js';
 
 /** Name, size and hash of a file as stored in the target, after any encryption. */
 export type StoredFileInfo = Pick<BackupFile, 'name' | 'bytes' | 'sha256'>;
@@ -59,13 +59,16 @@ export async function readDataFile(
       `The backup is encrypted, but no private key was provided. Specify the key file with --backup-identity or ` +
         `${decryptionKeyVariable}. On Kubernetes, store the key in the Secret CLUSTER-backup-identity.`,
     );
-  const stored = tapChunks(onChunk, await target.get(name));
+  const stored = tapChunks(onChunk, await openStoredFile(target, name));
   const content = isEncryptedFileName(name) ? decryptFile(identities, stored) : stored;
   return Readable.from(content, { objectMode: false });
 }
 
-async function* tapChunks(onChunk: (chunk: Uint8Array) => void, file: Readable): AsyncGenerator<Buffer> {
-  for await (const chunk of file as AsyncIterable<Buffer>) {
+async function* tapChunks(
+  onChunk: (chunk: Uint8Array) => void,
+  file: AsyncIterable<Buffer>,
+): AsyncGenerator<Buffer> {
+  for await (const chunk of file) {
     onChunk(chunk);
     yield chunk;
   }

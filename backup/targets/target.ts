@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import type { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
+import { continueChecksum } from '../../platform/checksum.js';
 
 export interface StoredFile {
   name: string;
@@ -60,9 +61,60 @@ export function isMissingFileError(error: unknown): boolean {
   return error instanceof TargetError && error.kind === 'missing';
 }
 
+const maxUploadAttempts = 5;
+const maxDownloadAttempts = 3;
+const initialBackoffMs = 500;
+
+/**
+ * Opens a file for reading. A target retries a request only until the response starts, so the returned iterator
+ * repeats an interrupted download and skips the bytes that it has already yielded. It throws a
+ * {@link TargetError} if all attempts fail, or if those bytes have changed.
+ */
+export async function openStoredFile(target: BackupTarget, name: string): Promise<AsyncIterable<Buffer>> {
+  return readWithRetries(target, name, await target.get(name));
+}
+
+async function* readWithRetries(target: BackupTarget, name: string, first: Readable): AsyncGenerator<Buffer> {
+  const yielded = { bytes: 0, checksum: 0 };
+  for (let attempt = 1; ; attempt += 1) {
+    const file = attempt === 1 ? first : await target.get(name);
+    try {
+      for await (const chunk of skipPrefix(file, yielded, `${target.description}: ${name}`)) {
+        yielded.bytes += chunk.length;
+        yielded.checksum = continueChecksum(chunk, yielded.checksum);
+        yield chunk;
+      }
+      return;
+    } catch (error) {
+      const isTransient = error instanceof TargetError && error.kind === 'unreachable';
+      if (!isTransient || attempt >= maxDownloadAttempts) throw error;
+      await pause(initialBackoffMs * 2 ** (attempt - 1));
+    }
+  }
+}
+
+/** Yields the content of a file after its first `bytes`, which must have the given checksum. */
+async function* skipPrefix(
+  file: AsyncIterable<Buffer>,
+  { bytes, checksum }: { bytes: number; checksum: number },
+  description: string,
+): AsyncGenerator<Buffer> {
+  let [remaining, actual] = [bytes, 0];
+  for await (const chunk of file) {
+    const skipped = chunk.subarray(0, remaining);
+    remaining -= skipped.length;
+    actual = continueChecksum(skipped, actual);
+    if (skipped.length === chunk.length) continue;
+    if (actual !== checksum) break;
+    yield chunk.subarray(skipped.length);
+  }
+  if (remaining > 0 || actual !== checksum)
+    throw new TargetError('unreachable', `${description} was replaced during the download`);
+}
+
 export async function readEntireFile(target: BackupTarget, name: string): Promise<Buffer> {
   const chunks: Buffer[] = [];
-  for await (const chunk of await target.get(name)) chunks.push(chunk as Buffer);
+  for await (const chunk of await openStoredFile(target, name)) chunks.push(chunk);
   return Buffer.concat(chunks);
 }
 
@@ -73,12 +125,9 @@ export function sha256Hex(content: Uint8Array): string {
 /** Returns the SHA-256 hash of a stored file, streaming its content. */
 export async function hashStoredFile(target: BackupTarget, name: string): Promise<string> {
   const hash = createHash('sha256');
-  for await (const chunk of await target.get(name)) hash.update(chunk as Buffer);
+  for await (const chunk of await openStoredFile(target, name)) hash.update(chunk);
   return hash.digest('hex');
 }
-
-const maxAttempts = 5;
-const initialBackoffMs = 500;
 
 /**
  * Writes a file, reads it back and compares the hashes, because a target may acknowledge data that it did not
@@ -102,7 +151,7 @@ export async function uploadAndVerifyFile(
       );
     } catch (error) {
       const isTransient = error instanceof TargetError && error.kind !== 'refused';
-      if (!isTransient || attempt >= maxAttempts) throw error;
+      if (!isTransient || attempt >= maxUploadAttempts) throw error;
       await pause(initialBackoffMs * 2 ** (attempt - 1));
     }
   }

@@ -1,16 +1,25 @@
 /** Tests the behavior that all backup targets share, and the failure modes of each. */
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import type { AddressInfo, Server } from 'node:net';
 import path from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
+import { readDataFile } from '../../../backup/format/data-files.js';
 import { createBackupFileServer } from '../../../backup/targets/backup-file-server.js';
 import { loadClusterKeysFromEnv, PvcTarget } from '../../../backup/targets/pvc-target.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
-import { uploadAndVerifyFile, readEntireFile, type BackupTarget } from '../../../backup/targets/target.js';
+import {
+  hashStoredFile,
+  sha256Hex,
+  uploadAndVerifyFile,
+  readEntireFile,
+  type BackupTarget,
+} from '../../../backup/targets/target.js';
 import { listenOnAddress } from '../../../platform/listen.js';
 import { dial } from '../../../platform/stream/transport.js';
 import { ClusterKeys, generateClusterKey } from '../../../platform/stream/cluster-keys.js';
@@ -156,11 +165,37 @@ describe('S3 as the backup target', () => {
     expect(server.requests).toBe(5);
   });
 
-  it('fails on a truncated response', async () => {
+  it('retries interrupted downloads', async () => {
+    const target = await open();
+    const content = randomBytes(500_001);
+    await target.put('a', content);
+    for (const hash of [
+      () => hashStoredFile(target, 'a'),
+      async () => sha256Hex(await readEntireFile(target, 'a')),
+      async () => sha256Hex(await buffer(await readDataFile(target, 'a'))),
+    ]) {
+      server.faults.cut = 1;
+      expect(await hash()).toBe(sha256Hex(content));
+    }
+  });
+
+  it.each([10, 500_000])('fails if the file is replaced by %i bytes before the retry', async (bytes) => {
+    const target = await open();
+    await target.put('a', randomBytes(500_000));
+    server.faults.cut = 1;
+    const replace = () =>
+      server.objects.set('acme/kvorum/a', { content: Buffer.alloc(bytes), changedAt: new Date() });
+    await expect(buffer(await readDataFile(target, 'a', replace))).rejects.toMatchObject({
+      kind: 'unreachable',
+    });
+  });
+
+  it('fails if every response is truncated', async () => {
     const target = await open();
     await target.put('a', Buffer.from('a long content'));
-    server.faults.cut = 1;
+    server.faults.cut = Infinity;
     await expect(readEntireFile(target, 'a')).rejects.toMatchObject({ kind: 'unreachable' });
+    server.faults.cut = 0;
   });
 
   it('fails quickly when the credentials are rejected', async () => {
