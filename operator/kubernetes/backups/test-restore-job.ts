@@ -4,7 +4,7 @@
 import type { V1Job } from '@kubernetes/client-node';
 import { z } from 'zod';
 import { formatTarget, type TargetSpec } from '../../../core/backup/target-spec.js';
-import type { Json, Pod } from '../api/api-objects.js';
+import { isTerminating, type Json, type Pod } from '../api/api-objects.js';
 import { backupCredentialMounts, decryptionKeyMounts, emptyPodMounts } from '../objects/backup-volume.js';
 import { clusterIdOf, parseQuantity, type KvorumCluster } from '../objects/cluster-spec.js';
 import { amountOf, backupPodResources, buildPod, temporaryDirectory } from '../objects/pod-builder.js';
@@ -29,6 +29,7 @@ export type TestRestoreReport = z.infer<typeof reportSchema>;
 /** Name of the Job annotation that stores the ID of the backup under test ({@link TestedBackup.backup}). */
 export const testedBackupAnnotation = 'kvorum.dev/backup';
 
+const containerName = 'test';
 const scratch = '/scratch';
 const deadlineSeconds = 6 * 3_600;
 /**
@@ -84,7 +85,7 @@ export function testRestoreJob(cluster: KvorumCluster, tested: TestedBackup): Jo
         labels,
         spec: { restartPolicy: 'Never' },
         container: {
-          name: 'test',
+          name: containerName,
           // The image may be that of release 0.2.0. Later images provide this path as a symbolic link.
           command: ['node', 'dist/launcher/test-restore.js'],
           args: [...sourceArgs, '--scratch', scratch, '--report', '/dev/termination-log'],
@@ -120,11 +121,22 @@ export function isJobFinished({ status }: Job): boolean {
   return status?.conditions?.some(ended) === true;
 }
 
+/** Whether the test has ended, but an injected sidecar keeps running and prevents the Job from finishing. */
+export function isBlockedBySidecar(pod: Pod): boolean {
+  const isRunning = pod.status?.containerStatuses?.some(({ state }) => state?.running !== undefined) === true;
+  return isRunning && !isTerminating(pod) && testTermination(pod) !== undefined;
+}
+
+/** Returns the final state of the test's container, or undefined if it has not terminated. */
+function testTermination({ status }: Pod) {
+  return status?.containerStatuses?.find(({ name }) => name === containerName)?.state?.terminated;
+}
+
 /** Returns the report of the latest pod that wrote a valid one, or null if there is none. */
 export function findTestRestoreReport(pods: readonly Pod[]): TestRestoreReport | null {
   const latestFirst = [...pods].sort((a, b) => (timeOf(a) < timeOf(b) ? 1 : -1));
-  for (const { status } of latestFirst) {
-    const message = status?.containerStatuses?.[0]?.state?.terminated?.message;
+  for (const pod of latestFirst) {
+    const message = testTermination(pod)?.message;
     try {
       return reportSchema.parse(JSON.parse(message ?? ''));
     } catch {

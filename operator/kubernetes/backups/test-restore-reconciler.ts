@@ -29,6 +29,7 @@ import { explainPendingPod, explainRejection, podFromTemplate } from '../pod-dia
 import type { KvorumBackup, KvorumBackupSchedule } from './backup-objects.js';
 import {
   testedBackupAnnotation,
+  isBlockedBySidecar,
   isJobFinished,
   findTestRestoreReport,
   testRestoreJob,
@@ -116,7 +117,8 @@ export class TestRestoreReconciler {
     }
     const pods = await this.listPods(job);
     if (pods === null) return '';
-    if (isJobFinished(job)) await this.recordResult(schedule, backups, job, pods);
+    if (isJobFinished(job) || pods.some(isBlockedBySidecar))
+      await this.recordResult(schedule, backups, job, pods);
     else if (pods.some(({ status }) => status?.phase === 'Running' || status?.phase === 'Succeeded'))
       return '';
     // The pod template of a Job is immutable, so corrected settings need a new Job.

@@ -78,7 +78,7 @@ function end(report: object | null): void {
   const message = report === null ? undefined : JSON.stringify(report);
   if (created !== undefined)
     api.update(created, (copy) => {
-      copy.status = { containerStatuses: [{ state: { terminated: { message } } }] };
+      copy.status = { containerStatuses: [{ name: 'test', state: { terminated: { message } } }] };
     });
   api.update(job, (copy) => {
     copy.status = {
@@ -159,6 +159,26 @@ describe('the scheduled test restore that verifies backups', () => {
     await keep(started(), 120_000);
     expect(api.all(jobs)).toHaveLength(1);
     expect(measured.testLateMs(startOfTime + time.now())).toBe(0);
+  });
+
+  it.each([
+    ['has exited', { terminated: { exitCode: 0 } }, 'Succeeded'],
+    ['keeps running', { running: {} }, 'Running'],
+  ])('reports the result if an injected sidecar %s', async (_title, state, phase) => {
+    createBackup('one', { phase: 'Completed', id: '2026-01' });
+    const tests = started();
+    await keep(tests, 60_000);
+    if (phase === 'Succeeded') end(null);
+    const message = JSON.stringify({ backup: '2026-01', keys: 12, seconds: 30, reason: '' });
+    const containerStatuses = [
+      { name: 'istio-proxy', state },
+      { name: 'test', state: { terminated: { exitCode: 0, message } } },
+    ];
+    const metadata = { labels: { 'job-name': 'nightly-test-restore' } };
+    create('api/v1/namespaces/default/pods', 'meshed', { metadata, status: { phase, containerStatuses } });
+    await keep(tests, 120_000);
+    expect(events.at(-1)).toBe('TestRestored: one: restored and verified 12 keys in 30 s');
+    expect(api.all(jobs)).toEqual([]);
   });
 
   it('reports why its Job or pod cannot start, and replaces the Job when the settings are corrected', async () => {

@@ -137,7 +137,7 @@ it('fuzzed ring metadata is either discarded or parsed into a form that can be w
 it('any fuzzed report of a test restore can be read without an exception', async () => {
   const failures = await failedMutations({ backup: 'a', keys: 1, seconds: 1, reason: '' }, (message) => {
     const report = findTestRestoreReport([
-      { status: { containerStatuses: [{ state: { terminated: { message } } }] } },
+      { status: { containerStatuses: [{ name: 'test', state: { terminated: { message } } }] } },
     ]);
     return Object.values(report ?? {}).join();
   });
