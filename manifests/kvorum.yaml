@@ -2350,14 +2350,14 @@ apiVersion: kvorum.dev/v1alpha1
 kind: KvorumAccess
 metadata:
   name: kv-own-namespace
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: kvorum
-    app.kubernetes.io/instance: kv
+    app.kubernetes.io/instance: "kv"
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
 spec:
-  cluster: kv
+  cluster: "kv"
   rules:
   - keys:
     - '*'
@@ -2376,11 +2376,11 @@ spec:
 apiVersion: kvorum.dev/v1alpha1
 kind: KvorumCluster
 metadata:
-  name: kv
-  namespace: default
+  name: "kv"
+  namespace: "default"
   labels:
     app.kubernetes.io/name: kvorum
-    app.kubernetes.io/instance: kv
+    app.kubernetes.io/instance: "kv"
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
 spec:
@@ -2389,7 +2389,7 @@ spec:
   image: "kvorum:0.3.0"
   imagePullPolicy: IfNotPresent
   storage:
-    size: 10Gi
+    size: "10Gi"
   resources:
     limits:
       memory: 1Gi
@@ -2409,10 +2409,10 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: kv-operator
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: kvorum
-    app.kubernetes.io/instance: kv
+    app.kubernetes.io/instance: "kv"
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
@@ -2422,7 +2422,7 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: kvorum
-      app.kubernetes.io/instance: kv
+      app.kubernetes.io/instance: "kv"
       app.kubernetes.io/component: operator
   strategy:
     type: RollingUpdate
@@ -2442,7 +2442,7 @@ spec:
         prometheus.io/port: "8080"
         prometheus.io/scrape: "true"
     spec:
-      serviceAccountName: kv-operator
+      serviceAccountName: "kv-operator"
       automountServiceAccountToken: true
       enableServiceLinks: false
       securityContext:
@@ -2463,7 +2463,7 @@ spec:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: kvorum
-                    app.kubernetes.io/instance: kv
+                    app.kubernetes.io/instance: "kv"
                     app.kubernetes.io/component: operator
             - weight: 50
               podAffinityTerm:
@@ -2471,7 +2471,7 @@ spec:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: kvorum
-                    app.kubernetes.io/instance: kv
+                    app.kubernetes.io/instance: "kv"
                     app.kubernetes.io/component: operator
       tolerations:
         - key: node.kubernetes.io/unreachable
@@ -2498,7 +2498,7 @@ spec:
             - name: KVORUM_MODE
               value: kubernetes
             - name: KVORUM_CLUSTER
-              value: kv
+              value: "kv"
             - name: KVORUM_NAMESPACE
               valueFrom:
                 fieldRef:
@@ -2547,10 +2547,10 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: kv-operator
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: kvorum
-    app.kubernetes.io/instance: kv
+    app.kubernetes.io/instance: "kv"
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
@@ -2559,7 +2559,7 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: kvorum
-      app.kubernetes.io/instance: kv
+      app.kubernetes.io/instance: "kv"
       app.kubernetes.io/component: operator
 ---
 # Source: kvorum/templates/operator-role.yaml
@@ -2570,7 +2570,7 @@ metadata:
   name: "kvorum:default:kv:operator"
   labels:
     app.kubernetes.io/name: kvorum
-    app.kubernetes.io/instance: kv
+    app.kubernetes.io/instance: "kv"
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
@@ -2603,10 +2603,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: kv-operator
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: kvorum
-    app.kubernetes.io/instance: kv
+    app.kubernetes.io/instance: "kv"
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
@@ -2649,7 +2649,7 @@ rules:
   # The UID of the namespace distinguishes this cluster from its clones.
   - apiGroups: ['']
     resources: [namespaces]
-    resourceNames: [default]
+    resourceNames: ["default"]
     verbs: [get]
   # To mark dead workers as not ready before Kubernetes detects the node failure.
   - apiGroups: ['']
@@ -2697,7 +2697,7 @@ metadata:
   name: "kvorum:default:kv:operator"
   labels:
     app.kubernetes.io/name: kvorum
-    app.kubernetes.io/instance: kv
+    app.kubernetes.io/instance: "kv"
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
@@ -2707,18 +2707,18 @@ roleRef:
   name: "kvorum:default:kv:operator"
 subjects:
   - kind: ServiceAccount
-    name: kv-operator
-    namespace: default
+    name: "kv-operator"
+    namespace: "default"
 ---
 # Source: kvorum/templates/operator-role.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: kv-operator
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: kvorum
-    app.kubernetes.io/instance: kv
+    app.kubernetes.io/instance: "kv"
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
@@ -2728,18 +2728,18 @@ roleRef:
   name: kv-operator
 subjects:
   - kind: ServiceAccount
-    name: kv-operator
-    namespace: default
+    name: "kv-operator"
+    namespace: "default"
 ---
 # Source: kvorum/templates/operator-service-account.yaml
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: kv-operator
-  namespace: default
+  name: "kv-operator"
+  namespace: "default"
   labels:
     app.kubernetes.io/name: kvorum
-    app.kubernetes.io/instance: kv
+    app.kubernetes.io/instance: "kv"
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
@@ -2752,17 +2752,17 @@ apiVersion: v1
 kind: Service
 metadata:
   name: kv-operator
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: kvorum
-    app.kubernetes.io/instance: kv
+    app.kubernetes.io/instance: "kv"
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 spec:
   selector:
     app.kubernetes.io/name: kvorum
-    app.kubernetes.io/instance: kv
+    app.kubernetes.io/instance: "kv"
     app.kubernetes.io/component: operator
   ports:
     # Named like the workers' probe and metrics port.
@@ -2776,10 +2776,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: kv-backups
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: kvorum
-    app.kubernetes.io/instance: kv
+    app.kubernetes.io/instance: "kv"
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
 rules:
@@ -2792,10 +2792,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: kv-restores
-  namespace: default
+  namespace: "default"
   labels:
     app.kubernetes.io/name: kvorum
-    app.kubernetes.io/instance: kv
+    app.kubernetes.io/instance: "kv"
     app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: kvorum
 rules:

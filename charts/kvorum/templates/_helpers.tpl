@@ -98,7 +98,7 @@ release name, so that its Service does not replace that of the parent chart.
 {{/* The labels that never change, for use in selectors. */}}
 {{- define "kvorum.selector" -}}
 app.kubernetes.io/name: kvorum
-app.kubernetes.io/instance: {{ include "kvorum.cluster" . }}
+app.kubernetes.io/instance: {{ include "kvorum.cluster" . | quote }}
 {{- end -}}
 
 {{- define "kvorum.labels" -}}

@@ -44,7 +44,7 @@ enableServiceLinks: false
 securityContext:
   {{- include "kvorum.podSecurityContext" . | nindent 2 }}
 {{- with .Values.operator.priorityClassName }}
-priorityClassName: {{ . }}
+priorityClassName: {{ . | quote }}
 {{- end }}
 {{- with include "kvorum.pullSecrets" . }}
 imagePullSecrets:

@@ -13,10 +13,10 @@ apiVersion: kvorum.dev/v1alpha1
 kind: KvorumAccess
 metadata:
   name: {{ include "kvorum.cluster" $ }}-{{ $name }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "kvorum.labels" $ | nindent 4 }}
 spec:
-  cluster: {{ include "kvorum.cluster" $ }}
+  cluster: {{ include "kvorum.cluster" $ | quote }}
   {{- toYaml $spec | nindent 2 }}
 {{- end }}

@@ -7,7 +7,7 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: {{ $name }}-backups
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
     app.kubernetes.io/component: backups
@@ -17,11 +17,11 @@ metadata:
 spec:
   accessModes: [ReadWriteOnce]
   {{- with $volume.className }}
-  storageClassName: {{ . }}
+  storageClassName: {{ . | quote }}
   {{- end }}
   resources:
     requests:
-      storage: {{ $volume.size | default "20Gi" }}
+      storage: {{ $volume.size | default "20Gi" | quote }}
 {{- end }}
 {{- $schedule := pick $backup "schedule" "timeZone" "timeout" "suspend" "retention" "testRestore" }}
 {{- if $backup.schedule }}
@@ -32,12 +32,12 @@ spec:
 apiVersion: kvorum.dev/v1alpha1
 kind: KvorumBackupSchedule
 metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ $name | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
 spec:
-  cluster: {{ $name }}
+  cluster: {{ $name | quote }}
   {{- toYaml $schedule | nindent 2 }}
 {{- else if and $schedule (not (hasKey $backup "schedule")) }}
 {{- fail (printf "cluster.backup.%s has no effect without cluster.backup.schedule: set a schedule, or '' for none" (keys $schedule | sortAlpha | first)) }}

@@ -7,7 +7,7 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ $name }}
+  name: {{ $name | quote }}
   namespace: {{ . | quote }}
   labels:
     {{- include "kvorum.labels" $ | nindent 4 }}
@@ -41,8 +41,8 @@ roleRef:
   name: {{ $role }}
 subjects:
   - kind: ServiceAccount
-    name: {{ include "kvorum.serviceAccount" $ }}
-    namespace: {{ $.Release.Namespace }}
+    name: {{ include "kvorum.serviceAccount" $ | quote }}
+    namespace: {{ $.Release.Namespace | quote }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -8,8 +8,8 @@
 apiVersion: kvorum.dev/v1alpha1
 kind: KvorumCluster
 metadata:
-  name: {{ include "kvorum.cluster" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "kvorum.cluster" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
 spec:
@@ -25,9 +25,9 @@ spec:
     {{- . | nindent 4 }}
   {{- end }}
   storage:
-    size: {{ .Values.cluster.storage.size }}
+    size: {{ .Values.cluster.storage.size | quote }}
     {{- with .Values.cluster.storage.className }}
-    className: {{ . }}
+    className: {{ . | quote }}
     {{- end }}
     {{- if eq (.Values.cluster.storage.whenScaled | default "Retain") "Delete" }}
     whenScaled: Delete

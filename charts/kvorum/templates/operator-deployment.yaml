@@ -2,7 +2,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ include "kvorum.operator" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
     app.kubernetes.io/component: operator
@@ -26,7 +26,7 @@ spec:
         {{- $scrape := dict "prometheus.io/scrape" "true" "prometheus.io/port" "8080" "prometheus.io/path" "/metrics" }}
         {{- toYaml (merge (dict) .Values.operator.podAnnotations $scrape) | nindent 8 }}
     spec:
-      serviceAccountName: {{ include "kvorum.serviceAccount" . }}
+      serviceAccountName: {{ include "kvorum.serviceAccount" . | quote }}
       automountServiceAccountToken: true
       {{- include "kvorum.podSpec" . | nindent 6 }}
       {{- with .Values.operator.topologySpreadConstraints }}
@@ -81,7 +81,7 @@ spec:
             - name: KVORUM_MODE
               value: kubernetes
             - name: KVORUM_CLUSTER
-              value: {{ include "kvorum.cluster" . }}
+              value: {{ include "kvorum.cluster" . | quote }}
             - name: KVORUM_NAMESPACE
               valueFrom:
                 fieldRef:

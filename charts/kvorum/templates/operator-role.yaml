@@ -4,7 +4,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ include "kvorum.operator" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
     app.kubernetes.io/component: operator
@@ -47,7 +47,7 @@ rules:
   # The UID of the namespace distinguishes this cluster from its clones.
   - apiGroups: ['']
     resources: [namespaces]
-    resourceNames: [{{ .Release.Namespace }}]
+    resourceNames: [{{ .Release.Namespace | quote }}]
     verbs: [get]
   {{- if ternary .Values.rbac.clusterWide .Values.rbac.podStatus (kindIs "invalid" .Values.rbac.podStatus) }}
   # To mark dead workers as not ready before Kubernetes detects the node failure.
@@ -107,7 +107,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ include "kvorum.operator" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
     app.kubernetes.io/component: operator
@@ -117,8 +117,8 @@ roleRef:
   name: {{ include "kvorum.operator" . }}
 subjects:
   - kind: ServiceAccount
-    name: {{ include "kvorum.serviceAccount" . }}
-    namespace: {{ .Release.Namespace }}
+    name: {{ include "kvorum.serviceAccount" . | quote }}
+    namespace: {{ .Release.Namespace | quote }}
 {{- if .Values.rbac.clusterWide }}
 ---
 # Cluster-scoped permissions. They are optional (rbac.clusterWide: false).
@@ -165,7 +165,7 @@ roleRef:
   name: {{ include "kvorum.clusterRole" . | quote }}
 subjects:
   - kind: ServiceAccount
-    name: {{ include "kvorum.serviceAccount" . }}
-    namespace: {{ .Release.Namespace }}
+    name: {{ include "kvorum.serviceAccount" . | quote }}
+    namespace: {{ .Release.Namespace | quote }}
 {{- end }}
 {{- end }}

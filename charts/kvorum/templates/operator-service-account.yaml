@@ -2,8 +2,8 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ include "kvorum.serviceAccount" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "kvorum.serviceAccount" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
     app.kubernetes.io/component: operator

@@ -6,8 +6,8 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ $cluster }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ $cluster | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
     {{- with .Values.metrics.prometheusRule.labels }}

@@ -2,8 +2,8 @@
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ include "kvorum.cluster" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "kvorum.cluster" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
     {{- with .Values.metrics.serviceMonitor.labels }}
@@ -26,7 +26,7 @@ spec:
         # The client Service would list the workers a second time.
         - action: drop
           sourceLabels: [__meta_kubernetes_service_name]
-          regex: {{ include "kvorum.cluster" . }}
+          regex: {{ include "kvorum.cluster" . | quote }}
         - sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_instance]
           targetLabel: cluster
         - sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component]

@@ -3,8 +3,8 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ include "kvorum.workerServiceAccount" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "kvorum.workerServiceAccount" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
     app.kubernetes.io/component: worker

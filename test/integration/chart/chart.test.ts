@@ -214,6 +214,30 @@ describeWith('helm')('the rendered chart', () => {
     }
   });
 
+  it('keeps names that look like numbers or booleans as strings', () => {
+    const render = (cluster: string, name: string) => {
+      const values = [
+        ...[
+          `fullnameOverride=${cluster}`,
+          `serviceAccount.name=${name}1`,
+          `cluster.pod.serviceAccountName=${name}2`,
+        ],
+        ...[
+          `cluster.storage.className=${name}`,
+          `operator.priorityClassName=${name}`,
+          `cluster.clients.caNamespaces={${name}3}`,
+        ],
+      ];
+      const all = ['--values', path.join(chart, 'ci/everything-values.yaml'), ...monitoring];
+      const rendered = template(...all, '--namespace', name, '--set-string', values.join());
+      return JSON.stringify(rendered, null, 1);
+    };
+    const expected = render('any-cluster', 'any-name')
+      .replaceAll('any-cluster', 'true')
+      .replaceAll('any-name', '2027');
+    expect(render('true', '2027')).toBe(expected);
+  });
+
   it('the Helm chart renders the expected object names and labels', () => {
     expect(kindsAndNames(objects)).toEqual([
       'ClusterRole kvorum:shop:kv:admin',

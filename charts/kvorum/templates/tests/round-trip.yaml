@@ -4,7 +4,7 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: {{ include "kvorum.cluster" . }}-test
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "kvorum.podLabels" (list . "test") | nindent 4 }}
   annotations:
@@ -15,7 +15,7 @@ spec:
   automountServiceAccountToken: false
   activeDeadlineSeconds: 120
   {{- with include "kvorum.workerServiceAccount" . }}
-  serviceAccountName: {{ . }}
+  serviceAccountName: {{ . | quote }}
   {{- end }}
   {{- include "kvorum.podSpec" . | nindent 2 }}
   {{- with .Values.operator.tolerations }}
