@@ -24,3 +24,24 @@ export function scheduleIntervalMs(pattern: string, timeZone: string | null, aft
   const second = next === null ? null : nextScheduledTime(pattern, timeZone, next);
   return next === null || second === null ? Infinity : second - next;
 }
+
+/** The times of a schedule that determine when a backup is overdue. */
+export interface ScheduleTiming {
+  /** Interval between the next two runs, or Infinity if fewer than two remain. */
+  everyMs: number;
+  /** Time at which the schedule took effect. */
+  sinceMs: number;
+  /** Returns the time of the first run after `afterMs`, or Infinity if there is none. */
+  nextRunMs: (afterMs: number) => number;
+}
+
+/** Returns the timing, as of `wallMs`, of a schedule that took effect at `sinceMs`. */
+export function scheduleTiming(
+  pattern: string,
+  timeZone: string | null,
+  sinceMs: number,
+  wallMs: number,
+): ScheduleTiming {
+  const nextRunMs = (afterMs: number) => nextScheduledTime(pattern, timeZone, afterMs) ?? Infinity;
+  return { everyMs: scheduleIntervalMs(pattern, timeZone, wallMs), sinceMs, nextRunMs };
+}

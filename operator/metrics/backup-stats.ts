@@ -1,6 +1,7 @@
 /** Tracks the results of backups and whether the next one is overdue, for metrics and the status. */
 import type { BackupProgress } from '../../core/backup/backup-machine.js';
 import type { BackupSummary } from '../../core/backup/backup-message.js';
+import type { ScheduleTiming } from '../backup/cron-schedule.js';
 
 /**
  * A backup is reported as overdue when the last successful one is older than the schedule's interval times
@@ -36,19 +37,16 @@ export class BackupStats {
   lastSuccessAtMs = 0;
   /** Size of the latest successful backup. */
   lastSuccessBytes = 0;
-  /** Interval between scheduled backups; 0 without a schedule. */
-  private everyMs = 0;
-  private scheduledAtMs = 0;
+  private schedule: ScheduleTiming | null = null;
   /** Time of the last successful test restore; 0 if none is known. */
   lastTestMs = 0;
   /** Interval between test restores; 0 if they are disabled. */
   private testEveryMs = 0;
   private testSinceMs = 0;
 
-  /** Records the schedule's interval (0 for no schedule) and the time at which the schedule took effect. */
-  setSchedule(everyMs: number, sinceMs: number): void {
-    this.everyMs = Number.isFinite(everyMs) ? everyMs : 0;
-    this.scheduledAtMs = sinceMs;
+  /** Records the timing of the backup schedule; null if there is no schedule. */
+  setSchedule(schedule: ScheduleTiming | null): void {
+    this.schedule = schedule;
   }
 
   /**
@@ -124,8 +122,12 @@ export class BackupStats {
 
   /** Returns the time by which the next successful backup is expected, or null without a schedule. */
   dueMs(): number | null {
-    if (this.everyMs === 0) return null;
-    return Math.max(this.lastSuccessAtMs, this.scheduledAtMs) + overdueFactor * this.everyMs;
+    if (this.schedule === null) return null;
+    const { everyMs, sinceMs, nextRunMs } = this.schedule;
+    const lastMs = Math.max(this.lastSuccessAtMs, sinceMs);
+    // Runs can be unevenly spaced, for example if the schedule omits weekends.
+    const intervalMs = Math.max(everyMs, nextRunMs(lastMs) - lastMs);
+    return Number.isFinite(intervalMs) ? lastMs + overdueFactor * intervalMs : null;
   }
 
   /** Returns how long the next successful backup is overdue, or 0 if it is not. */

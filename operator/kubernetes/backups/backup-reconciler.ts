@@ -23,9 +23,10 @@ import {
   type KvorumBackupSchedule,
 } from './backup-objects.js';
 import {
-  earliestDueBackupTime,
+  latestDueBackupTime,
   failedBackupStatus,
-  mostFrequentSchedule,
+  combinedScheduleTiming,
+  hasPendingBackup,
   nextPendingBackup,
   retentionPolicy,
   scheduledBackupName,
@@ -102,10 +103,9 @@ export class BackupReconciler {
     }
     const all = this.loop.all('kvorumbackupschedules').map(parseSchedule);
     const schedules = all.filter((schedule) => schedule.cluster === cluster);
-    for (const schedule of schedules) await this.reconcileSchedule(schedule);
+    for (const schedule of schedules) await this.reconcileSchedule(schedule, own);
     const { stats, target, timers } = this.options;
-    const shortest = mostFrequentSchedule(schedules, timers.wall());
-    stats.setSchedule(shortest?.everyMs ?? 0, shortest?.createdAtMs ?? 0);
+    stats.setSchedule(combinedScheduleTiming(schedules, timers.wall()));
     stats.hasTarget = target() !== null;
     this.applyRetention(schedules, own, runner);
     // Stop at the first failed request: the next reconciliation continues.
@@ -155,13 +155,13 @@ export class BackupReconciler {
     if (progress !== null) await this.writeStatus(backup, buildBackupStatus(progress, {}, wall));
   }
 
-  private async reconcileSchedule(schedule: KvorumBackupSchedule): Promise<void> {
+  private async reconcileSchedule(schedule: KvorumBackupSchedule, own: KvorumBackup[]): Promise<void> {
     const { timers, cluster } = this.options;
     const wall = timers.wall();
     const { name, cron, timeZone, timeout } = schedule;
     try {
-      const due = earliestDueBackupTime(schedule, wall);
-      if (due !== null) {
+      const due = latestDueBackupTime(schedule, wall);
+      if (due !== null && !hasPendingBackup(schedule, own)) {
         const labels = { [scheduleLabel]: name, ...veleroExcludeLabels };
         const metadata = { name: scheduledBackupName(schedule, due), labels };
         const spec = { cluster, timeout };

@@ -6,7 +6,12 @@ import {
   type BackupRetentionGroup,
   type RetentionPolicy,
 } from '../../../core/backup/retention.js';
-import { scheduleIntervalMs, nextScheduledTime, validateCronExpression } from '../../backup/cron-schedule.js';
+import {
+  nextScheduledTime,
+  scheduleTiming,
+  validateCronExpression,
+  type ScheduleTiming,
+} from '../../backup/cron-schedule.js';
 import { buildCondition, compareByCreationTime, type Condition } from '../api/api-objects.js';
 import type { StatusUpdate } from '../schemas/parse-fields.js';
 import {
@@ -31,15 +36,29 @@ export function nextPendingBackup(backups: readonly KvorumBackup[]): KvorumBacku
   return waiting.sort(compareByCreationTime)[0] ?? null;
 }
 
-/** Returns the earliest scheduled time that is due and has no backup yet, or null if there is none. */
-export function earliestDueBackupTime(schedule: KvorumBackupSchedule, wallMs: number): number | null {
+/** Whether a backup of the schedule is waiting to start. Another one would store the same data. */
+export function hasPendingBackup({ name }: KvorumBackupSchedule, backups: readonly KvorumBackup[]): boolean {
+  return (
+    nextPendingBackup(backups.filter(({ schedule, isFromVelero }) => schedule === name && !isFromVelero)) !==
+    null
+  );
+}
+
+/** Returns the latest scheduled time that is due and has no backup yet, or null if there is none. */
+export function latestDueBackupTime(schedule: KvorumBackupSchedule, wallMs: number): number | null {
   const { cron, timeZone, suspended, createdAtMs, status } = schedule;
   const recordedMs = Date.parse(status.lastScheduleTime ?? '');
   // Ignore a future `lastScheduleTime`: it came from a clock that was ahead, and would block backups until then.
   const lastRunMs = recordedMs <= wallMs ? recordedMs : Math.min(createdAtMs, wallMs);
   const last = Math.max(lastRunMs, wallMs - maxLatenessMs);
-  const next = nextScheduledTime(cron, timeZone, last);
-  return suspended || next === null || next > wallMs ? null : next;
+  let due: number | null = null;
+  let next = nextScheduledTime(cron, timeZone, last);
+  while (!suspended && next !== null && next <= wallMs) {
+    due = next;
+    // Runs within one minute share a backup name, so an expression with seconds needs no smaller steps.
+    next = nextScheduledTime(cron, timeZone, due - (due % 60_000) + 59_000);
+  }
+  return due;
 }
 
 /**
@@ -80,18 +99,23 @@ export function retentionPolicy(
   return { ...mergeRetentionPolicies([...policies.values()]), groups };
 }
 
-/** Returns the schedule, among those that are valid and not suspended, that runs most often. */
-export function mostFrequentSchedule(
+/**
+ * Returns the combined timing of the schedules that are valid and not suspended, or null if there are none. The
+ * interval is that of the schedule that runs most often.
+ */
+export function combinedScheduleTiming(
   schedules: readonly KvorumBackupSchedule[],
   wallMs: number,
-): { everyMs: number; createdAtMs: number } | null {
+): ScheduleTiming | null {
   const active = schedules
     .filter(({ suspended, cron, timeZone }) => !suspended && validateCronExpression(cron, timeZone) === '')
-    .map(({ cron, timeZone, createdAtMs }) => ({
-      everyMs: scheduleIntervalMs(cron, timeZone, wallMs),
-      createdAtMs,
-    }));
-  return active.sort((a, b) => a.everyMs - b.everyMs)[0] ?? null;
+    .map(({ cron, timeZone, createdAtMs }) => scheduleTiming(cron, timeZone, createdAtMs, wallMs));
+  const [shortest] = active.sort((a, b) => a.everyMs - b.everyMs);
+  if (shortest === undefined) return null;
+  return {
+    ...shortest,
+    nextRunMs: (afterMs) => Math.min(...active.map(({ nextRunMs }) => nextRunMs(afterMs))),
+  };
 }
 
 /**

@@ -313,6 +313,18 @@ describe('KvorumBackupSchedule', () => {
     expect(names().sort()).toEqual([3, 4, 5, 6, 7].map((minute) => `often-20260101000${minute}`));
   });
 
+  it.each([
+    ['0 3 * * 1-5', '2026-01-02T03:00:00Z', '2026-01-05T10:12:00Z'],
+    ['0 9-17 * * *', '2026-01-01T17:00:00Z', '2026-01-02T10:36:00Z'],
+  ])('with the schedule %s is not overdue before its next run', async (schedule, last, due) => {
+    create('KvorumBackupSchedule', 'uneven', { schedule });
+    measured.lastSuccessAtMs = Date.parse(last);
+    await time.run(Date.parse(last) + 2 * hourMs - startOfTime);
+    startReconciler();
+    await time.run(10_000);
+    expect(new Date(measured.dueMs() ?? 0)).toEqual(new Date(due));
+  });
+
   it('retries a failed retention pass', async () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
     backups.surveyFailure = 'AccessDenied';
@@ -330,6 +342,27 @@ describe('KvorumBackupSchedule', () => {
     const status = api.find(`${group}/kvorumbackupschedules`, 'never')?.status;
     expect(status).toMatchObject({ message: 'schedule: the expression matches no future date' });
     expect(names()).toEqual([]);
+  });
+
+  it('queues at most one backup behind a slow one', async () => {
+    create('KvorumBackupSchedule', 'often', { schedule: '*/5 * * * *' });
+    startReconciler();
+    await time.run(0.55 * hourMs);
+    expect(names()).toEqual(['often-202601010005', 'often-202601010010']);
+    for (const name of names()) {
+      await reached(() => statusOf(name)?.phase === 'Running');
+      backups.end('Completed');
+    }
+    await reached(() => names().length > 2, hourMs);
+    expect(names().slice(2)).toEqual(['often-202601010035']);
+  });
+
+  it('creates one backup for all runs that it missed in the last hour', async () => {
+    create('KvorumBackupSchedule', 'often', { schedule: '*/5 * * * *' });
+    await time.run(2.01 * hourMs);
+    startReconciler();
+    await time.run(60_000);
+    expect(names()).toEqual(['often-202601010200']);
   });
 
   it('runs in its configured time zone, and creates only one backup after several missed runs', async () => {

@@ -4,7 +4,7 @@ import type { BackupProgress } from '../../../core/backup/backup-machine.js';
 import { emptyRetentionCounts } from '../../../core/backup/retention.js';
 import { BackupScheduler } from '../../../operator/backup/backup-scheduler.js';
 import type { KvorumBackupSchedule } from '../../../operator/kubernetes/backups/backup-objects.js';
-import { earliestDueBackupTime } from '../../../operator/kubernetes/backups/plan-backups.js';
+import { latestDueBackupTime } from '../../../operator/kubernetes/backups/plan-backups.js';
 import { BackupStats } from '../../../operator/metrics/backup-stats.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 
@@ -42,7 +42,7 @@ it('a Kubernetes backup schedule continues after a clock correction, without dup
   const schedule = { cron: times, timeZone: null, suspended: false, createdAtMs: startMs - yearMs };
   const dueAt = startMs + 17 * 60_000;
   const due = (lastScheduleTime: number, wallMs: number) =>
-    earliestDueBackupTime(
+    latestDueBackupTime(
       { ...schedule, ...madeAt(lastScheduleTime) } as unknown as KvorumBackupSchedule,
       wallMs,
     );
