@@ -1,7 +1,7 @@
 /** `@kvorum/client/express-session`: a session store for `express-session`. */
 import { json } from './codecs.js';
 import type { Collection } from './collection.js';
-import { ConflictError, invalidRequestError, KvorumError } from './errors.js';
+import { invalidRequestError, KvorumError } from './errors.js';
 import { deleteKeys } from './operations/delete-keys.js';
 import { maxTtlSeconds } from './operations/export-format.js';
 import { count, list } from './operations/list.js';
@@ -63,12 +63,12 @@ export function createSessionStore<Store extends object>(
     const seconds = ttlOf(data, ttl);
     if (seconds <= 0) return destroy(id);
     const condition = storedIds.get(data) === id ? { ifMatch: '*' } : {};
-    await sessions.put(id, data, { ttl: seconds, ...condition }).catch(ignoreEndedSession);
+    await sessions.put(id, data, { ttl: seconds, ...condition }).catch(ignoreAbsentSession);
     storedIds.set(data, id);
   };
   const touch = async (id: string, data: Session) => {
     const seconds = ttlOf(data, ttl);
-    await (seconds <= 0 ? destroy(id) : renew(sessions, id, seconds).catch(ignoreEndedSession));
+    await (seconds <= 0 ? destroy(id) : renew(sessions, id, seconds).catch(ignoreAbsentSession));
   };
   const all = async () => {
     const entries: [string, Session][] = [];
@@ -105,17 +105,14 @@ function ttlOf({ cookie }: Session, defaultTtl: number): number {
   return Math.min(hasExpiry ? (new Date(expires).getTime() - Date.now()) / 1_000 : defaultTtl, maxTtlSeconds);
 }
 
-/** Rethrows an error unless it is a conflict, which means that the session has expired or was destroyed. */
-function ignoreEndedSession(error: unknown): void {
-  if (!(error instanceof ConflictError)) throw error;
-}
-
 /**
- * Rethrows an error unless a retried deletion found no session, as happens when a login regenerates an unsaved
- * one. An earlier attempt may still be in progress, which is harmless because session IDs are not reused.
+ * Rethrows an error unless the session does not exist: it has expired, was destroyed, or was never saved. After
+ * a retry, the outcome of the earlier attempt is unknown. That attempt is harmless, because it cannot create the
+ * session and session IDs are not reused.
  */
 function ignoreAbsentSession(error: unknown): void {
-  if (!(error instanceof KvorumError && error.code === 'key-not-found')) throw error;
+  const code = error instanceof KvorumError ? error.code : undefined;
+  if (code !== 'key-not-found' && code !== 'precondition-failed') throw error;
 }
 
 /** Passes the outcome of a promise to a Node.js-style callback. */

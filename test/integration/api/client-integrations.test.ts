@@ -69,18 +69,29 @@ describe('the session store', () => {
     return promisify((done: (error: unknown) => void) => methods[method]?.(...args, done))();
   }
 
-  it('destroys an absent session if the first attempt gets no response, but not if all attempts do', async () => {
-    function destroyAfter(failures: number): Promise<void> {
-      let attempts = 0;
-      const flaky: Fetch = (url, init) =>
-        (attempts += 1) <= failures ? Promise.reject(new Error('Connection reset')) : fetch(url, init);
-      const timeoutMs = failures === Infinity ? 100 : 15_000;
-      const store = createSessionStore(session, connect(api.url(''), { fetch: flaky, timeoutMs }));
-      return promisify(store.destroy.bind(store))('unsaved');
-    }
-    await expect(destroyAfter(1)).resolves.toBeUndefined();
-    await expect(destroyAfter(Infinity)).rejects.toMatchObject({ applied: 'unknown' });
-  });
+  it.each(['destroy', 'set', 'touch'] as const)(
+    'completes %s for an ended session if the first attempt fails, but not if all attempts do',
+    async (method) => {
+      async function callAfter(failures: number): Promise<void> {
+        let failuresLeft = 0;
+        const flaky: Fetch = (url, init) =>
+          (failuresLeft -= 1) >= 0 ? Promise.reject(new Error('Connection reset')) : fetch(url, init);
+        const timeoutMs = failures === Infinity ? 1_000 : 15_000;
+        const client = connect(api.url(''), { fetch: flaky, timeoutMs });
+        const store = createSessionStore(session, client.collection('app/'));
+        const data = withCookie();
+        await promisify(store.set.bind(store))('id', data);
+        await call('destroy', 'id');
+        failuresLeft = failures;
+        await promisify((done: (error?: unknown) => void) =>
+          method === 'destroy' ? store.destroy('id', done) : store[method]?.('id', data, done),
+        )();
+      }
+      await expect(callAfter(1)).resolves.toBeUndefined();
+      expect(await call('get', 'id')).toBeUndefined();
+      await expect(callAfter(Infinity)).rejects.toMatchObject({ applied: 'unknown' });
+    },
+  );
 
   it('expires a session with its cookie, or else after the default TTL', async () => {
     await call('set', 'cookie', withCookie(120_000));
