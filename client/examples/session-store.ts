@@ -16,9 +16,12 @@ const app = express();
 const secret = process.env.SESSION_SECRET ?? 'for this example alone';
 app.use(session({ store, secret, resave: false, saveUninitialized: false }));
 
-app.post('/login/:name', (request, response) => {
+app.post('/login/:name', (request, response, next) => {
   request.session.user = request.params.name;
-  response.send('welcome\n');
+  // The automatic save runs after the status has been sent, so its failure would not fail the login.
+  request.session.save((error: unknown) =>
+    error instanceof Error ? next(error) : response.send('welcome\n'),
+  );
 });
 
 app.get('/', (request, response) => {

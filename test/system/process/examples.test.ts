@@ -66,12 +66,14 @@ function example(name: string, ...args: string[]): Program {
 }
 
 /** Starts two instances of an example web server, and returns their URLs once they are ready. */
-async function servers(name: string): Promise<string[]> {
+async function servers(name: string, environment: Record<string, string> = {}): Promise<string[]> {
   const first = await freePorts(2);
   return Promise.all(
     [first, first + 1].map(async (port) => {
       const file = path.join(root, 'dist/client/examples', `${name}.js`);
-      await new Program([process.execPath, file], { PORT: String(port) }).waitForOutput('ready');
+      await new Program([process.execPath, file], { ...environment, PORT: String(port) }).waitForOutput(
+        'ready',
+      );
       return `http://127.0.0.1:${port}`;
     }),
   );
@@ -101,6 +103,13 @@ it('example session-store: a session survives a failover, works on any server, a
   // The killed worker may not have restarted yet.
   const reply = await Promise.any(urls.map((url) => fetch(`${url}/v1/kv/${key}?includeTtl=true`)));
   expect(Number(reply.headers.get('Kvorum-Expires-In'))).toBeGreaterThan(0);
+});
+
+it('example session-store: a login fails if its session cannot be stored', async () => {
+  const [server = ''] = await servers('session-store', {
+    KVORUM_URL: urls.map((url) => `${url}/wrong-path`).join(','),
+  });
+  expect((await fetch(`${server}/login/ada`, { method: 'POST' })).status).toBe(500);
 });
 
 itWith('bash', 'curl')(
