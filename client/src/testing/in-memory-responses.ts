@@ -70,12 +70,13 @@ export function computeIncrement(
   { by, min, max }: IncrementArguments,
 ): number | FakeHttpResponse {
   const text = row === undefined ? '0' : new TextDecoder().decode(row.value);
-  const number = /^-?\d{1,16}(?:\r?\n)?$/.test(text) ? Number(text) + by : NaN;
-  if (!Number.isSafeInteger(number)) {
+  const current = /^-?\d{1,16}(?:\r?\n)?$/.test(text) ? Number(text) : NaN;
+  if (!Number.isSafeInteger(current)) {
     return problemResponse('not-an-integer', 'The value is not an integer.');
   }
-  if (number < (min ?? -Infinity) || number > (max ?? Infinity)) {
-    return problemResponse('out-of-bounds', 'The increment would exceed min or max.');
+  const number = current + by;
+  if (!Number.isSafeInteger(number) || number < (min ?? -Infinity) || number > (max ?? Infinity)) {
+    return problemResponse('out-of-bounds', 'The result would be out of bounds.');
   }
   return number;
 }

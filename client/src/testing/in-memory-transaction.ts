@@ -178,7 +178,7 @@ function commit(table: FakeStoreTable, { writes, reads, placements }: Transactio
     return op === 'delete' ? null : version;
   });
   return okResponse({
-    ...(placements.size === 1 && { version: [...versionByPlacement.values()][0] }),
+    ...(placements.size === 1 && !isUnchanged && { version: [...versionByPlacement.values()][0] }),
     versions,
     ...(incrementResults.length > 0 && { incrementResults }),
     ...(enqueued.length > 0 && { enqueued }),

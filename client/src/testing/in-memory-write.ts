@@ -101,8 +101,10 @@ export function extendTtl(
   return field === 'expiresAtMs' ? { expiresIn: left } : { claimExpiresIn: left };
 }
 
-/** Returns the error response for the first operation with an invalid key or expiry, if there is one. */
+/** Returns the error response if an operation has an invalid key, condition or expiry. */
 export function validateOperations(operations: readonly FakeStoreOperation[]): FakeHttpResponse | undefined {
+  if (operations.some(({ op, ifAbsent }) => op === 'delete' && ifAbsent !== undefined))
+    return problemResponse('malformed-body', 'A delete does not accept ifAbsent.');
   return operations
     .map((operation) => validateKey(operation.key) ?? validateExpiry(operation, 'malformed-body'))
     .find((found) => found !== undefined);

@@ -16,6 +16,31 @@ describe('the in-memory store', () => {
     await expect(snapshot(memoryStore(), keys(220))).rejects.toMatchObject({ code: 'too-many-partitions' });
   });
 
+  it.each([
+    [{ op: 'delete', key: 'absent', ifAbsent: true }, { code: 'malformed-body' }],
+    [{ op: 'increment', key: 'largest', by: 1 }, { code: 'out-of-bounds' }],
+    [{ op: 'increment', key: 'unsafe', by: -9 }, { code: 'not-an-integer' }],
+    [{ op: 'delete', key: 'absent' }, { unchanged: true }],
+  ])('responds to the transaction %j with %j and no version', async (write, expected) => {
+    const { fetch } = new MemoryStore();
+    const kv = connect('http://memory', { fetch });
+    await kv.put('largest', String(Number.MAX_SAFE_INTEGER));
+    await kv.put('unsafe', String(2 ** 53));
+    const { signal } = new AbortController();
+    const body = JSON.stringify({ do: [write] });
+    const response = await fetch('http://memory/v1/txn', {
+      method: 'POST',
+      headers: {},
+      body,
+      signal,
+      redirect: 'manual',
+      cache: 'no-store',
+    });
+    const result: unknown = JSON.parse(new TextDecoder().decode(await response.arrayBuffer()));
+    expect(result).toMatchObject(expected);
+    expect(result).not.toHaveProperty('version');
+  });
+
   it('supports fault injection, and returns the original result for a retried write', async () => {
     const store = new MemoryStore();
     let losses = 1;
