@@ -17,7 +17,8 @@ import { createTimeoutCountdown, type CallOptions } from '../transport/transport
 
 /**
  * The handle passed to the callback of {@link transaction}. Writes are buffered until the callback returns.
- * Each key may be written at most once.
+ * Each key may be written at most once. A write after the callback has returned throws an
+ * {@link InvalidRequestError}. Values are encoded immediately, but byte arrays are not copied.
  */
 export interface Transaction<Value> {
   /**
@@ -84,10 +85,11 @@ interface CounterOptions {
   ttl?: number | undefined;
 }
 
-interface Write<Value> extends WriteOptions, Omit<CounterOptions, 'ttl'> {
+interface Write extends WriteOptions, Omit<CounterOptions, 'ttl'> {
   op: 'put' | 'delete' | 'increment' | 'enqueue';
   key: string;
-  value?: Value;
+  /** The JSON fields of the encoded value. */
+  row?: Promise<object>;
   delay?: number | undefined;
   by?: number;
 }
@@ -188,8 +190,9 @@ class Attempt<Value> implements Transaction<Value> {
    * the transaction read.
    */
   hasOwnConditions = false;
-  private readonly writes = new Map<string, Write<Value>>();
-  private readonly enqueues: Write<Value>[] = [];
+  private readonly writes = new Map<string, Write>();
+  private readonly enqueues: Write[] = [];
+  private hasReturned = false;
 
   constructor(
     private readonly store: HttpCollection<Value>,
@@ -222,7 +225,7 @@ class Attempt<Value> implements Transaction<Value> {
 
   put(key: string, value: Value, options: WriteOptions = {}): void {
     const fields = writeOptionsToJson(this.store, options);
-    this.write({ op: 'put', key, value, ...fields });
+    this.write({ op: 'put', key, row: this.encode(value), ...fields });
     const { ttl, ...conditions } = fields;
     this.hasOwnConditions ||= ttl === 'keep' || Object.keys(conditions).length > 0;
   }
@@ -232,18 +235,37 @@ class Attempt<Value> implements Transaction<Value> {
   }
 
   increment(key: string, by = 1, options: CounterOptions = {}): void {
+    // JSON encodes a non-finite number as null, which would remove the bound.
+    if (!((options.min ?? 0) < Infinity && (options.max ?? 0) > -Infinity))
+      throw invalidRequestError('min and max must be integers', 'malformed-body');
     this.write({ op: 'increment', key, by, ...options });
   }
 
   enqueue(queue: string, value: Value, { delay }: { delay?: number | undefined } = {}): void {
-    this.store.keyTarget(queue);
-    this.enqueues.push({ op: 'enqueue', key: queue, value, delay });
+    this.checkWritable(queue);
+    this.enqueues.push({ op: 'enqueue', key: queue, row: this.encode(value), delay });
   }
 
-  private write(write: Write<Value>): void {
+  /** Encodes a value before the callback can modify it. A failure is reported by `commit`. */
+  private encode(value: Value): Promise<object> {
+    const row = encodeRowValue(this.store, value);
+    row.catch(() => undefined);
+    return row;
+  }
+
+  /** Throws if the key is invalid, or if the commit has already started. */
+  private checkWritable(key: string): void {
+    if (this.hasReturned)
+      throw invalidRequestError(
+        `Cannot write ${JSON.stringify(key)} after the transaction callback has returned; add a missing await`,
+      );
+    this.store.keyTarget(key);
+  }
+
+  private write(write: Write): void {
     if (this.writes.has(write.key))
       throw invalidRequestError(`Cannot write ${JSON.stringify(write.key)} twice in one transaction`);
-    this.store.keyTarget(write.key);
+    this.checkWritable(write.key);
     this.writes.set(write.key, write);
   }
 
@@ -255,6 +277,7 @@ class Attempt<Value> implements Transaction<Value> {
     let result: Result;
     try {
       result = await work(this);
+      this.hasReturned = true;
     } catch (error) {
       await this.validateReads();
       return { error };
@@ -294,10 +317,8 @@ class Attempt<Value> implements Transaction<Value> {
     const conditions = await Promise.all(this.conditions());
     if (!this.hasWrites) return this.validateReads();
     const operations = [];
-    for (const { value, ...write } of [...writes.values(), ...enqueues]) {
-      const hasValue = write.op === 'put' || write.op === 'enqueue';
-      const row = hasValue ? await encodeRowValue(store, value as Value) : {};
-      operations.push({ ...write, key: store.prefix + write.key, ...row });
+    for (const { row, ...write } of [...writes.values(), ...enqueues]) {
+      operations.push({ ...write, key: store.prefix + write.key, ...(await row) });
     }
     const content = { if: conditions, do: operations };
     // A conflict does not prove that an earlier attempt of a deletion left all dependent keys in place. Nor

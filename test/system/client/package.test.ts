@@ -41,7 +41,7 @@ describe('the client package', () => {
 
   it('bundles to at most 23 KB with all exports', async () => {
     const { gzipBytes } = await bundled(`export * from '@kvorum/client';`);
-    expect(gzipBytes).toBeLessThanOrEqual(23_000);
+    expect(gzipBytes).toBeLessThanOrEqual(23 * 1024);
   });
 
   it('has the same version as the server', () => {

@@ -122,6 +122,38 @@ export const transactionCases: readonly ClientCase[] = [
     },
   },
   {
+    name: 'rejects a transaction with a bound that JSON cannot represent',
+    async run(kv) {
+      for (const bounds of [{ min: NaN }, { max: NaN }, { min: Infinity }, { max: -Infinity }])
+        equal(await rejectionOf(kv, (t) => t.increment('balance', -1, bounds)), 'malformed-body');
+      await transaction(kv, (t) => t.increment('balance', -1, { min: -Infinity, max: Infinity }));
+    },
+  },
+  {
+    name: 'commits the state that an object had when a transaction wrote it',
+    async run(kv) {
+      const objects = kv.collection('', json<{ id: string }>());
+      await transaction(objects, (t) => {
+        const reused = { id: '' };
+        for (const id of ['a', 'b']) {
+          reused.id = id;
+          t.put(id, reused);
+          t.enqueue('{jobs}/', reused);
+        }
+      });
+      equal(await valuesOf(objects, 'a', 'b'), [{ id: 'a' }, { id: 'b' }]);
+      equal((await claim(objects, '{jobs}/'))?.value, { id: 'a' });
+    },
+  },
+  {
+    name: 'rejects a write after the callback of its transaction has returned',
+    async run(kv) {
+      const ended = await transaction(kv, (t) => t);
+      for (const write of [() => ended.put('late', ''), () => ended.enqueue('{jobs}/', '')])
+        await throws(InvalidRequestError, () => Promise.resolve().then(write));
+    },
+  },
+  {
     name: 'deletes an owner of dependent keys only in a transaction with one tag',
     async run(kv) {
       await kv.put('{s}:owner', 'owner');
