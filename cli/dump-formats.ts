@@ -60,9 +60,9 @@ export async function* convertDump(
   }
   const envelope = splitter.end() as { header?: unknown; kvs?: unknown; count?: unknown } | null;
   const records = options.format === 'etcd' ? envelope?.header && (envelope.kvs ?? []) : envelope;
-  if (JSON.stringify(records) !== (count === 0 ? '[]' : '[0]'))
+  const total = options.format === 'etcd' ? (envelope?.count ?? 0) : count;
+  if (typeof total !== 'number' || JSON.stringify(records) !== (count === 0 ? '[]' : '[0]'))
     throw new InvalidDumpError(`The file is not in the ${options.format} format.`);
-  const total = options.format === 'etcd' ? Number(envelope?.count ?? 0) : count;
   if (total !== count)
     throw new InvalidDumpError(`The dump contains ${count} of ${total} keys; create it without --limit.`);
   if (count > 0 && !hasValues)

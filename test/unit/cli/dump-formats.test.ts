@@ -40,6 +40,8 @@ describe('the conversion of a dump', () => {
     ['etcd', '{}'],
     ['etcd', etcd + etcd],
     ['etcd', etcd.replace('"count":2', '"more":true,"count":9')],
+    ['etcd', etcd.replace('"count":2', '"count":{"toString":1}')],
+    ['etcd', etcd.replace('"count":2', '"count":[2]')],
     ['etcd', etcd.replace('MQ==', 'M?==')],
     ['consul', consul.replace('},', '}')],
     ['consul', '[{"key":"a"}]'],
