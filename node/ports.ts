@@ -50,6 +50,7 @@ import type {
 } from '../core/replication/primary/change-feed-reads.js';
 import type { RangeReadCallback } from '../core/replication/primary/range-reads.js';
 import type { TransactionHost } from '../core/replication/transactions/transaction-runtime.js';
+import type { KeyLockState } from '../core/replication/transactions/lock-table.js';
 
 export type { Clock };
 
@@ -249,7 +250,7 @@ export interface LocalReplicas {
    */
   awaitCommit(partition: number, run: () => void): void;
   /** Returns whether a cross-partition transaction has locked a key in a partition that this worker leads. */
-  isLocked(partition: number, key: Uint8Array): boolean;
+  lockState(partition: number, key: Uint8Array): KeyLockState;
   /**
    * Sets the listener for the changes that cross-partition transactions commit in the partitions that this
    * worker leads. Those changes do not pass through `write`.

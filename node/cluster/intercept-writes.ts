@@ -10,7 +10,7 @@ export function interceptWrites(local: LocalReplicas, write: LocalReplicas['writ
     readChanges: (...args) => local.readChanges(...args),
     readHistory: (...args) => local.readHistory(...args),
     awaitCommit: (...args) => local.awaitCommit(...args),
-    isLocked: (...args) => local.isLocked(...args),
+    lockState: (...args) => local.lockState(...args),
     onTransactionChanges: (listener) => local.onTransactionChanges(listener),
     logTime: (partition) => local.logTime(partition),
     ring: () => local.ring(),

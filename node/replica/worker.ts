@@ -50,6 +50,7 @@ import { LockGate } from './lock-gate.js';
 import { corruptRow, createTransactionHost } from './transaction-host.js';
 import { lockNameOf } from '../../core/replication/transactions/lock-set.js';
 import { malformedTransaction } from '../../core/replication/transactions/transaction-runtime.js';
+import type { KeyLockState } from '../../core/replication/transactions/lock-table.js';
 
 /** Budget for reading large values in one event loop iteration, in bytes. */
 const largeBytesPerIteration = 512 * 1024;
@@ -195,8 +196,8 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     this.transactionListener = listener;
   }
 
-  isLocked(partition: number, key: Uint8Array): boolean {
-    return this.machine.transactions.locksOf(partition)?.isLocked(lockNameOf(key)) === true;
+  lockState(partition: number, key: Uint8Array): KeyLockState {
+    return this.machine.transactions.locksOf(partition)?.stateOf(lockNameOf(key)) ?? 'unlocked';
   }
 
   get controllerCount(): number {

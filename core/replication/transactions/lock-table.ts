@@ -31,6 +31,9 @@ export interface LockTicket extends LockRequest {
   since: number;
 }
 
+/** The lock state of a key. A lock is `stalled` after half of the time that a request may wait for it. */
+export type KeyLockState = 'unlocked' | 'locked' | 'stalled';
+
 /** Limits on the waiting requests of a partition, and on the total number of their keys. */
 const queueMax = { requests: 1_024, keys: 65_536 };
 
@@ -68,6 +71,12 @@ export class LockTable {
   /** Returns whether a transaction holds a lock of either kind on a key. */
   isLocked(key: string): boolean {
     return this.held.has(key);
+  }
+
+  /** Returns whether a key is locked, and whether that lock is stalled. */
+  stateOf(key: string): KeyLockState {
+    if (!this.isLocked(key)) return 'unlocked';
+    return this.stalled.has(key) ? 'stalled' : 'locked';
   }
 
   /** Returns whether a request would have to wait. */

@@ -252,7 +252,7 @@ export class CascadeDeleter {
     if (batch.operations.length === 0) return done('later');
     const operation = toInternalTransaction(batch.operations, batch.conditions);
     const locked = batch.operations.filter(
-      ({ type, key }) => type === 'endTied' && this.local.isLocked(partition, key),
+      ({ type, key }) => type === 'endTied' && this.local.lockState(partition, key) !== 'unlocked',
     );
     const owners = new Set(locked.map(({ value }) => toKeyString(value)));
     if (owners.size > 0) {

@@ -187,16 +187,20 @@ export class ExpirySweeper {
   /**
    * Expires keys and schedules the next scan. Keys that a cross-partition transaction has locked get a write of
    * their own, which waits its turn for the locks. They then neither delay the other keys nor outlive their TTL
-   * by being locked at every scan. An owner counts as locked while its deletion waits for a dependent key.
+   * by being locked at every scan.
+   *
+   * Keys with a stalled lock, and owners whose deletion is waiting for a dependent key, would block that write
+   * indefinitely. They are left to a later scan.
    */
   private expire(partition: number, epoch: number, due: readonly DueKey[]): void {
     const locked: DueKey[] = [];
     const unlocked: DueKey[] = [];
     for (const each of due) {
-      const isLocked = this.local.isLocked(partition, each.key) || this.cascades.isBlocked(each.key);
-      (isLocked ? locked : unlocked).push(each);
+      if (this.cascades.isBlocked(each.key)) continue;
+      const state = this.local.lockState(partition, each.key);
+      if (state !== 'stalled') (state === 'locked' ? locked : unlocked).push(each);
     }
-    if (locked.length > 0) this.lockedCounts.set(partition, locked.length);
+    if (due.length > unlocked.length) this.lockedCounts.set(partition, due.length - unlocked.length);
     if (locked.length > 0 && !this.awaitingLocks.has(partition)) {
       this.awaitingLocks.add(partition);
       this.deleteExpired(partition, epoch, locked, () => this.awaitingLocks.delete(partition));

@@ -132,7 +132,7 @@ export class MemoryStore implements KvBackend {
       reply({ type: 'found', entries, baseSeq: this.baseSeq, lastSeq: this.seq });
     },
     awaitCommit: () => undefined,
-    isLocked: () => false,
+    lockState: () => 'unlocked',
     onTransactionChanges: () => undefined,
     logTime: () => Date.now(),
     readRange: (_partitions, read, reply) => {

@@ -37,7 +37,7 @@ export class ScriptedReplicas implements LocalReplicas {
   readonly writes: PendingWrite[] = [];
   readonly reads: PendingRead[] = [];
 
-  readonly isLocked = () => false;
+  readonly lockState = () => 'unlocked' as const;
   readonly onTransactionChanges = () => undefined;
 
   ring(): RingRecord | null {

@@ -86,7 +86,7 @@ class Cluster {
       readChanges: () => undefined,
       readHistory: () => undefined,
       awaitCommit: () => undefined,
-      isLocked: () => false,
+      lockState: () => 'unlocked',
       onTransactionChanges: () => undefined,
       logTime: () => null,
       read: (partition, _epoch, { key }, done) => {

@@ -110,6 +110,26 @@ describe('TTLs and dependent keys', () => {
     expect(last.type === 'applied' && last.numbers[0]).toBeLessThan(1_000);
   });
 
+  it.each(['an expired key', 'the dependent key of an expired owner'])(
+    'expires a continuously locked key while the lock on %s is stalled',
+    (kind) => {
+      const [owner, dependent] = [keyIn(cluster.low, 'owner'), keyIn(cluster.low, 'dependent')];
+      cluster.local(put(owner, '1'), op('expire', owner, { by: 500 }));
+      cluster.local(put(dependent, '1'), op('tie', dependent, { value: bytes(owner) }));
+      const resolves = cluster.hold('txnResolve');
+      cluster.transact({ operations: [add(kind === 'an expired key' ? owner : dependent, 1), add(m, 1)] });
+      cluster.hold('txnResolve', cluster.low, present(cluster.seen('txnResolve')[0]).message.attempt);
+      resolves.drop();
+      cluster.pass(3_000);
+      cluster.local(put(a, '1000'), op('expire', a, { by: 150 }));
+      const calls = Array.from({ length: 150 }, () =>
+        cluster.transact({ operations: [add(a, 1), add(z, 1)] }, 3),
+      );
+      const last = cluster.finish(present(calls.at(-1)));
+      expect(last.type === 'applied' && last.numbers[0]).toBeLessThan(1_000);
+    },
+  );
+
   it('renews a key under a shared lock without waiting', () => {
     cluster.local(put(a, 'x'), op('expire', a, { by: 5_000 }));
     cluster.hold('txnVote');

@@ -145,9 +145,10 @@ export class TransactionCluster {
   }
 
   /** Holds back the messages of one type, optionally only those for one partition. Holding `ack` delays commits. */
-  hold(type: PeerMessage['type'], partition?: number): Hold {
+  hold(type: PeerMessage['type'], partition?: number, attempt?: string): Hold {
     const matches = ({ message }: Envelope) =>
       message.type === type &&
+      (attempt === undefined || ('attempt' in message && message.attempt === attempt)) &&
       (partition === undefined || ('partition' in message && message.partition === partition));
     const held: Envelope[] = [];
     this.holds.set(matches, held);
