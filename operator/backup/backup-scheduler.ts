@@ -11,7 +11,7 @@ import type { TargetSpec } from '../../core/backup/target-spec.js';
 import type { BackupStats } from '../metrics/backup-stats.js';
 import type { Timers } from '../ports.js';
 import type { BackupRunner, BackupListing } from './backup-runner.js';
-import { scheduleIntervalMs, scheduleTiming, nextScheduledTime } from './cron-schedule.js';
+import { scheduleIntervalMs, nextScheduledTime } from './cron-schedule.js';
 
 export interface BackupSchedule {
   target: TargetSpec;
@@ -42,7 +42,7 @@ export class BackupScheduler {
     stats: BackupStats,
   ) {
     const wall = timers.wall();
-    stats.setSchedule(scheduleTiming(schedule.cron, null, wall, wall));
+    stats.setSchedules([{ cron: schedule.cron, timeZone: null, createdAtMs: wall }]);
     this.dueAt = nextScheduledTime(schedule.cron, null, wall);
   }
 

@@ -1,7 +1,14 @@
 /** Tracks the results of backups and whether the next one is overdue, for metrics and the status. */
 import type { BackupProgress } from '../../core/backup/backup-machine.js';
 import type { BackupSummary } from '../../core/backup/backup-message.js';
-import type { ScheduleTiming } from '../backup/cron-schedule.js';
+import { scheduleIntervalMs } from '../backup/cron-schedule.js';
+
+/** A backup schedule that is valid and not suspended. A null `timeZone` means UTC. */
+interface ActiveSchedule {
+  cron: string;
+  timeZone: string | null;
+  createdAtMs: number;
+}
 
 /**
  * A backup is reported as overdue when the last successful one is older than the schedule's interval times
@@ -37,16 +44,16 @@ export class BackupStats {
   lastSuccessAtMs = 0;
   /** Size of the latest successful backup. */
   lastSuccessBytes = 0;
-  private schedule: ScheduleTiming | null = null;
+  private schedules: readonly ActiveSchedule[] = [];
   /** Time of the last successful test restore; 0 if none is known. */
   lastTestMs = 0;
   /** Interval between test restores; 0 if they are disabled. */
   private testEveryMs = 0;
   private testSinceMs = 0;
 
-  /** Records the timing of the backup schedule; null if there is no schedule. */
-  setSchedule(schedule: ScheduleTiming | null): void {
-    this.schedule = schedule;
+  /** Records the schedules that determine when a backup is overdue. */
+  setSchedules(schedules: readonly ActiveSchedule[]): void {
+    this.schedules = schedules;
   }
 
   /**
@@ -122,12 +129,12 @@ export class BackupStats {
 
   /** Returns the time by which the next successful backup is expected, or null without a schedule. */
   dueMs(): number | null {
-    if (this.schedule === null) return null;
-    const { everyMs, sinceMs, nextRunMs } = this.schedule;
-    const lastMs = Math.max(this.lastSuccessAtMs, sinceMs);
-    // Runs can be unevenly spaced, for example if the schedule omits weekends.
-    const intervalMs = Math.max(everyMs, nextRunMs(lastMs) - lastMs);
-    return Number.isFinite(intervalMs) ? lastMs + overdueFactor * intervalMs : null;
+    const deadlines = this.schedules.map(({ cron, timeZone, createdAtMs }) => {
+      const lastMs = Math.max(this.lastSuccessAtMs, createdAtMs);
+      return lastMs + overdueFactor * scheduleIntervalMs(cron, timeZone, lastMs);
+    });
+    const earliest = Math.min(...deadlines);
+    return Number.isFinite(earliest) ? earliest : null;
   }
 
   /** Returns how long the next successful backup is overdue, or 0 if it is not. */

@@ -25,7 +25,7 @@ import {
 import {
   latestDueBackupTime,
   failedBackupStatus,
-  combinedScheduleTiming,
+  isScheduleActive,
   hasPendingBackup,
   nextPendingBackup,
   retentionPolicy,
@@ -104,8 +104,8 @@ export class BackupReconciler {
     const all = this.loop.all('kvorumbackupschedules').map(parseSchedule);
     const schedules = all.filter((schedule) => schedule.cluster === cluster);
     for (const schedule of schedules) await this.reconcileSchedule(schedule, own);
-    const { stats, target, timers } = this.options;
-    stats.setSchedule(combinedScheduleTiming(schedules, timers.wall()));
+    const { stats, target } = this.options;
+    stats.setSchedules(schedules.filter(isScheduleActive));
     stats.hasTarget = target() !== null;
     this.applyRetention(schedules, own, runner);
     // Stop at the first failed request: the next reconciliation continues.

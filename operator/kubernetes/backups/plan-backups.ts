@@ -6,12 +6,7 @@ import {
   type BackupRetentionGroup,
   type RetentionPolicy,
 } from '../../../core/backup/retention.js';
-import {
-  nextScheduledTime,
-  scheduleTiming,
-  validateCronExpression,
-  type ScheduleTiming,
-} from '../../backup/cron-schedule.js';
+import { nextScheduledTime, validateCronExpression } from '../../backup/cron-schedule.js';
 import { buildCondition, compareByCreationTime, type Condition } from '../api/api-objects.js';
 import type { StatusUpdate } from '../schemas/parse-fields.js';
 import {
@@ -99,23 +94,9 @@ export function retentionPolicy(
   return { ...mergeRetentionPolicies([...policies.values()]), groups };
 }
 
-/**
- * Returns the combined timing of the schedules that are valid and not suspended, or null if there are none. The
- * interval is that of the schedule that runs most often.
- */
-export function combinedScheduleTiming(
-  schedules: readonly KvorumBackupSchedule[],
-  wallMs: number,
-): ScheduleTiming | null {
-  const active = schedules
-    .filter(({ suspended, cron, timeZone }) => !suspended && validateCronExpression(cron, timeZone) === '')
-    .map(({ cron, timeZone, createdAtMs }) => scheduleTiming(cron, timeZone, createdAtMs, wallMs));
-  const [shortest] = active.sort((a, b) => a.everyMs - b.everyMs);
-  if (shortest === undefined) return null;
-  return {
-    ...shortest,
-    nextRunMs: (afterMs) => Math.min(...active.map(({ nextRunMs }) => nextRunMs(afterMs))),
-  };
+/** Returns whether a schedule is valid and not suspended. */
+export function isScheduleActive({ suspended, cron, timeZone }: KvorumBackupSchedule): boolean {
+  return !suspended && validateCronExpression(cron, timeZone) === '';
 }
 
 /**

@@ -325,6 +325,15 @@ describe('KvorumBackupSchedule', () => {
     expect(new Date(measured.dueMs() ?? 0)).toEqual(new Date(due));
   });
 
+  it('stays overdue when a gap in the schedule is ahead', async () => {
+    create('KvorumBackupSchedule', 'uneven', { schedule: '0 9-17 * * *' });
+    measured.lastSuccessAtMs = Date.parse('2026-01-01T09:00:00Z');
+    await time.run(16.5 * hourMs);
+    startReconciler();
+    await time.run(10_000);
+    expect(new Date(measured.dueMs() ?? 0)).toEqual(new Date('2026-01-01T10:06:00Z'));
+  });
+
   it('retries a failed retention pass', async () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
     backups.surveyFailure = 'AccessDenied';

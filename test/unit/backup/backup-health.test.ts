@@ -3,7 +3,6 @@ import { expect, it } from '@jest/globals';
 import type { BackupSummary } from '../../../core/backup/backup-message.js';
 import type { BackupProgress } from '../../../core/backup/backup-machine.js';
 import { backupHealth } from '../../../operator/backup/backup-health.js';
-import { scheduleTiming } from '../../../operator/backup/cron-schedule.js';
 import { BackupStats } from '../../../operator/metrics/backup-stats.js';
 import { LogArchiveStats } from '../../../operator/metrics/log-archive-stats.js';
 
@@ -26,7 +25,7 @@ it('the backup health status tracks the state of daily backups through success, 
     state: 'failed',
     message: expect.stringContaining('AccessDenied') as unknown,
   });
-  measured.setSchedule(scheduleTiming('0 0 * * *', null, startMs, startMs));
+  measured.setSchedules([{ cron: '0 0 * * *', timeZone: null, createdAtMs: startMs }]);
   measured.recordListing([]);
   expect(at(1)).toMatchObject({ state: 'none', message: 'Waiting for the first scheduled backup' });
   expect(at(1.2)).toMatchObject({
