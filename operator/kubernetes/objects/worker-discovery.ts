@@ -30,8 +30,9 @@ export function listExpectedWorkers(
     const worker = view.workers[ordinal];
     const pod = worker?.pod ?? null;
     const known: RingMember | undefined = members[id];
+    // A host name that ends in a numeric namespace would be invalid in a URL.
     const host =
-      pod?.status?.podIP ?? known?.host ?? `${id}.${view.names.workers}.${observation.cluster.namespace}`;
+      pod?.status?.podIP ?? known?.host ?? `${id}.${view.names.workers}.${observation.cluster.namespace}.svc`;
     const zone = zoneOf(pod) ?? known?.zone ?? '';
     const desiredState = desiredStates.get(id) ?? 'stay';
     return { id, host, peerPort, clientPort, isSecure, zone, ready: worker?.podReady ?? false, desiredState };

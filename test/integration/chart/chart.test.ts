@@ -238,6 +238,11 @@ describeWith('helm')('the rendered chart', () => {
     expect(render('true', '2027')).toBe(expected);
   });
 
+  it('gives the test pod a valid host name in a numeric namespace', () => {
+    const pod = template('--namespace', '2027').find(({ kind }) => kind === 'Pod');
+    expect(JSON.stringify(pod)).toContain('{"name":"STORE","value":"kv.2027.svc"}');
+  });
+
   it('the Helm chart renders the expected object names and labels', () => {
     expect(kindsAndNames(objects)).toEqual([
       'ClusterRole kvorum:shop:kv:admin',

@@ -99,7 +99,7 @@ describe('the worker list that the operator passes to the controller', () => {
     expect(expected.map(({ host }) => host)).toEqual([
       '10.0.0.9',
       '10.0.0.2',
-      'kv-worker-2.kv-worker.default',
+      'kv-worker-2.kv-worker.default.svc',
       '10.0.0.4',
     ]);
     expect(expected.map(({ ready }) => ready)).toEqual([false, true, false, false]);

@@ -31,7 +31,7 @@ spec:
       {{- include "kvorum.container" . | nindent 6 }}
       env:
         - name: STORE
-          value: {{ include "kvorum.cluster" . }}.{{ .Release.Namespace }}
+          value: {{ include "kvorum.cluster" . }}.{{ .Release.Namespace }}.svc
         - name: NODE_EXTRA_CA_CERTS
           value: /etc/kvorum/ca.crt
       command:
