@@ -17,6 +17,8 @@ interface GivenUp {
 }
 
 export class AbandonedDisks {
+  /** Whether disks are about to go offline. In a short run, that can happen after the other faults have ended. */
+  isPending = false;
   private readonly offline = new Set<WorkerNode>();
   private readonly disks: GivenUp[] = [];
 
@@ -29,9 +31,12 @@ export class AbandonedDisks {
   /** Stops the first voter so that it falls behind, then takes the others offline and restarts it. */
   begin([left, ...others]: readonly WorkerNode[]): void {
     if (left === undefined) return;
+    this.isPending = true;
     left.stop('killed');
     left.staysDown = true;
     this.world.scheduler.schedule(missedMs, 'abandoned disks', () => {
+      this.isPending = false;
+      this.world.note('run', 'disks abandoned');
       this.leave(others);
       left.staysDown = false;
       this.world.restartLater(left, 20);

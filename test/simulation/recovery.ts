@@ -11,6 +11,7 @@ import type { World } from './world.js';
 export function findRecoveryObstacle(world: World): string | undefined {
   const { ring, profile } = world;
   if (ring === null) return 'no ring';
+  if (world.disaster.abandonedDisks.isPending) return 'a disk loss is pending';
   const down = world.nodes.find((node) => node.run === null);
   if (down !== undefined) return `${down.id} is down`;
   for (const [partition, record] of ring.partitions.entries()) {

@@ -63,7 +63,7 @@ export class TargetedFaults {
   private cutOffSoon(run: WorkerRun, message: Extract<WorkerReport, { type: 'writesPaused' }>): void {
     if (message.items.every(({ refused }) => refused !== '')) return;
     this.world.scheduler.schedule(inFlightMs, 'plot', () => {
-      if (run.process.alive) this.cutOff(run.node);
+      if (this.active && run.process.alive) this.cutOff(run.node);
     });
   }
 
@@ -146,7 +146,7 @@ export class TargetedFaults {
       const record = this.world.ring?.partitions[message.partition];
       const successor = record?.primary.id ?? run.place;
       const third = record?.voters.find(({ id }) => id !== successor && id !== run.place)?.id;
-      if (successor === run.place || third === undefined) {
+      if (!this.active || successor === run.place || third === undefined) {
         this.busy = false;
         return;
       }

@@ -1,0 +1,20 @@
+import { expect, it } from '@jest/globals';
+import { runSeed } from '../../simulation/run.js';
+import { transactionWorkload } from '../../simulation/transaction-profile.js';
+
+it.each([15_385, 15_464])(
+  'waits for a disk loss that is still pending when the other faults end (seed %i)',
+  async (seed) => {
+    const lines: string[] = [];
+    const { failure } = await runSeed({
+      seed,
+      adapt: transactionWorkload,
+      trace: (line) => lines.push(line),
+    });
+    expect(failure).toBeNull();
+    const events = lines.flatMap(
+      (line) => /(healed|disks abandoned|completed recovery)$/.exec(line)?.[0] ?? [],
+    );
+    expect(events).toEqual(['healed', 'disks abandoned', 'completed recovery']);
+  },
+);
