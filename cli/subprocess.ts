@@ -9,6 +9,7 @@ import { closeSync, openSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import { expiryCheckIntervalMs, expirySafetyMarginMs } from '../client/src/recipes/keepalive-timing.js';
+import { handleSignals } from '../platform/signal-handlers.js';
 import { CommandProcessTree } from './command-process-tree.js';
 import { UsageError } from './exit-codes.js';
 import { printNotice } from './output.js';
@@ -74,7 +75,7 @@ export async function runSubprocess(
     // The terminal has already sent Ctrl-C to the whole foreground process group.
     if (name !== 'SIGINT' || marker === null || !isatty(0)) supervisor?.processes.signal(name);
   };
-  for (const name of forwardedSignals) process.on(name, forward);
+  const stopForwarding = handleSignals(forwardedSignals, forward);
   try {
     const child = spawn(program, words, {
       stdio: [input === undefined ? 'inherit' : 'pipe', 'inherit', 'inherit'],
@@ -94,7 +95,7 @@ export async function runSubprocess(
     await supervisor.finish();
     return { code: code ?? 128 + constants.signals[name ?? 'SIGKILL'], receivedSignal };
   } finally {
-    for (const name of forwardedSignals) process.off(name, forward);
+    stopForwarding();
   }
 }
 

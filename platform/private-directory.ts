@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { constants } from 'node:os';
 import path from 'node:path';
+import { handleSignals } from './signal-handlers.js';
 
 const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
@@ -36,11 +37,11 @@ export async function withPrivateDirectory<Result>(
 
 function createDirectory(parent: string, prefix: string, signals: readonly NodeJS.Signals[]) {
   const exit = (signal: NodeJS.Signals) => process.exit(128 + constants.signals[signal]);
-  for (const signal of signals) process.on(signal, exit);
+  const removeHandler = handleSignals(signals, exit);
   const directory = mkdtempSync(path.join(parent, prefix));
   const remove = () => {
     rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
-    for (const signal of signals) process.off(signal, exit);
+    removeHandler();
     process.off('exit', remove);
   };
   process.on('exit', remove);

@@ -7,6 +7,7 @@ import { createClient, type ConnectionOptions } from '../connection/connection-o
 import { validateArgumentText, readValue } from '../value-input.js';
 import { parseDuration, sharedHelpTexts, type CommandActionFactory } from './command-definition.js';
 import { toJsonValueFields } from '../../platform/json-value-fields.js';
+import { handleSignals, raiseSignal } from '../../platform/signal-handlers.js';
 
 interface PutCommandOptions extends ConnectionOptions {
   ifAbsent?: boolean;
@@ -102,15 +103,15 @@ export function entryToJson({ key, value, version }: Entry<Uint8Array>): object 
  * also stops.
  */
 export async function runInterruptibleWrite<Result>(write: () => Promise<Result>): Promise<Result> {
-  const interrupted = () => {
+  const removeHandler = handleSignals(['SIGINT'], (signal) => {
     printNotice('interrupted: the write may have been applied, or may be applied later');
-    process.kill(process.pid, 'SIGINT');
-  };
-  process.once('SIGINT', interrupted);
+    removeHandler();
+    raiseSignal(signal);
+  });
   try {
     return await withSlowOperationNotice(write);
   } finally {
-    process.off('SIGINT', interrupted);
+    removeHandler();
   }
 }
 

@@ -1,6 +1,7 @@
 /** The queue commands: `enqueue`, `consume`, `dead-letters` and `redrive`. */
 import type { Command } from 'commander';
 import * as client from '../../client/src/index.js';
+import { raiseSignal } from '../../platform/signal-handlers.js';
 import { runSubprocess } from '../subprocess.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { checkContentType, entryToJson, runInterruptibleWrite } from './keys.js';
@@ -149,7 +150,7 @@ async function consume(
     onError,
   });
   if (fatal !== undefined) throw fatal;
-  if (receivedSignal !== undefined) process.kill(process.pid, receivedSignal);
+  if (receivedSignal !== undefined) raiseSignal(receivedSignal);
   if (failed.size === 0) return 'done';
   printNotice(`${failed.size} job(s) failed; list dead-lettered jobs with: kvorum dead-letters '${queue}'`);
   return 'no';

@@ -1,6 +1,7 @@
 /** The `watch` command: prints committed changes, syncs them to a directory, or runs a command for each. */
 import type { Command } from 'commander';
 import { watch as watchChanges, type Change } from '../../client/src/index.js';
+import { raiseSignal } from '../../platform/signal-handlers.js';
 import { runSubprocess } from '../subprocess.js';
 import type { CommandOutcome } from '../exit-codes.js';
 import { DirectoryMirror } from '../directory-mirror.js';
@@ -71,7 +72,7 @@ async function runForChange(command: readonly string[], change: Change<Uint8Arra
   const environment = { KVORUM_CHANGE: change.type, ...keyVariables };
   const { code, receivedSignal } = await runSubprocess(command, { environment });
   // A signal such as Ctrl-C stops the watch as well as the command.
-  if (receivedSignal !== undefined) process.kill(process.pid, receivedSignal);
+  if (receivedSignal !== undefined) raiseSignal(receivedSignal);
   if (code !== 0) printNotice(`${command[0]} exited with code ${code}`);
 }
 

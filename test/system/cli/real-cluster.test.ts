@@ -223,6 +223,19 @@ describe('the kvorum CLI with a real cluster', () => {
     expect(await codeOf('watch', 'kept/', '--sync-dir', directory)).toBe(2);
   });
 
+  it.each([
+    ['watch', '--initial', 'signaled/'],
+    ['consume', '{signaled}/'],
+  ])('terminates `%s` on a signal that arrives just as its command exits', async (...args) => {
+    expect(await codeOf('enqueue', '{signaled}/', 'job')).toBe(0);
+    const signalOnChildExit = `
+      import { subscribe } from 'node:diagnostics_channel';
+      subscribe('child_process', ({ process: child }) =>
+        child.once('exit', () => process.kill(process.pid, 'SIGTERM')));`;
+    const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(signalOnChildExit)}`;
+    expect((await run([...args, '--', 'true'], { environment: { NODE_OPTIONS } })).code).toBe(143);
+  });
+
   it('deletes all keys with a prefix, but rejects an empty prefix', async () => {
     for (const key of ['tmp/1', 'tmp/2', 'tm']) await store.put(key, 'x');
     expect((await run(['rm', '-r', 'tmp/'])).stdout.toString()).toBe('2\n');

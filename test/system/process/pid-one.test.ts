@@ -26,6 +26,12 @@ describeWith('PID namespaces')('a container process that runs as PID 1', () => {
     expect(exitCodeAfter(signal)).toBe(code);
   });
 
+  it('exits on SIGTERM after a temporary handler has been removed', () => {
+    const module = JSON.stringify(path.join(repositoryRoot, 'dist/platform/signal-handlers.js'));
+    const setup = `(await import(${module})).handleSignals(['SIGTERM'], () => {})()`;
+    expect(exitCodeAfter('SIGTERM', setup)).toBe(143);
+  });
+
   it.each(['on', 'once'])('shuts down through a handler that it has installed with process.%s', (method) => {
     const setup = `process.${method}('SIGTERM', () => setImmediate(() => process.exit(7)))`;
     expect(exitCodeAfter('SIGTERM', setup)).toBe(7);
