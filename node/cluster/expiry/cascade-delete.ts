@@ -84,6 +84,11 @@ export class CascadeDeleter {
   private waiting: (() => void)[] = [];
   /** For each batch that is waiting for locked dependent keys, the owners of those keys. */
   private readonly blockedOwners = new Set<ReadonlySet<string>>();
+  /**
+   * For each owner whose batch has stopped waiting, a dependent key whose lock is still stalled. Retrying these
+   * owners could occupy every scan of the expiry sweeper, so they stay blocked until that lock is released.
+   */
+  private readonly stalledDependents = new Map<string, { partition: number; key: Uint8Array }>();
 
   /** @param onBlocked - Called when a cascading delete starts to wait for a locked dependent key. */
   constructor(
@@ -94,8 +99,9 @@ export class CascadeDeleter {
 
   /** Returns whether the deletion of `owner` is waiting for a dependent key that a transaction has locked. */
   isBlocked(owner: Uint8Array): boolean {
-    for (const owners of this.blockedOwners) if (owners.has(toKeyString(owner))) return true;
-    return false;
+    const name = toKeyString(owner);
+    for (const owners of this.blockedOwners) if (owners.has(name)) return true;
+    return this.stalledDependents.has(name);
   }
 
   /** Removes a partition from the cache of partitions that are known to have no dependent keys. */
@@ -131,6 +137,8 @@ export class CascadeDeleter {
   }
 
   tick(): void {
+    for (const [owner, { partition, key }] of this.stalledDependents)
+      if (this.local.lockState(partition, key) !== 'stalled') this.stalledDependents.delete(owner);
     for (const run of this.waiting.splice(0)) run();
   }
 
@@ -261,6 +269,9 @@ export class CascadeDeleter {
     }
     this.local.write(partition, epoch, operation, (outcome) => {
       this.blockedOwners.delete(owners);
+      for (const { key, value: owner } of locked)
+        if (this.local.lockState(partition, key) === 'stalled')
+          this.stalledDependents.set(toKeyString(owner), { partition, key });
       if (outcome.type === 'notApplied' || outcome.type === 'unknown') done(outcome);
       else done(outcome.type === 'applied' ? 'done' : 'later');
     });

@@ -1,5 +1,6 @@
 /** Cross-partition transactions in combination with other features, limits and malformed input. */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { thresholds } from '../../../core/performance-thresholds.js';
 import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import { encodeTransaction, type TransactionOperation } from '../../../core/protocol/model/transaction.js';
 import type { TransactionCommitOrFailure } from '../../../node/service/store-operations.js';
@@ -177,6 +178,24 @@ describe('TTLs and dependent keys', () => {
     resolves.release();
     cluster.pass(1_000);
     expect(cluster.values(owner, a)).toEqual(['missing', 'missing']);
+  });
+
+  it('expires other keys while many batches of dependent keys have a stalled lock', () => {
+    const owners = Array.from({ length: 30 }, (_, index) => keyIn(cluster.low, `owner-${index}`));
+    for (const owner of owners) {
+      cluster.local(put(owner, 'x'));
+      const keys = Array.from({ length: thresholds.dependentKeysPerWrite }, (_, at) => `${owner}/${at}`);
+      cluster.local(...keys.flatMap((key) => [put(key, '1'), op('tie', key, { value: bytes(owner) })]));
+    }
+    cluster.local(...owners.flatMap((owner) => [put(owner, 'x'), op('expire', owner, { by: 500 })]));
+    cluster.local(put(a, 'x'), op('expire', a, { by: 1_000 }));
+    const resolves = cluster.hold('txnResolve');
+    cluster.transact({ operations: [...owners.map((owner) => add(`${owner}/0`, 1)), add(z, 1)] });
+    cluster.pass(15_000);
+    expect(cluster.values(a, ...owners)).toEqual(['missing', ...owners.map(() => 'x')]);
+    resolves.release();
+    cluster.pass(5_000);
+    expect(cluster.values(...owners)).toEqual(owners.map(() => 'missing'));
   });
 
   it('rejects the deletion of an owner that has dependent keys', () => {
