@@ -168,7 +168,8 @@ export class KeyLookup {
     const written = transaction.operations.map(({ key }) => key);
     const markers = this.dependentsMarkers(partition, written);
     if (markers === 'corrupt') return markers;
-    for (const [name, marker] of markers) rows.set(name, marker);
+    // A placeholder must not replace a loaded marker, whose version a cascading delete checks.
+    for (const [name, marker] of markers) if (!rows.has(name)) rows.set(name, marker);
     if (!transaction.operations.some(({ type }) => type === 'delete')) return rows;
     // The expiry record of a dependent key references its owner, which the transaction may be deleting.
     for (const key of transactionReadSet(transaction).map(expiryRecordKey)) {

@@ -111,6 +111,18 @@ describe('TTLs and dependent keys', () => {
     expect(last.type === 'applied' && last.numbers[0]).toBeLessThan(1_000);
   });
 
+  it('expires an owner whose dependent key transactions keep locked without a gap', () => {
+    const owner = keyIn(cluster.low, 'owner');
+    cluster.local(put(owner, 'x'), op('expire', owner, { by: 150 }));
+    cluster.local(put(a, '1000'), op('tie', a, { value: bytes(owner) }));
+    const calls = Array.from({ length: 150 }, () =>
+      cluster.transact({ operations: [add(a, 1), add(z, 1)] }, 3),
+    );
+    const last = cluster.finish(present(calls.at(-1)));
+    expect(last.type === 'applied' && last.numbers[0]).toBeLessThan(1_000);
+    expect(cluster.values(owner)).toEqual(['missing']);
+  });
+
   it.each(['an expired key', 'the dependent key of an expired owner'])(
     'expires a continuously locked key while the lock on %s is stalled',
     (kind) => {
