@@ -26,7 +26,7 @@ import {
 } from '../state/replica.js';
 
 const resyncEveryMs = 2_000;
-/** How long a partition ignores snapshot offers after a transfer ran out of disk space, in milliseconds. */
+/** How long a partition declines snapshot offers after a transfer ran out of disk space, in milliseconds. */
 const diskFullBackoffMs = 5_000;
 /**
  * Maximum time that a rate-limited follower waits before it requests the next snapshot chunk, in
@@ -288,8 +288,9 @@ export class FollowerCatchUp {
     // If space is merely low, staging decides whether the snapshot fits: it may be smaller than the local
     // replica.
     const isDiskFull = this.context.diskPressure.isFull || this.context.now < replica.snapshotRetryAt;
-    if (receiver.snapshot?.number === message.number || isDiskFull) return;
     const { number, atSeq } = message;
+    if (receiver.snapshot?.number === number) return;
+    if (isDiskFull) return this.declineSnapshot(found, { number, nextChunk: 0 });
     receiver.snapshot = { number, atSeq, nextChunk: 0, staging: false, staged: false, pullAt: 0 };
     receiver.buffered = [];
     receiver.progressAt = this.context.now;
@@ -342,7 +343,10 @@ export class FollowerCatchUp {
         if (replica.receiver !== receiver || receiver.snapshot !== snapshot) return;
         snapshot.staging = false;
         receiver.progressAt = this.context.now;
-        if (outcome === 'full') this.declineSnapshot(replica, receiver, snapshot);
+        if (outcome === 'full') {
+          replica.snapshotRetryAt = this.context.now + diskFullBackoffMs;
+          this.declineSnapshot(found, snapshot);
+        }
         if (outcome !== 'staged')
           return this.abandon(replica, outcome === 'full' ? 'the disk is full' : 'a chunk is malformed');
         this.context.stats.snapshotBytesReceived += rows.length;
@@ -368,11 +372,16 @@ export class FollowerCatchUp {
 
   /**
    * Declines a snapshot because this worker lacks disk space. To decline, the replica deliberately requests
-   * the wrong chunk number, which makes the leader abort the transfer immediately.
+   * the wrong chunk number, which makes the leader abort the transfer immediately. An open snapshot
+   * blocks the leader's WAL checkpoints, so waiting for a timeout could fill the leader's disk too.
    */
-  private declineSnapshot(replica: Replica, receiver: FollowerSyncState, snapshot: IncomingSnapshot): void {
-    replica.snapshotRetryAt = this.context.now + diskFullBackoffMs;
-    this.pull(replica, receiver, { ...snapshot, nextChunk: snapshot.nextChunk + 2 });
+  private declineSnapshot(
+    { replica, receiver }: ActiveSync,
+    { number, nextChunk }: Pick<IncomingSnapshot, 'number' | 'nextChunk'>,
+  ): void {
+    const { partition } = replica;
+    const { leader, epoch } = receiver;
+    this.context.send(leader, { type: 'snapshotPull', partition, epoch, number, chunk: nextChunk + 2 });
   }
 
   private abandon(replica: Replica, reason: string): void {

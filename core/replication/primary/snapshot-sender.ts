@@ -13,6 +13,8 @@ import type { Replica } from '../state/replica.js';
  */
 const chunkBytes = 256 * 1024;
 const idleMs = 10_000;
+/** Delay before a replica that has declined a snapshot is offered another, in milliseconds. */
+const declinedBackoffMs = 2_000;
 /**
  * Maximum number of times that one snapshot chunk is resent. After that, the transfer is aborted so that it
  * can restart with a new snapshot.
@@ -35,6 +37,7 @@ export class SnapshotSender {
       if (progress.snapshot.handle >= 0) this.sendOffer(progress, progress.snapshot);
       return;
     }
+    if (this.context.now - progress.snapshotDeclinedAt < declinedBackoffMs) return;
     if (replica.tableBusy || this.context.activeTransfers >= this.context.limits.maxConcurrentTransfers)
       return;
     this.context.transferCounter += 1;
@@ -80,9 +83,12 @@ export class SnapshotSender {
     if (snapshot === null || snapshot.handle < 0 || snapshot.number !== message.number || !(next || again)) {
       if (snapshot?.reading === true && snapshot.number === message.number) return;
       const { partition, epoch, number } = message;
-      // The receiver has restarted the transfer or lost a chunk. Abort the transfer so that it does not block
-      // the next one.
-      if (snapshot?.number === number) this.end(progress);
+      // The receiver has declined the snapshot, restarted the transfer or lost a chunk. Abort the transfer so
+      // that it does not block the next one.
+      if (snapshot?.number === number) {
+        if (snapshot.chunk < 0) progress.snapshotDeclinedAt = this.context.now;
+        this.end(progress);
+      }
       return this.context.send(progress.id, { type: 'snapshotEnd', partition, epoch, number });
     }
     snapshot.usedAt = this.context.now;

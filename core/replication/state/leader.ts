@@ -115,6 +115,8 @@ export interface FollowerProgress {
   sentChunks: number;
   /** Earliest time at which another snapshot is offered to the follower while its disk is full. */
   reofferAt: number;
+  /** Monotonic time at which the follower last declined a snapshot offer for lack of disk space. */
+  snapshotDeclinedAt: number;
   /** The follower's replication lag, for status and metrics. */
   readonly lag: LagSample;
   /** Whether the latest heartbeat to the controller reported the follower as caught up. */
@@ -271,6 +273,7 @@ export function createFollowerProgress(
     snapshot: null,
     sentChunks: 0,
     reofferAt: -Infinity,
+    snapshotDeclinedAt: -Infinity,
     lag: { seq: 0, setAt: 0, lagMs: 0 },
     reportedCaughtUp: false,
   };

@@ -342,6 +342,37 @@ describe('a follower that is the only replica with a full disk', () => {
   });
 });
 
+describe('a snapshot offer to a follower with a full disk', () => {
+  const offer = { type: 'snapshotOffer', partition: 0, epoch: 1, number: 7, atSeq: 5 } as const;
+
+  it('is declined immediately, and accepted once space is freed', () => {
+    const a = new ScriptedWorker();
+    measure(a, 0);
+    a.from('b', offer);
+    expect(a.take('b', 'snapshotPull')).toMatchObject([{ number: 7, chunk: 2 }]);
+    measure(a, 100 * gibibyte);
+    a.from('b', { ...offer, number: 8 });
+    expect(a.take('b', 'snapshotPull')).toMatchObject([{ number: 8, chunk: 0 }]);
+  });
+
+  it('is closed by the leader when declined, and repeated only after a delay', () => {
+    const a = serving();
+    const requestSnapshot = () => {
+      const log = { syncedEpoch: 2, epochStarts: [], baseSeq: 0, lastSeq: 0, appliedSeq: 0 };
+      a.from('b', { type: 'report', partition: 0, epoch: 2, ...log, wantsSnapshot: true, staged: null });
+      a.settle();
+      return a.take('b', 'snapshotOffer');
+    };
+    const [first] = requestSnapshot();
+    expect(first).toBeDefined();
+    a.from('b', { type: 'snapshotPull', partition: 0, epoch: 2, number: first?.number ?? 0, chunk: 2 });
+    expect(a.replica.leader?.peers.get('b')?.snapshot).toBeNull();
+    expect(requestSnapshot()).toEqual([]);
+    a.pass(2_100);
+    expect(requestSnapshot()).toHaveLength(1);
+  });
+});
+
 describe('a write that is still waiting for a quorum', () => {
   it('is sent after a short delay to the followers that reported a full disk', () => {
     const a = serving();
