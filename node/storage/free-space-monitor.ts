@@ -19,7 +19,7 @@ const idlePollIntervalMs = 1_000;
 export function monitorFreeSpace(
   directory: string,
   worker: Pick<Worker, 'isIdle' | 'diskMeasured'>,
-  store: Pick<LocalStore, 'space'>,
+  store: Pick<LocalStore, 'space' | 'checkpointBytes'>,
 ): void {
   const reserve = new DiskReserve(directory);
   const poll = async () => {
@@ -29,8 +29,9 @@ export function monitorFreeSpace(
     const delayMs = worker.isIdle ? msUntilNextAlignedTick(idlePollIntervalMs) : pollIntervalMs;
     setTimeout(() => void poll(), delayMs).unref();
     if (space === null) return;
-    reserve.ensure(space.freeBytes);
-    worker.diskMeasured({ ...space, ...store.space() });
+    const freeBytes = Math.max(0, space.freeBytes - store.checkpointBytes());
+    reserve.ensure(freeBytes);
+    worker.diskMeasured({ ...space, ...store.space(), freeBytes });
   };
   void poll();
 }

@@ -32,7 +32,7 @@ import type {
   LogWriterRequest,
 } from './log/log-messages.js';
 import { isEmptyLogTransaction, type LogShrinkPlan, type LogTransactionRows } from './log/log-rows.js';
-import { enableLogShrinking, LogShrinker } from './log/log-shrinker.js';
+import { enableLogShrinking, isDiskSpaceScarce, LogShrinker } from './log/log-shrinker.js';
 import { hasIncrementalVacuum } from './vacuum.js';
 import { busyTimeoutMs } from './lock-holders.js';
 import { FileLockedError, StorageError } from './storage-error.js';
@@ -241,7 +241,8 @@ export class LogStore implements ReplicationLogStore {
     const startedAt = performance.now();
     // Without further commits, a large compaction would never be completed.
     const isReleasing = this.file.releaseCompacted();
-    const plan = isReleasing ? null : this.shrinker.nextStep();
+    const isScarce = isDiskSpaceScarce(this.options.paths.log, this.options.limits.diskReserveBytes);
+    const plan = isReleasing ? null : this.shrinker.nextStep(isScarce);
     if (plan === null) {
       this.scheduleShrink(isReleasing ? shrinkPause.minMs : this.options.vacuumDelayMs);
       return false;

@@ -5,6 +5,7 @@
 import path from 'node:path';
 import type { RecoveredLocalStore } from '../../core/protocol/messages/log-writer-command.js';
 import type { DatabaseFileUsage } from '../../core/replication/state/disk-pressure.js';
+import { pendingGrowthBytes } from './file-growth.js';
 import { LogStore, type LogStoreOptions } from './log-store.js';
 import { FileLockReporter, describeLockHolders, type LockedFile } from './lock-holders.js';
 import type { QuarantineKind } from './quarantine.js';
@@ -67,6 +68,8 @@ export interface LocalStore {
   paths: StorePaths;
   /** Returns the free and used space inside the files. */
   space: () => DatabaseFileUsage;
+  /** Returns the disk space that is needed to checkpoint the WALs of both files, in bytes. */
+  checkpointBytes: () => number;
   /**
    * Writes all submitted data, records a clean shutdown and unlocks the directory. Repeated calls return the
    * same promise.
@@ -83,7 +86,7 @@ export interface LocalStore {
  */
 const targetWalShare = 1 / 4;
 /** Several times the interval at which entries are applied, so that steady load reuses the space first. */
-const defaultVacuumDelayMs = 15_000;
+export const defaultVacuumDelayMs = 15_000;
 /** Delay between attempts to open files that another process has locked. */
 const lockRetryMs = 500;
 
@@ -145,7 +148,8 @@ async function openOnce(
     let closing: Promise<void> | null = null;
     const close = () => (closing ??= closeStore(storeDirectory, opened.log, table));
     const space = () => fileUsage(opened.log, table);
-    return { recovered: opened.recovered, log, table, stats, paths, space, close };
+    const checkpointBytes = () => pendingGrowth(paths, opened.log, table);
+    return { recovered: opened.recovered, log, table, stats, paths, space, checkpointBytes, close };
   } catch (error) {
     failed = true;
     await log?.close(false);
@@ -157,6 +161,12 @@ async function openOnce(
 function fileUsage({ fileSpace }: LogStore, table: TableStore): DatabaseFileUsage {
   const { freeBytes, usedBytes } = fileSpace;
   return { emptyInTableBytes: table.emptyBytes, emptyInLogBytes: freeBytes, keptInLogBytes: usedBytes };
+}
+
+function pendingGrowth(paths: StorePaths, { fileSpace }: LogStore, table: TableStore): number {
+  // This omits SQLite's page overhead of about 1%, which the disk reserve covers.
+  const logBytes = fileSpace.freeBytes + fileSpace.usedBytes;
+  return pendingGrowthBytes(paths.log, logBytes) + pendingGrowthBytes(paths.table, table.sizeBytes);
 }
 
 async function closeStore(directory: LocalStoreDirectory, log: LogStore, table: TableStore): Promise<void> {

@@ -20,6 +20,7 @@ import type {
   TableWriterData,
 } from './table/table-messages.js';
 import { TableReader } from './table/table-reader.js';
+import { databaseBytes } from './file-growth.js';
 import { freePageBytes } from './vacuum.js';
 import { SharedReadTransaction } from './table/shared-read-transaction.js';
 
@@ -117,6 +118,11 @@ export class TableStore implements KeyValueTable {
   getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
     this.transaction.begin();
     return this.reader.getIdempotencyRecord(partition, idempotencyKey);
+  }
+
+  /** Size of the table in bytes, including the pages that are only in its WAL. */
+  get sizeBytes(): number {
+    return this.connection.open ? databaseBytes(this.connection) : 0;
   }
 
   get emptyBytes(): number {

@@ -1,5 +1,5 @@
 /** Checkpoints, syncs and limits the write-ahead log (WAL) of a SQLite file. */
-import { existsSync, statfsSync } from 'node:fs';
+import { existsSync, statfsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type Database from 'better-sqlite3';
 import { syncWal } from './log/log-sync.js';
@@ -34,6 +34,12 @@ export function setWalSizeLimit(database: Database.Database): void {
   const directory = path.dirname(database.name);
   const limit = database.memory || !existsSync(directory) ? maxLimitBytes : walSizeLimitForDisk(directory);
   database.pragma(`journal_size_limit = ${limit}`);
+}
+
+/** Returns whether the WAL of a database file exceeds its size limit. SQLite only shrinks it on a later write. */
+export function isWalOversized(file: string): boolean {
+  const bytes = statSync(`${file}-wal`, { throwIfNoEntry: false })?.size ?? 0;
+  return bytes > walSizeLimitForDisk(path.dirname(file));
 }
 
 export function runWalCheckpoint(database: Database.Database, mode: 'PASSIVE' | 'TRUNCATE') {

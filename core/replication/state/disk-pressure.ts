@@ -97,6 +97,7 @@ export interface DatabaseFileUsage {
 
 /** A measurement of the disk and the database files on it. */
 export interface DiskSpace extends DatabaseFileUsage {
+  /** Free space on the file system, excluding the space that outstanding WAL checkpoints need. */
   freeBytes: number;
   totalBytes: number;
   /** Quarantined local stores in the data directory, oldest first. */

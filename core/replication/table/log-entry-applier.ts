@@ -24,7 +24,7 @@ const batchBytesMax = 32 * 1024 * 1024;
  * Estimated bytes of SQLite pages that are written to the WAL when one log entry is applied to the table, not
  * counting the entry's value.
  */
-const pageBytesPerEntry = 12 * 1024;
+export const pageBytesPerEntry = 12 * 1024;
 /**
  * Safety factor for using an estimate of the size of the unapplied log entries. The estimate is used only if
  * the free disk space is at least this many times larger. Otherwise the exact size is computed.

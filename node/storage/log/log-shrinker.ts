@@ -6,6 +6,7 @@
  */
 import { statfsSync } from 'node:fs';
 import path from 'node:path';
+import { diskReserveBytes } from '../../../core/replication/state/disk-pressure.js';
 import { withStorageError } from '../storage-error.js';
 import { canRewrite, hasIncrementalVacuum, rewriteFile } from '../vacuum.js';
 import { truncateWal } from '../wal.js';
@@ -18,6 +19,11 @@ import type { LogShrinkPlan } from './log-rows.js';
 const minSurplusBlocks = 4_096;
 /** Number of blocks that one transaction removes (2 MiB). Commits of log entries wait for it. */
 const blocksPerStep = 512;
+/**
+ * Replaces both limits while less than `reserveShare` of the disk reserve is free. The table may then need the
+ * space to apply deletions, and a larger step might not fit into the WAL.
+ */
+const scarce = { reserveShare: 0.75, blocks: 128 };
 
 export class LogShrinker {
   /** Number of blocks that remain to be removed. */
@@ -32,11 +38,13 @@ export class LogShrinker {
   /**
    * Returns the next step, or null if there is nothing to remove. While the shrinker is not active, each call
    * ends a period of observation.
+   *
+   * @param isScarce - The result of {@link isDiskSpaceScarce}.
    */
-  nextStep(): LogShrinkPlan | null {
+  nextStep(isScarce = false): LogShrinkPlan | null {
     const unused = this.slots.takeLowestFreeCount();
-    if (!this.isActive && unused >= minSurplusBlocks) this.surplus = unused;
-    const plan = this.slots.planShrink(this.surplus, blocksPerStep);
+    if (!this.isActive && unused >= (isScarce ? scarce.blocks : minSurplusBlocks)) this.surplus = unused;
+    const plan = this.slots.planShrink(this.surplus, isScarce ? scarce.blocks : blocksPerStep);
     this.surplus = plan === null ? 0 : this.surplus - plan.removed;
     return plan;
   }
@@ -44,6 +52,21 @@ export class LogShrinker {
   /** Stops shrinking until the end of the next period. Call it if a step fails. */
   cancel(): void {
     this.surplus = 0;
+  }
+}
+
+/**
+ * Returns whether the disk that holds `file` is so full that even a small surplus must be returned to it.
+ *
+ * @param reserveLimitBytes - The configured limit of the disk reserve.
+ */
+export function isDiskSpaceScarce(file: string, reserveLimitBytes: number): boolean {
+  try {
+    const { bavail, blocks, bsize } = statfsSync(file);
+    return bavail * bsize < scarce.reserveShare * diskReserveBytes(reserveLimitBytes, blocks * bsize);
+  } catch {
+    // If the file is inaccessible, the store's own writes will report it.
+    return false;
   }
 }
 

@@ -396,10 +396,13 @@ export class TableFile {
   }
 
   /**
-   * Checkpoints the WAL without blocking, so that it can be reset instead of growing. @throws StorageError
+   * Checkpoints the WAL without blocking, so that it can be reset instead of growing. Returns whether the
+   * checkpoint was complete. @throws StorageError
    */
-  checkpointWal(): void {
-    withStorageError('cannot checkpoint the write-ahead log', () => tryCheckpoint(this.database, 'PASSIVE'));
+  checkpointWal(): boolean {
+    return withStorageError('cannot checkpoint the write-ahead log', () =>
+      tryCheckpoint(this.database, 'PASSIVE'),
+    );
   }
 
   /** Checkpoints and truncates the WAL. Returns false if this must be retried. @throws StorageError */

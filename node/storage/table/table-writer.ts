@@ -8,13 +8,16 @@ import { performance } from 'node:perf_hooks';
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads';
 import { assert } from '../../../core/assert.js';
 import { diskReserveBytes } from '../../../core/replication/state/disk-pressure.js';
+import { pageBytesPerEntry } from '../../../core/replication/table/log-entry-applier.js';
 import { unpackEntryGroups } from '../entry-batch.js';
+import { databaseBytes, pendingGrowthBytes, withGrowthLimit } from '../file-growth.js';
 import { freeBuffer } from '../free-buffer.js';
 import { StorageStats } from '../storage-stats.js';
 import { FileLockedError } from '../storage-error.js';
 import { toThreadFailure } from '../storage-thread.js';
+import { isWalOversized } from '../wal.js';
 import type { PartitionSnapshotReader } from './partition-snapshot.js';
-import { TableFile } from './table-file.js';
+import { TableFile, type ApplyOutcome, type EntryBatchToApply } from './table-file.js';
 import type { TableResult, TableReply, TableRequest, TableWriterData } from './table-messages.js';
 import { TableVacuum, type DiskCapacity } from './table-vacuum.js';
 import { TableScrubber } from './table-scrub.js';
@@ -26,6 +29,8 @@ const lowSpaceBytes = 512 * 1024 * 1024;
  * and to the table file.
  */
 const snapshotWriteAmplification = 3;
+/** Fraction of the disk reserve that the table never grows into, because the log is written concurrently. */
+const logMarginShare = 1 / 8;
 const retryMs = 200;
 /**
  * Interval between steps of the background integrity check. It must be one second, because each step checks
@@ -34,6 +39,13 @@ const retryMs = 200;
 const scrubIntervalMs = 1_000;
 const reclaimRows = 1_000;
 const reclaimIntervalMs = 20;
+
+/** Estimates the number of bytes that applying `batches` writes to the WAL. */
+function estimateWalBytes(batches: readonly EntryBatchToApply[]): number {
+  return batches
+    .flatMap(({ entries }) => entries)
+    .reduce((sum, { bytes }) => sum + bytes.length + pageBytesPerEntry, 0);
+}
 
 class TableWriter {
   private readonly table: TableFile;
@@ -131,7 +143,7 @@ class TableWriter {
     switch (request.type) {
       case 'apply': {
         const startedAt = performance.now();
-        const outcome = this.table.apply(unpackEntryGroups(request.packed), request.dataFormat);
+        const outcome = this.apply(unpackEntryGroups(request.packed), request.dataFormat);
         freeBuffer(request.packed);
         this.stats.applySeconds.record((performance.now() - startedAt) / 1_000);
         this.reply({ type: 'applied', id: request.id, outcome });
@@ -187,20 +199,33 @@ class TableWriter {
     }
   }
 
+  /** Applies log entries, unless that would leave too little disk space to checkpoint the WAL. */
+  private apply(batches: readonly EntryBatchToApply[], dataFormat: number): ApplyOutcome {
+    const write = () => this.table.apply(batches, dataFormat);
+    const { freeBytes, reserveBytes, growthBytes } = this.diskCapacity();
+    if (freeBytes >= lowSpaceBytes) return write();
+    const availableBytes = freeBytes - logMarginShare * reserveBytes;
+    // While a checkpoint is outstanding, even a change to an existing page extends the WAL.
+    if (growthBytes > 0 && estimateWalBytes(batches) > availableBytes / 2) return 'full';
+    return withGrowthLimit(this.table.database, availableBytes, write);
+  }
+
   private keepWalSmall(): void {
     this.written = { sinceTruncation: true, sinceHousekeeping: true };
-    const { bavail, bsize } = statfsSync(this.data.path);
-    if (bavail * bsize < lowSpaceBytes) this.table.checkpointWal();
+    if (this.diskCapacity().freeBytes < lowSpaceBytes) this.table.checkpointWal();
   }
 
   private runHousekeeping(): void {
     this.runScrub();
     const { sinceTruncation, sinceHousekeeping } = this.written;
     this.written.sinceHousekeeping = false;
-    if (!sinceTruncation || sinceHousekeeping) return;
+    if (!sinceTruncation) return;
     const { freeBytes, reserveBytes } = this.diskCapacity();
-    // Even deletions are rejected at this point. Truncating the WAL may free enough space for them.
-    if (freeBytes < reserveBytes / 2) this.written.sinceTruncation = !this.table.emptyWal();
+    // Truncating the WAL may free enough space to accept deletions, or puts if a reader has made it grow.
+    const blocksDeletes = freeBytes < reserveBytes / 2 && !sinceHousekeeping;
+    const blocksPuts = freeBytes < 2 * reserveBytes && isWalOversized(this.data.path);
+    if ((blocksDeletes || blocksPuts) && this.table.checkpointWal())
+      this.written.sinceTruncation = !this.table.emptyWal();
   }
 
   /**
@@ -213,10 +238,12 @@ class TableWriter {
     return remainingBytes + this.table.freeBytes >= reserveBytes / 2 && remainingBytes >= reserveBytes / 4;
   }
 
-  private diskCapacity(): DiskCapacity {
+  /** Measures the disk. `freeBytes` excludes `growthBytes`, the space that the next checkpoint needs. */
+  private diskCapacity(): DiskCapacity & { growthBytes: number } {
+    const growthBytes = pendingGrowthBytes(this.data.path, databaseBytes(this.table.database));
     const { bavail, blocks, bsize } = statfsSync(this.data.path);
     const reserveBytes = diskReserveBytes(this.data.limits.diskReserveBytes, blocks * bsize);
-    return { freeBytes: bavail * bsize, reserveBytes };
+    return { freeBytes: bavail * bsize - growthBytes, reserveBytes, growthBytes };
   }
 
   private replyAndReclaim(result: TableResult): true {

@@ -1,9 +1,14 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import Database from 'better-sqlite3';
+import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
+import { monitorFreeSpace } from '../../../node/storage/free-space-monitor.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
+import { itIf } from '../../support/conditional-tests.js';
+import { until } from '../../support/until.js';
 import { append, bytesOf, entry, promise, sync } from './entries.js';
 import {
   apply,
@@ -30,6 +35,14 @@ function mountSmallDisk(directory: string): boolean {
   } catch {
     return false;
   }
+}
+
+function canMountSmallDisk(): boolean {
+  const directory = createTempDirectory();
+  const mounted = mountSmallDisk(directory);
+  if (mounted) execFileSync('umount', [directory]);
+  removeTempDirectory(directory);
+  return mounted;
 }
 
 function freeBytes(directory: string): number {
@@ -180,5 +193,76 @@ describe.each(commitStrategies)('full disk, with the log committed %s', (_, comm
     rmSync(path.join(directory, 'ballast'));
     opened = await open(data);
     expect(opened.recovered.replicas).toMatchObject([{ partition: 1, lastSeq: 10, appliedSeq: 1 }]);
+  });
+});
+
+describe('a local store on a nearly full disk', () => {
+  const itOnSmallDisk = itIf(canMountSmallDisk());
+  const valueBytes = 20_000;
+  const put = (seq: number, keyNumber = seq) =>
+    entry(1, seq, { key: `key-${keyNumber}`, value: String(seq % 7).repeat(valueBytes) });
+  let directory: string;
+  let store: LocalStore;
+  beforeEach(async () => {
+    directory = createTempDirectory();
+    if (!mountSmallDisk(directory)) throw new Error('cannot mount a small disk');
+    store = await open(path.join(directory, 'data'), { vacuumDelayMs: 100 });
+  });
+  afterEach(async () => {
+    await store.close();
+    execFileSync('umount', ['-l', directory]);
+    removeTempDirectory(directory);
+  });
+
+  itOnSmallDisk.each([
+    ['new keys', Infinity],
+    ['new keys and then overwrites', 80],
+  ])('can still checkpoint the table after %s fill the disk during a snapshot', async (_, keyCount) => {
+    const { handle } = await new Promise<{ handle: number }>((resolve) =>
+      store.table.openSnapshot(1, resolve),
+    );
+    let seq = 1;
+    while ((await apply(store, 1, [put(seq, seq % keyCount)])) === 'applied') seq += 1;
+    expect(seq).toBeGreaterThan(80);
+    store.table.closeSnapshot(handle);
+    await until(() => statSync(`${store.paths.table}-wal`).size === 0);
+    expect(await apply(store, 1, [put(seq)])).toBe('applied');
+  });
+
+  itOnSmallDisk.each(['log', 'table'] as const)(
+    'does not report the space for a blocked checkpoint of the %s as free',
+    async (file) => {
+      const reader = new Database(store.paths[file], { readonly: true });
+      try {
+        reader.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
+        const entries = Array.from({ length: 50 }, (_, index) => put(index + 1));
+        if (file === 'log') await submitDone(store, [promise(1, 1), sync(1, 1, 0, entries)]);
+        else await apply(store, 1, entries);
+        const space = await new Promise<DiskSpace>((diskMeasured) =>
+          monitorFreeSpace(path.dirname(store.paths.log), { isIdle: true, diskMeasured }, store),
+        );
+        expect(freeBytes(directory) - space.freeBytes).toBeGreaterThan(0.9 * entries.length * valueBytes);
+      } finally {
+        reader.close();
+      }
+    },
+  );
+
+  itOnSmallDisk('rejects a batch that fits only into the WAL', async () => {
+    await apply(store, 1, [put(1)]);
+    const entries = Array.from({ length: 200 }, (_, index) => put(index + 2));
+    expect(await apply(store, 1, entries)).toBe('full');
+    expect(await apply(store, 1, entries.slice(0, 50))).toBe('applied');
+  });
+
+  itOnSmallDisk('returns a small surplus of the log to the disk, so that the table can use it', async () => {
+    const entries = Array.from({ length: 100 }, (_, index) => put(index + 1));
+    await submitDone(store, [promise(1, 1), sync(1, 1, 0, entries)]);
+    await until(() => store.checkpointBytes() === 0);
+    await submitDone(store, [{ type: 'trim', partition: 1, throughSeq: entries.length }]);
+    const logBytes = statSync(store.paths.log).size;
+    writeFileSync(path.join(directory, 'ballast'), Buffer.alloc(freeBytes(directory) - 150_000));
+    await until(() => statSync(store.paths.log).size < logBytes / 2);
+    expect(await apply(store, 1, entries.slice(0, 10))).toBe('applied');
   });
 });

@@ -1,0 +1,44 @@
+/**
+ * Accounts for the disk space that a SQLite checkpoint needs.
+ *
+ * A new page is first written to the WAL, and needs the same space again when a checkpoint copies it to the
+ * database file. A long-running reader, such as a snapshot transfer, delays checkpoints, so many such pages can
+ * accumulate. If they no longer fit, the WAL can never be reset, and the database cannot even accept deletions.
+ */
+import { statSync } from 'node:fs';
+import type Database from 'better-sqlite3';
+import { readPragma } from './vacuum.js';
+
+/** Returns the size of a database in bytes, including the pages that are only in its WAL. */
+export function databaseBytes(database: Database.Database): number {
+  return readPragma(database, 'page_count') * readPragma(database, 'page_size');
+}
+
+/**
+ * Returns the number of bytes by which the next complete checkpoint will extend a database file.
+ *
+ * @param sizeBytes - The size of the database, including the pages that are only in its WAL.
+ */
+export function pendingGrowthBytes(file: string, sizeBytes: number): number {
+  try {
+    return Math.max(0, sizeBytes - statSync(file).size);
+  } catch {
+    // If the file is inaccessible, the store's own writes will report it.
+    return 0;
+  }
+}
+
+/**
+ * Runs `write` with a limit on the size of the database. A transaction fails with `SQLITE_FULL` unless its new
+ * pages fit into `availableBytes` twice: in the WAL and in the database file. Free pages can always be reused.
+ */
+export function withGrowthLimit<T>(database: Database.Database, availableBytes: number, write: () => T): T {
+  const previous = readPragma(database, 'max_page_count');
+  const newPages = Math.floor(Math.max(0, availableBytes) / (2 * readPragma(database, 'page_size')));
+  database.pragma(`max_page_count = ${Math.min(previous, readPragma(database, 'page_count') + newPages)}`);
+  try {
+    return write();
+  } finally {
+    database.pragma(`max_page_count = ${previous}`);
+  }
+}
