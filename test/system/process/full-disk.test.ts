@@ -4,6 +4,7 @@
  */
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
+import { defaultVacuumDelayMs } from '../../../node/storage/open-local-store.js';
 import { checkVersions } from '../../simulation/checkers/version-witness.js';
 import { eventually, ProcessCluster, sleep } from './cluster.js';
 import { Recorder } from './recorder.js';
@@ -22,14 +23,14 @@ afterEach(async () => {
   cluster = null;
 });
 
-interface PlannerFixture {
+interface Fixture {
   running: ProcessCluster;
   recorder: Recorder;
   disks: SmallDisks;
   urls: string[];
 }
 
-async function start(): Promise<PlannerFixture> {
+async function start(): Promise<Fixture> {
   const disks = new SmallDisks(workers, diskBytes);
   const options = ['--workers', '3', '--partitions', '16', '--no-restart'];
   cluster = await ProcessCluster.start(options, disks);
@@ -39,7 +40,7 @@ async function start(): Promise<PlannerFixture> {
 }
 
 /** Runs `act` under client load, then checks the history of all requests. */
-async function underLoad({ recorder, urls }: PlannerFixture, act: () => Promise<void>): Promise<void> {
+async function underLoad({ recorder, urls }: Fixture, act: () => Promise<void>): Promise<void> {
   let stopped = false;
   const clients = Array.from({ length: 4 }, () => recorder.clientLoop(urls, keys, () => stopped));
   try {
@@ -53,13 +54,13 @@ async function underLoad({ recorder, urls }: PlannerFixture, act: () => Promise<
   expect(checkVersions(recorder.history)).toBeUndefined();
 }
 
-async function putStatuses({ recorder, urls }: PlannerFixture): Promise<number[]> {
+async function putStatuses({ recorder, urls }: Fixture): Promise<number[]> {
   const puts = keys.map((key, index) => recorder.put(urls[index % urls.length] ?? '', key));
   return (await Promise.all(puts)).map(({ status }) => status);
 }
 
 /** Writes all keys repeatedly until every write of a round returns one of the `desired` statuses. */
-async function everyPutReturns(fixture: PlannerFixture, what: string, desired: number[]): Promise<void> {
+async function everyPutReturns(fixture: Fixture, what: string, desired: number[]): Promise<void> {
   let seen: number[] = [];
   await eventually(
     () => `${what}: ${seen.join(' ')}`,
@@ -70,7 +71,7 @@ async function everyPutReturns(fixture: PlannerFixture, what: string, desired: n
   );
 }
 
-async function readEverything({ recorder, urls }: PlannerFixture): Promise<void> {
+async function readEverything({ recorder, urls }: Fixture): Promise<void> {
   for (const key of keys) {
     for (const url of urls) {
       const { type } = await recorder.get(url, key);
@@ -179,25 +180,27 @@ describeWith('small disks')('workers with full disks', () => {
   });
 });
 
-/** Writes new keys until writes are still rejected after a pause. Returns the keys that were accepted. */
-async function fillByWriting({ recorder, urls }: PlannerFixture): Promise<string[]> {
-  const taken: string[] = [];
-  for (let before = -1; taken.length > before;) {
-    before = taken.length;
-    let rejected = 0;
-    for (let index = 0; rejected < 200; index += 1) {
-      const key = `filling-${before}-${index}`;
-      const { status } = await recorder.put(urls[index % urls.length] ?? '', key);
-      if (status === 201) taken.push(key);
-      rejected = status === 507 ? rejected + 1 : 0;
-    }
-    // The space estimate for unapplied entries is conservative, so applying them frees some.
-    await sleep(2 * defaultLimits.applyDelayMs);
+/**
+ * Writes new keys until the workers cannot reclaim any more space, and returns the keys that were accepted.
+ *
+ * The first rejections may be temporary. A burst of writes enlarges the log file, which shrinks again once the
+ * entries have been applied and their blocks have stayed unused for a whole vacuum period.
+ */
+async function fillByWriting({ recorder, urls }: Fixture): Promise<string[]> {
+  const reclaimMs = 2 * (defaultLimits.applyDelayMs + defaultVacuumDelayMs);
+  const accepted: string[] = [];
+  let rejectedSince = performance.now();
+  for (let index = 0; performance.now() - rejectedSince < reclaimMs; index += 1) {
+    const key = `filling-${index}`;
+    const { status } = await recorder.put(urls[index % urls.length] ?? '', key);
+    if (status === 201) accepted.push(key);
+    if (status === 507) await sleep(20);
+    else rejectedSince = performance.now();
   }
-  return taken;
+  return accepted;
 }
 
-async function deleted({ urls }: PlannerFixture, key: string): Promise<void> {
+async function deleted({ urls }: Fixture, key: string): Promise<void> {
   let status = 0;
   await eventually(
     () => `${key} is deleted: ${status}`,
