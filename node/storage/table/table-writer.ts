@@ -69,6 +69,8 @@ class TableWriter {
    * - `sinceHousekeeping`: since the periodic background work last ran.
    */
   private written = { sinceTruncation: false, sinceHousekeeping: false };
+  /** True if the latest batch of log entries was rejected for lack of disk space. */
+  private isApplyBlocked = false;
   private readonly stats: StorageStats;
 
   constructor(
@@ -144,6 +146,7 @@ class TableWriter {
       case 'apply': {
         const startedAt = performance.now();
         const outcome = this.apply(unpackEntryGroups(request.packed), request.dataFormat);
+        this.isApplyBlocked = outcome === 'full';
         freeBuffer(request.packed);
         this.stats.applySeconds.record((performance.now() - startedAt) / 1_000);
         this.reply({ type: 'applied', id: request.id, outcome });
@@ -224,7 +227,8 @@ class TableWriter {
     // Truncating the WAL may free enough space to accept deletions, or puts if a reader has made it grow.
     const blocksDeletes = freeBytes < reserveBytes / 2 && !sinceHousekeeping;
     const blocksPuts = freeBytes < 2 * reserveBytes && isWalOversized(this.data.path);
-    if ((blocksDeletes || blocksPuts) && this.table.checkpointWal())
+    // A rejected batch may need that space too, and its retries keep the writer from becoming idle.
+    if ((this.isApplyBlocked || blocksDeletes || blocksPuts) && this.table.checkpointWal())
       this.written.sinceTruncation = !this.table.emptyWal();
   }
 

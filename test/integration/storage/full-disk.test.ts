@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
@@ -253,6 +254,20 @@ describe('a local store on a nearly full disk', () => {
     const entries = Array.from({ length: 200 }, (_, index) => put(index + 2));
     expect(await apply(store, 1, entries)).toBe('full');
     expect(await apply(store, 1, entries.slice(0, 50))).toBe('applied');
+  });
+
+  itOnSmallDisk('truncates the WAL to make room for an entry that is being retried', async () => {
+    await apply(store, 1, [put(1), put(2), put(3), put(4), put(5)]);
+    await apply(store, 1, [put(6)]);
+    await until(() => store.checkpointBytes() === 0);
+    writeFileSync(path.join(directory, 'ballast'), Buffer.alloc(freeBytes(directory) - 120_000));
+    const large = entry(1, 7, { key: 'large', value: 'x'.repeat(60_000) });
+    let outcome = await apply(store, 1, [large]);
+    for (let retry = 0; outcome === 'full' && retry < 150; retry += 1) {
+      await sleep(100);
+      outcome = await apply(store, 1, [large]);
+    }
+    expect(outcome).toBe('applied');
   });
 
   itOnSmallDisk('returns a small surplus of the log to the disk, so that the table can use it', async () => {
