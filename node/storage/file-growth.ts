@@ -9,6 +9,9 @@ import { statSync } from 'node:fs';
 import type Database from 'better-sqlite3';
 import { readPragma } from './vacuum.js';
 
+/** Unit of `Stats.blocks`, regardless of the file system's block size. */
+const statBlockBytes = 512;
+
 /** Returns the size of a database in bytes, including the pages that are only in its WAL. */
 export function databaseBytes(database: Database.Database): number {
   return readPragma(database, 'page_count') * readPragma(database, 'page_size');
@@ -25,6 +28,26 @@ export function pendingGrowthBytes(file: string, sizeBytes: number): number {
   } catch {
     // If the file is inaccessible, the store's own writes will report it.
     return 0;
+  }
+}
+
+/**
+ * Returns the disk space that the next complete checkpoint of the table needs, in bytes.
+ *
+ * With overlapping readers, a partial checkpoint skips pages that have changed again. That leaves holes in the
+ * file, which need space in addition to {@link pendingGrowthBytes}.
+ *
+ * @param sizeBytes - The size of the table, including the pages that are only in its WAL.
+ */
+export function tableCheckpointBytes(file: string, sizeBytes: number): number {
+  const growthBytes = pendingGrowthBytes(file, sizeBytes);
+  try {
+    const unallocatedBytes = sizeBytes - statSync(file).blocks * statBlockBytes;
+    // A compressed file also has fewer blocks than its size implies, but only pages in the WAL can be missing.
+    return Math.max(growthBytes, Math.min(unallocatedBytes, statSync(`${file}-wal`).size));
+  } catch {
+    // If a file is inaccessible, the store's own writes will report it.
+    return growthBytes;
   }
 }
 

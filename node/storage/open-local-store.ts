@@ -5,7 +5,7 @@
 import path from 'node:path';
 import type { RecoveredLocalStore } from '../../core/protocol/messages/log-writer-command.js';
 import type { DatabaseFileUsage } from '../../core/replication/state/disk-pressure.js';
-import { pendingGrowthBytes } from './file-growth.js';
+import { pendingGrowthBytes, tableCheckpointBytes } from './file-growth.js';
 import { LogStore, type LogStoreOptions } from './log-store.js';
 import { FileLockReporter, describeLockHolders, type LockedFile } from './lock-holders.js';
 import type { QuarantineKind } from './quarantine.js';
@@ -166,7 +166,7 @@ function fileUsage({ fileSpace }: LogStore, table: TableStore): DatabaseFileUsag
 function pendingGrowth(paths: StorePaths, { fileSpace }: LogStore, table: TableStore): number {
   // This omits SQLite's page overhead of about 1%, which the disk reserve covers.
   const logBytes = fileSpace.freeBytes + fileSpace.usedBytes;
-  return pendingGrowthBytes(paths.log, logBytes) + pendingGrowthBytes(paths.table, table.sizeBytes);
+  return pendingGrowthBytes(paths.log, logBytes) + tableCheckpointBytes(paths.table, table.sizeBytes);
 }
 
 async function closeStore(directory: LocalStoreDirectory, log: LogStore, table: TableStore): Promise<void> {

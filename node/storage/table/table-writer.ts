@@ -10,7 +10,7 @@ import { assert } from '../../../core/assert.js';
 import { diskReserveBytes } from '../../../core/replication/state/disk-pressure.js';
 import { pageBytesPerEntry } from '../../../core/replication/table/log-entry-applier.js';
 import { unpackEntryGroups } from '../entry-batch.js';
-import { databaseBytes, pendingGrowthBytes, withGrowthLimit } from '../file-growth.js';
+import { databaseBytes, tableCheckpointBytes, withGrowthLimit } from '../file-growth.js';
 import { freeBuffer } from '../free-buffer.js';
 import { StorageStats } from '../storage-stats.js';
 import { FileLockedError } from '../storage-error.js';
@@ -244,7 +244,7 @@ class TableWriter {
 
   /** Measures the disk. `freeBytes` excludes `growthBytes`, the space that the next checkpoint needs. */
   private diskCapacity(): DiskCapacity & { growthBytes: number } {
-    const growthBytes = pendingGrowthBytes(this.data.path, databaseBytes(this.table.database));
+    const growthBytes = tableCheckpointBytes(this.data.path, databaseBytes(this.table.database));
     const { bavail, blocks, bsize } = statfsSync(this.data.path);
     const reserveBytes = diskReserveBytes(this.data.limits.diskReserveBytes, blocks * bsize);
     return { freeBytes: bavail * bsize - growthBytes, reserveBytes, growthBytes };

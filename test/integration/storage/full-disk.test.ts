@@ -230,6 +230,25 @@ describe('a local store on a nearly full disk', () => {
     expect(await apply(store, 1, [put(seq)])).toBe('applied');
   });
 
+  itOnSmallDisk('can still checkpoint the table after overlapping snapshots leave holes in it', async () => {
+    const openSnapshot = () =>
+      new Promise<{ handle: number }>((resolve) => store.table.openSnapshot(1, resolve));
+    const keyCount = 40;
+    let seq = 1;
+    const first = await openSnapshot();
+    for (; seq <= keyCount; seq += 1) await apply(store, 1, [put(seq)]);
+    const second = await openSnapshot();
+    // The next checkpoint skips the overwritten pages, but writes those of the last keys.
+    for (; seq < 2 * keyCount - 2; seq += 1) await apply(store, 1, [put(seq, seq - keyCount)]);
+    store.table.closeSnapshot(first.handle);
+    while ((await apply(store, 1, [put(seq)])) === 'applied') seq += 1;
+    const { size, blocks } = statSync(store.paths.table);
+    expect(blocks * 512).toBeLessThan(size / 2);
+    store.table.closeSnapshot(second.handle);
+    await until(() => statSync(`${store.paths.table}-wal`).size === 0);
+    expect(await apply(store, 1, [put(seq)])).toBe('applied');
+  });
+
   itOnSmallDisk.each(['log', 'table'] as const)(
     'does not report the space for a blocked checkpoint of the %s as free',
     async (file) => {
