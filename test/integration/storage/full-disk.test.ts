@@ -210,9 +210,12 @@ describe('a local store on a nearly full disk', () => {
     store = await open(path.join(directory, 'data'), { vacuumDelayMs: 100 });
   });
   afterEach(async () => {
-    await store.close();
-    execFileSync('umount', ['-l', directory]);
-    removeTempDirectory(directory);
+    try {
+      await store.close();
+    } finally {
+      execFileSync('umount', ['-l', directory]);
+      removeTempDirectory(directory);
+    }
   });
 
   itOnSmallDisk.each([
