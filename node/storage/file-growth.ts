@@ -2,8 +2,8 @@
  * Accounts for the disk space that a SQLite checkpoint needs.
  *
  * A new page is first written to the WAL, and needs the same space again when a checkpoint copies it to the
- * database file. A long-running reader, such as a snapshot transfer, delays checkpoints, so many such pages can
- * accumulate. If they no longer fit, the WAL can never be reset, and the database cannot even accept deletions.
+ * database file. These pages accumulate while a long-running reader, such as a snapshot transfer, blocks
+ * checkpoints. If they no longer fit, the WAL can never be reset, and the database cannot even accept deletions.
  */
 import { statSync } from 'node:fs';
 import type Database from 'better-sqlite3';
