@@ -194,17 +194,17 @@ it('example job-queue: no job is lost when a worker and a consumer are killed', 
   );
   first.end('SIGKILL');
   expect(await appending.ended).toBe(0);
-  const left = () => {
-    const sent = new Set([...first.lines('sent'), ...second.lines('sent')]);
-    return mails.filter((mail) => !sent.has(mail));
-  };
+  // The killed consumer may have sent a mail without completing its job. That job stays in the queue until its
+  // claim expires, so the output alone does not show that the queue is empty.
+  const kv = connect(urls);
   await eventually(
-    () => `left: ${left().join()}`,
-    () => Promise.resolve(left().length === 0 || undefined),
+    () => `an empty queue; the remaining consumer printed:\n${second.output}`,
+    async () => (await count(kv, { prefix: '{mails}/' })) === 0 || undefined,
   );
   second.end('SIGTERM');
   expect(await second.ended).toBe(0);
-  expect(await count(connect(urls), { prefix: '{mails}/' })).toBe(0);
+  await first.ended;
+  expect(new Set([...first.lines('sent'), ...second.lines('sent')])).toEqual(new Set(mails));
 });
 
 interface Container {
