@@ -281,7 +281,7 @@ groups:
           severity: critical
         annotations:
           summary: The disk of {{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} is full
-          description: The worker rejects new values with status 507 and hands over its primaries. Reads and deletions still succeed.
+          description: The worker rejects new values with status 507 and hands over its primaries. Reads and deletions still succeed while part of the disk reserve remains.
           runbook_url: docs/runbooks/KvorumDiskFull.md
       - alert: KvorumDiskNearlyFull
         expr: |-

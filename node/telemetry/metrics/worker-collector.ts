@@ -165,6 +165,8 @@ interface StorageMetricsSource {
   paths: { log: string; table: string };
   log: { readonly queuedBytes: number; readonly inlineCommits: number };
   table: { readonly emptyBytes: number };
+  /** Returns the disk space that pending checkpoints need. */
+  checkpointBytes: () => number;
 }
 
 /**
@@ -193,8 +195,10 @@ export function registerStorageMetrics(metrics: Metrics, source: StorageMetricsS
     Promise.all(Object.entries(files).map(async ([file, name]) => [{ file }, await sizeOf(name)] as const)),
   );
   const directory = path.dirname(paths.log);
-  const freeBytes = async () => (await diskBytes(directory, 'bavail')) + table.emptyBytes;
-  metrics.gauge(storageMetrics.diskFree, freeBytes);
+  metrics.gauge(storageMetrics.diskFree, async () => {
+    const availableBytes = await diskBytes(directory, 'bavail');
+    return Math.max(0, availableBytes - source.checkpointBytes()) + table.emptyBytes;
+  });
   metrics.gauge(storageMetrics.diskSize, () => diskBytes(directory, 'blocks'));
 }
 

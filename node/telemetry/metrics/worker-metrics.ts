@@ -329,7 +329,7 @@ export const storageMetrics = {
   diskFree: gauge(
     'kvorum_disk_free_bytes',
     'Space available for data: free space on the file system of the data directory, plus free pages in ' +
-      'the table file.',
+      'the table file, minus the space that pending SQLite checkpoints need.',
   ),
   diskSize: gauge('kvorum_disk_size_bytes', 'Size of the file system that contains the data directory.'),
   quarantine: gauge(

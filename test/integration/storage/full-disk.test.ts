@@ -8,6 +8,8 @@ import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js
 import { monitorFreeSpace } from '../../../node/storage/free-space-monitor.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
+import { registerStorageMetrics } from '../../../node/telemetry/metrics/worker-collector.js';
+import { Metrics } from '../../../platform/metrics/metrics.js';
 import { itIf } from '../../support/conditional-tests.js';
 import { until } from '../../support/until.js';
 import { append, bytesOf, entry, promise, sync } from './entries.js';
@@ -264,7 +266,12 @@ describe('a local store on a nearly full disk', () => {
         const space = await new Promise<DiskSpace>((diskMeasured) =>
           monitorFreeSpace(path.dirname(store.paths.log), { isIdle: true, diskMeasured }, store),
         );
-        expect(freeBytes(directory) - space.freeBytes).toBeGreaterThan(0.9 * entries.length * valueBytes);
+        const metrics = new Metrics();
+        registerStorageMetrics(metrics, store);
+        const gauge = Number(/^kvorum_disk_free_bytes (\d+)$/m.exec(await metrics.text())?.[1]);
+        const maxFreeBytes = freeBytes(directory) - 0.9 * entries.length * valueBytes;
+        expect(space.freeBytes).toBeLessThan(maxFreeBytes);
+        expect(gauge).toBeLessThan(maxFreeBytes);
       } finally {
         reader.close();
       }

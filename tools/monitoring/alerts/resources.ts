@@ -17,7 +17,7 @@ export const resourceAlerts: AlertGroup = {
       summary: `The disk of ${processTemplate} is full`,
       description:
         'The worker rejects new values with status 507 and hands over its primaries. Reads and deletions ' +
-        'still succeed.',
+        'still succeed while part of the disk reserve remains.',
     },
     {
       name: 'KvorumDiskNearlyFull',

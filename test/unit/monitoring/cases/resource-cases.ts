@@ -19,7 +19,7 @@ export const resourceCases: Record<string, AlertCases> = {
       summary: 'The disk of kv-worker-0 in shop/kv is full',
       description:
         'The worker rejects new values with status 507 and hands over its primaries. Reads and deletions ' +
-        'still succeed.',
+        'still succeed while part of the disk reserve remains.',
     },
     silent: { series: { [full]: '0 1 0 1' }, at: '3m' },
   },
