@@ -122,6 +122,12 @@ describe('metric values', () => {
   it('reflect writes: quorum latency, phases, batches, requests and bytes', async () => {
     const before = await workers();
     for (let index = 0; index < 64; index += 1) expect((await put(`key-${index}`)).ok).toBe(true);
+    // A write is acknowledged by a quorum, so its third replica may still be committing it.
+    await eventually('the writes on every replica', async () => {
+      const entries = 'kvorum_log_commit_entries_sum';
+      expect(over(await workers(), entries) - over(before, entries)).toBeGreaterThanOrEqual(3 * 64);
+      return true;
+    });
     const after = await workers();
     const grown = (prefix: string) => over(after, prefix) - over(before, prefix);
     expect(grown('kvorum_quorum_write_duration_seconds_count')).toBe(64);
