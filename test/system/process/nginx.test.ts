@@ -79,8 +79,12 @@ describeWith('nginx')('the documented nginx configuration', () => {
   it('the documented nginx configuration passes an interrupted export on to the client as a transfer error', async () => {
     const row = { version: { epoch: 3, seq: 1 }, contentType: '', value: Buffer.from('x') };
     for (let number = 0; number < 5_000; number += 1) api.store.rows.set(`k${number}`, row);
+    // The store withholds the later pages, so that the export cannot complete before it is interrupted.
+    const list = api.store.list.bind(api.store);
+    api.store.list = (query, done) => {
+      if (!/^k[3-9]/.test(Buffer.from(query.range.start).toString())) list(query, done);
+    };
     const response = await fetch(`${origin}/v1/export?prefix=k`);
-    api.store.held = [];
     const failed = expect(response.text()).rejects.toThrow();
     await api.stop();
     await failed;
