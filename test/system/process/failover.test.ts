@@ -50,6 +50,12 @@ describe('a multi-process cluster', () => {
   });
 
   it(`fails no request while the controller is down for ${controllerAwaySeconds} s`, async () => {
+    // Primaries may still be moving back to a restarted worker, and a handover stalls without a controller.
+    await eventually('evenly distributed primaries', async () => {
+      const { workers, partitions } = await running.status();
+      const isBalanced = workers.every(({ primaries }) => primaries === partitions.total / workers.length);
+      return (isBalanced && partitions.moving === 0) || undefined;
+    });
     const pid = await running.controllerPid();
     const failures = await failuresDuring(urls, async () => {
       process.kill(pid, 'SIGKILL');
