@@ -202,12 +202,15 @@ async function fillByWriting({ recorder, urls }: Fixture): Promise<string[]> {
 
 async function deleted({ urls }: Fixture, key: string): Promise<void> {
   let status = 0;
+  let mayBeDeleted = false;
   await eventually(
     () => `${key} is deleted: ${status}`,
     async () => {
       const reply = await fetch(`${urls[0]}/v1/kv/${key}`, { method: 'DELETE' });
       status = reply.status;
-      return status === 204 || status === 200 || undefined;
+      // An attempt with an unknown outcome may have deleted the key, in which case every retry returns 404.
+      mayBeDeleted ||= status === 504;
+      return status === 204 || (status === 404 && mayBeDeleted) || undefined;
     },
   );
 }
