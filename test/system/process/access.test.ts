@@ -155,8 +155,7 @@ it('all tokens are rejected while the access policy file is missing', async () =
 
 it('a worker that starts with an invalid access policy file rejects all requests', async () => {
   writeFileSync(file, 'kind: [');
-  const [worker] = (await cluster.status()).workers;
-  process.kill(worker?.pid ?? 0, 'SIGKILL');
+  process.kill(await cluster.pidOf('worker-1'), 'SIGKILL');
   await eventually('the worker to be back', async () => {
     const { status } = await fetch(`${cluster.workerUrl(0)}/livez`);
     return status === 200 || undefined;

@@ -30,7 +30,7 @@ it('a worker rejects destructive messages from a non-member that has the cluster
   expect(metrics).toMatch(/kvorum_peer_messages_rejected_total\{[^}]*reason="epoch_out_of_range"[^}]*\} 1/);
 
   // Verifies that a failover still works, which requires a new epoch and the votes of the remaining workers.
-  process.kill(before.workers[0]?.pid ?? 0, 'SIGKILL');
+  process.kill(await running.pidOf('worker-1'), 'SIGKILL');
   for (const key of keys) {
     const read = async () => {
       const reply = await fetch(running.workerUrl(1) + key);
