@@ -6,6 +6,12 @@ export interface ClientCase {
   run: (kv: Collection<string>) => Promise<void>;
 }
 
+/**
+ * TTL in seconds for a key or claim that a case uses before it waits for the TTL to pass. It must outlast
+ * several consecutive writes on a busy host.
+ */
+export const shortTtl = 4;
+
 type Thrown = abstract new (...given: never[]) => Error;
 
 export function equal(actual: unknown, expected: unknown): void {

@@ -11,7 +11,7 @@ import {
   transaction,
   undo,
 } from '@kvorum/client';
-import { equal, throws, type ClientCase } from './case-checks.js';
+import { equal, shortTtl, throws, type ClientCase } from './case-checks.js';
 
 /** Returns the remaining TTL of a key in minutes, rounded up; undefined if it has none. */
 async function minutesLeft(kv: Parameters<typeof inspect>[0], key: string): Promise<number | undefined> {
@@ -25,7 +25,7 @@ export const expiryCases: readonly ClientCase[] = [
     async run(kv) {
       const worker = kv.collection('{w7}:');
       for (const end of ['deleted', 'over']) {
-        await worker.put('alive', end, end === 'over' ? { ttl: 0.5 } : {});
+        await worker.put('alive', end, end === 'over' ? { ttl: shortTtl } : {});
         for (const job of ['a', 'b', 'c']) await worker.put(job, 'work', { owner: 'alive' });
         await worker.put('b', 'more work', { ttl: 'keep' });
         await worker.put('c', 'for ever');
@@ -45,7 +45,7 @@ export const expiryCases: readonly ClientCase[] = [
   {
     name: 'preserves the expiry time when it changes a value',
     async run(kv) {
-      await kv.put('session', 'ada', { ttl: 0.5 });
+      await kv.put('session', 'ada', { ttl: shortTtl });
       await kv.put('session', 'bob', { ttl: 'keep' });
       await kv.put('settled', 'ada');
       await kv.put('settled', 'bob', { ttl: 'keep' });

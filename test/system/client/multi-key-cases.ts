@@ -23,7 +23,7 @@ import {
   type Change,
   type Collection,
 } from '@kvorum/client';
-import { equal, throws, type ClientCase } from './case-checks.js';
+import { equal, shortTtl, throws, type ClientCase } from './case-checks.js';
 import { expiryCases } from './expiry-cases.js';
 import { transactionCases } from './transaction-cases.js';
 
@@ -296,7 +296,7 @@ const locks: ClientCase[] = [
   {
     name: 'expires keys after their TTL, and renews them',
     async run(kv) {
-      const { version } = await kv.put('session', 'ada', { ttl: 1 });
+      const { version } = await kv.put('session', 'ada', { ttl: shortTtl });
       equal((await renew(kv, 'session', 60, { ifMatch: version })).version, version);
       const renewed = await batch(kv, [
         { op: 'renew', key: 'session', ttl: 60 },
@@ -308,16 +308,18 @@ const locks: ClientCase[] = [
         { type: 'conflict', key: 'session', version },
         { type: 'conflict', key: 'nobody', version: undefined },
       ]);
+      const changes = watch(kv);
+      await changes.ready;
       await kv.put('brief', 'bob', { ttl: 0.3 });
-      const telling = collectEvents(watch(kv, { initial: true }), (change) => change.type === 'delete');
+      const telling = collectEvents(changes, (change) => change.type === 'delete');
       await until(() => isAbsent(kv, 'brief'));
       equal((await telling).at(-1), 'delete brief');
       await throws(ConflictError, () => renew(kv, 'brief', 60));
-      await kv.put('replaced', '1', { ttl: 0.5 });
+      await kv.put('replaced', '1', { ttl: shortTtl });
       await kv.put('replaced', '2');
-      await kv.put('counted', '1', { ttl: 0.5 });
+      await kv.put('counted', '1', { ttl: shortTtl });
       await increment(kv, 'counted');
-      // The original TTL of `replaced` would have expired before that of `counted`.
+      // The original TTLs of `session` and `replaced` would have expired before that of `counted`.
       await until(() => isAbsent(kv, 'counted'));
       equal((await kv.get('replaced'))?.value, '2');
       equal((await kv.get('session'))?.value, 'ada');

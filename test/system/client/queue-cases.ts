@@ -14,7 +14,7 @@ import {
   consume,
   type Job,
 } from '@kvorum/client';
-import { equal, throws, type ClientCase } from './case-checks.js';
+import { equal, shortTtl, throws, type ClientCase } from './case-checks.js';
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -66,14 +66,14 @@ export const queueCases: ClientCase[] = [
         '{work}/',
         async ({ value, signal }) => {
           // Outlast the claim's TTL.
-          if (value === 'long') await pause(1_500);
+          if (value === 'long') await pause(shortTtl * 1_000 + 500);
           if (value === 'bad' && !failed?.includes(value)) throw new Error('once');
           equal(signal.aborted, false);
           done?.push(value);
           if (done?.length === 3) ending.abort();
         },
         {
-          ttl: 1,
+          ttl: shortTtl,
           retryAfter: 0.2,
           concurrency: 2,
           signal: ending.signal,
