@@ -127,6 +127,8 @@ describeWith('chromium')('the data browser', () => {
   it('the data browser can create, edit and delete a key, and restore an earlier version', async () => {
     const { page } = await openBrowser();
     await button(page, 'New key').click();
+    // The form focuses its first field after it is painted, which could redirect the input of another field.
+    await page.locator('form.edit input:focus').waitFor();
     await page.getByLabel('Key', { exact: true }).fill('notes/first');
     await page.getByLabel('Value', { exact: true }).fill('one');
     await button(page, 'Create').click();

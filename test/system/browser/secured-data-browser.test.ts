@@ -109,7 +109,12 @@ describeWith('chromium')('the data browser with TLS required and access control 
     const field = page.getByLabel('Value', { exact: true });
     await field.fill('a long text');
     const next = generateToken();
-    gate.adopt(compileAccessFilePolicy([grantOf('shop', next, ['read', 'write'])]));
+    // Revoke the token only when the write is sent. A rejected background refresh would hide the Save button.
+    await page.route(/v1\/kv/, (route) => {
+      if (route.request().method() === 'PUT')
+        gate.adopt(compileAccessFilePolicy([grantOf('shop', next, ['read', 'write'])]));
+      return route.continue();
+    });
     try {
       await button(page, 'Save').click();
       await page.getByText('The token is invalid').waitFor();
