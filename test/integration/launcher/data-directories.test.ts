@@ -55,6 +55,20 @@ function rotate(data: string, by: 1 | -1): void {
   });
 }
 
+/**
+ * Copies the data directory of a running cluster. Its processes are paused meanwhile, because they would
+ * rename temporary files and modify databases during the copy.
+ */
+async function copyWhilePaused(launcher: LauncherProcess, target: string): Promise<void> {
+  const pids = await launcher.pids();
+  try {
+    for (const pid of pids) process.kill(pid, 'SIGSTOP');
+    cpSync(launcher.directory, target, { recursive: true });
+  } finally {
+    for (const pid of pids) process.kill(pid, 'SIGCONT');
+  }
+}
+
 function quarantinedFiles(data: string): string[] {
   return workers.flatMap((worker) =>
     readdirSync(path.join(data, worker)).filter((name) => name.includes('disowned')),
@@ -83,7 +97,7 @@ describe('a data directory', () => {
     expect(quarantinedFiles(data)).toEqual([]);
 
     // The copy is made while the original cluster runs, and must not affect it.
-    cpSync(data, path.join(directory, 'copy'), { recursive: true });
+    await copyWhilePaused(original, path.join(directory, 'copy'));
     const copy = await start('copy');
     await copy.untilFullyReplicated();
     await writeAll(copy, 'copy');
