@@ -56,7 +56,7 @@ describeWith('opentofu')('OpenTofu', () => {
     cluster = await ProcessCluster.start(['--partitions', '4', '--no-restart']);
     await cluster.fullyReplicated();
     ({ primary } = await cluster.explain(encodeURIComponent(lockKey)));
-    url = cluster.workerUrl(primary.endsWith('0') ? 1 : 0);
+    url = cluster.workerUrl(primary === 'worker-1' ? 1 : 0);
     const backend = /```hcl\n(.*?)```/s.exec(readRepositoryFile('docs/how-to/terraform.md'))?.[1] ?? '';
     writeFileSync(path.join(cwd, 'main.tf'), backend.replaceAll('http://localhost:7401', url) + resource);
     expect(await tofu('init')).toMatchObject({ code: 0 });
