@@ -1,6 +1,6 @@
 /** Form fields for a value: text or an uploaded file, and its media type. */
 import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
+import { useLayoutEffect } from 'preact/hooks';
 import { formatBytes } from '../components/format.js';
 import { prettyPrintJson } from './format-value.js';
 import { Button } from '../components/layout.js';
@@ -25,7 +25,8 @@ export function ValueInputFields({ text: before, lineEnd, type: typeBefore, chan
   const file = useSignal<{ name: string; bytes: Uint8Array<ArrayBuffer> } | null>(null);
   const type = useSignal(typeBefore);
   const written = file.value?.bytes ?? encodeText(text.value, lineEnd);
-  useEffect(() => {
+  // `useEffect` would run after the next paint, so an earlier submit would save the previous input.
+  useLayoutEffect(() => {
     changed(written === null ? null : { bytes: written, type: type.value });
   }, [text.value, file.value, type.value]);
   const pick = async (input: HTMLInputElement) => {

@@ -162,6 +162,21 @@ describeWith('chromium')('the data browser', () => {
     expect(await valueOf('notes/first')).toBe('two');
   });
 
+  it('the data browser saves input that has not been painted yet', async () => {
+    await put('unpainted', 'old');
+    const { page } = await openBrowser(addressOf('unpainted'));
+    await button(page, 'Edit').click();
+    await button(page, 'Save').click({ trial: true });
+    await page.evaluate(`{
+      const field = document.querySelector('textarea');
+      field.value = 'new';
+      field.dispatchEvent(new Event('input', { bubbles: true }));
+      setTimeout(() => field.form.requestSubmit());
+    }`);
+    await page.getByText('Saved.').waitFor();
+    expect(await valueOf('unpainted')).toBe('new');
+  });
+
   it('the data browser shows both values when an edit conflicts with another client’s write', async () => {
     await put('shared', 'at first');
     const { page } = await openBrowser(addressOf('shared'));
