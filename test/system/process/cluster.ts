@@ -63,7 +63,10 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** Polls until `attempt` returns a defined value. On timeout, throws with the last error as the cause. */
+/**
+ * Polls until `attempt` returns a defined value. On timeout, throws with the last error as the cause.
+ * A failed assertion in `attempt` only causes a retry, so assert invariants outside of it.
+ */
 export async function eventually<T>(
   what: string | (() => string),
   attempt: () => Promise<T | undefined>,

@@ -40,21 +40,21 @@ it('a cluster grows from one replica to three under load, and reports its fault 
   // Omits `--workers`, so the launcher's default applies.
   await running.launch([], () => eventually('a cluster that can be used', isUsable));
   const urls = [0, 1, 2, 3].map((index) => running.workerUrl(index));
+  let wasAnnouncedEarly = false;
   await underLoad({ recorder, urls, keys }, async () => {
     await eventually(
       () => `three copies of everything\n${running.output}`,
       async () => {
+        // Read the output first, because replication may complete right after the status is read.
+        const isAnnounced = promise.test(running.output);
         const { lowReplicationFactor, fullyReplicated, total } = (await running.status()).partitions;
-        const isSafe = lowReplicationFactor === 0 && fullyReplicated === total;
-        if (!isSafe && promise.test(running.output)) {
-          // Replication may have completed since the status was read.
-          expect((await running.status()).partitions.lowReplicationFactor).toBe(0);
-        }
-        return isSafe || undefined;
+        wasAnnouncedEarly ||= isAnnounced && lowReplicationFactor !== 0;
+        return (lowReplicationFactor === 0 && fullyReplicated === total) || undefined;
       },
       240_000,
     );
   });
+  expect(wasAnnouncedEarly).toBe(false);
   expect(recorder.failures).toEqual([]);
 
   const [, pid] = await eventually('the promise', () =>
