@@ -3,6 +3,7 @@
  * linearizable.
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { maxLoadPerWorker } from '../../../core/ring/placement.js';
 import { eventually, ProcessCluster, sleep } from './cluster.js';
 import { Recorder } from './recorder.js';
 import { underLoad } from './under-load.js';
@@ -52,9 +53,12 @@ describe('a multi-process cluster', () => {
   it(`fails no request while the controller is down for ${controllerAwaySeconds} s`, async () => {
     // Primaries may still be moving back to a restarted worker, and a handover stalls without a controller.
     await eventually('evenly distributed primaries', async () => {
-      const { workers, partitions } = await running.status();
-      const isBalanced = workers.every(({ primaries }) => primaries === partitions.total / workers.length);
-      return (isBalanced && partitions.moving === 0) || undefined;
+      const before = await running.status();
+      await sleep(1_000);
+      const { workers, partitions, ringVersion } = await running.status();
+      const maxPrimaries = maxLoadPerWorker(partitions.total, workers.length);
+      const isBalanced = workers.every(({ primaries }) => primaries <= maxPrimaries);
+      return (isBalanced && partitions.moving === 0 && ringVersion === before.ringVersion) || undefined;
     });
     const pid = await running.controllerPid();
     const failures = await failuresDuring(urls, async () => {
