@@ -60,7 +60,7 @@ export function NewKeyForm() {
         </label>
         <ErrorMessage message={problem.value} />
         <p class="actions">
-          <button type="submit" class="main-button" disabled={isWriting.value}>
+          <button type="submit" class="main-button" disabled={isWriting.value || draft.value === null}>
             {isWriting.value ? 'Creating…' : 'Create'}
           </button>
           <Button label="Cancel" onClick={close} />

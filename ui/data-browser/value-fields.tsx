@@ -3,7 +3,7 @@ import { useSignal } from '@preact/signals';
 import { useLayoutEffect } from 'preact/hooks';
 import { formatBytes } from '../components/format.js';
 import { prettyPrintJson } from './format-value.js';
-import { Button } from '../components/layout.js';
+import { Button, ErrorMessage } from '../components/layout.js';
 import type { ValueDraft } from './selected-key.js';
 
 interface ValueFieldsProps {
@@ -16,15 +16,20 @@ interface ValueFieldsProps {
   changed: (values: ValueDraft | null) => void;
 }
 
+/** A file that the user has selected. Its content is read asynchronously. */
+type Upload =
+  | { name: string; state: 'reading' | 'failed'; bytes: null }
+  | { name: string; state: 'ready'; bytes: Uint8Array<ArrayBuffer> };
+
 const types = ['text/plain', 'application/json', 'application/octet-stream'];
 const rowsMin = 6;
 const rowsMax = 24;
 
 export function ValueInputFields({ text: before, lineEnd, type: typeBefore, changed }: ValueFieldsProps) {
   const text = useSignal(before?.replaceAll('\r\n', '\n') ?? null);
-  const file = useSignal<{ name: string; bytes: Uint8Array<ArrayBuffer> } | null>(null);
+  const file = useSignal<Upload | null>(null);
   const type = useSignal(typeBefore);
-  const written = file.value?.bytes ?? encodeText(text.value, lineEnd);
+  const written = file.value === null ? encodeText(text.value, lineEnd) : file.value.bytes;
   // `useEffect` would run after the next paint, so an earlier submit would save the previous input.
   useLayoutEffect(() => {
     changed(written === null ? null : { bytes: written, type: type.value });
@@ -32,8 +37,12 @@ export function ValueInputFields({ text: before, lineEnd, type: typeBefore, chan
   const pick = async (input: HTMLInputElement) => {
     const [picked] = input.files ?? [];
     if (picked === undefined) return;
-    file.value = { name: picked.name, bytes: new Uint8Array(await picked.arrayBuffer()) };
+    const pending: Upload = { name: picked.name, state: 'reading', bytes: null };
+    file.value = pending;
     if (picked.type !== '') type.value = picked.type;
+    const result = await readUpload(picked);
+    // The user may have selected another file in the meantime.
+    if (file.value === pending) file.value = result;
   };
   const isInvalidJson =
     file.value === null && type.value.startsWith('application/json') && !isJson(text.value);
@@ -52,11 +61,7 @@ export function ValueInputFields({ text: before, lineEnd, type: typeBefore, chan
           />
         </label>
       ) : (
-        <p class="quiet">
-          {file.value === null
-            ? 'This value cannot be edited as text. Upload a file to replace it.'
-            : `${file.value.name}, ${formatBytes(file.value.bytes.length)}`}
-        </p>
+        <UploadStatus upload={file.value} />
       )}
       {lines > 1 || formatted === null || formatted === text.value ? null : (
         <p>
@@ -87,6 +92,24 @@ export function ValueInputFields({ text: before, lineEnd, type: typeBefore, chan
       </div>
     </>
   );
+}
+
+function UploadStatus({ upload }: { upload: Upload | null }) {
+  if (upload === null)
+    return <p class="quiet">This value cannot be edited as text. Upload a file to replace it.</p>;
+  const { name, state, bytes } = upload;
+  if (state === 'failed') return <ErrorMessage message={`Cannot read ${name}. Select another file.`} />;
+  return (
+    <p class="quiet">{state === 'ready' ? `${name}, ${formatBytes(bytes.length)}` : `Reading ${name}…`}</p>
+  );
+}
+
+async function readUpload(file: File): Promise<Upload> {
+  try {
+    return { name: file.name, state: 'ready', bytes: new Uint8Array(await file.arrayBuffer()) };
+  } catch {
+    return { name: file.name, state: 'failed', bytes: null };
+  }
 }
 
 function encodeText(text: string | null, lineEnd: string): Uint8Array<ArrayBuffer> | null {

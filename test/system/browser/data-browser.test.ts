@@ -177,6 +177,44 @@ describeWith('chromium')('the data browser', () => {
     expect(await valueOf('unpainted')).toBe('new');
   });
 
+  it.each([
+    ['Edit', 'Save', 'upload-edited'],
+    ['New key', 'Create', 'upload-created'],
+  ])('the %s form stores only the last selected file, once it has been read', async (form, action, key) => {
+    await put('upload-edited', 'old');
+    const { page } = await openBrowser(addressOf('upload-edited'));
+    await button(page, form).click();
+    await page.locator('form.edit :focus').waitFor();
+    if (form === 'New key') await page.getByLabel('Key', { exact: true }).fill(key);
+    // Simulates a slow drive: the test decides when and how each read completes.
+    await page.evaluate(`{
+      window.reads = {};
+      File.prototype.arrayBuffer = async function () {
+        const bytes = await Blob.prototype.arrayBuffer.call(this);
+        await new Promise((resolve, reject) => (reads[this.name] = { resolve, reject }));
+        return bytes;
+      };
+    }`);
+    const select = async (name: string) => {
+      const file = { name, mimeType: 'text/plain', buffer: Buffer.from(name) };
+      await page.getByLabel('Upload file').setInputFiles(file);
+      while (!(await page.evaluate<boolean>(`'${name}' in reads`))) await page.waitForTimeout(20);
+    };
+    await select('unreadable');
+    expect(await button(page, action).isDisabled()).toBe(true);
+    await page.evaluate('reads.unreadable.reject(new Error())');
+    await page.getByText('Cannot read unreadable.').waitFor();
+    expect(await button(page, action).isDisabled()).toBe(true);
+
+    await select('first');
+    await select('second');
+    await page.evaluate('reads.second.resolve()');
+    await page.evaluate('reads.first.resolve()');
+    await button(page, action).click();
+    await page.locator('form.edit').waitFor({ state: 'detached' });
+    expect(await valueOf(key)).toBe('second');
+  });
+
   it('the data browser shows both values when an edit conflicts with another client’s write', async () => {
     await put('shared', 'at first');
     const { page } = await openBrowser(addressOf('shared'));
