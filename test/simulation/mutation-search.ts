@@ -9,7 +9,7 @@ import type { MutationName } from './fault-profile-builders.js';
 import { findMutations, type Mutation } from './mutations.js';
 import type { SeedResult } from './run.js';
 
-/** Maps each rule to a seed that detected its mutation. This is the source file, not a copy in `dist/`. */
+/** Maps each rule to its {@link RecordedDetection}. This is the source file, not a copy in `dist/`. */
 const seedsFile = path.resolve(import.meta.dirname, '../../../test/simulation/mutation-seeds.json');
 
 export const searchSeedsMax = 2_000;
@@ -91,16 +91,26 @@ export interface SearchOutcome {
   controlFailures: number[];
 }
 
-function recordedSeeds(): Partial<Record<MutationName, number>> {
-  return JSON.parse(readFileSync(seedsFile, 'utf8')) as Partial<Record<MutationName, number>>;
+interface RecordedDetection {
+  /** A seed that detected the mutation. */
+  seed: number;
+  /** If set, only a checker whose name starts with this text counts as a detection. Edited manually. */
+  checker?: string;
+}
+
+function recordedSeeds(): Partial<Record<MutationName, RecordedDetection>> {
+  return JSON.parse(readFileSync(seedsFile, 'utf8')) as ReturnType<typeof recordedSeeds>;
 }
 
 /** Saves the seed that detected a mutation, so that later searches try it first. */
 export function recordSeed({ mutation, detection }: SearchOutcome): void {
   if (detection === null || !disablesEverywhere(mutation)) return;
-  const seeds = { ...recordedSeeds(), [mutation.rule]: detection.seed };
-  const rules = findMutations().map(({ rule }) => rule);
-  writeFileSync(seedsFile, `${JSON.stringify(seeds, rules, 2)}\n`);
+  const seeds = recordedSeeds();
+  seeds[mutation.rule] = { ...seeds[mutation.rule], seed: detection.seed };
+  const lines = [...new Set(findMutations().map(({ rule }) => rule))]
+    .filter((rule) => rule in seeds)
+    .map((rule) => `  "${rule}": ${JSON.stringify(seeds[rule], null, 1).replace(/\s+/g, ' ')}`);
+  writeFileSync(seedsFile, `{\n${lines.join(',\n')}\n}\n`);
 }
 
 /** Returns the seeds to try: the recorded one first, and then 1 to `seedsMax`. Exported for its test. */
@@ -110,7 +120,7 @@ export function seedOrder(recorded: number | undefined, seedsMax: number): numbe
 }
 
 /** The search for one mutation. It runs one job at a time, so its outcome does not depend on thread timing. */
-class MutationSearch {
+export class MutationSearch {
   readonly outcome: SearchOutcome;
   private isRunning = false;
   /** A failure with the mutation, which counts once the same seed has passed without it. */
@@ -119,6 +129,7 @@ class MutationSearch {
   constructor(
     mutation: Mutation,
     private readonly seeds: number[],
+    private readonly checker = '',
   ) {
     this.outcome = { mutation, detection: null, controlFailures: [] };
   }
@@ -135,14 +146,14 @@ class MutationSearch {
     return { seed, mutation: this.outcome.mutation, isApplied: this.candidate === null };
   }
 
-  done({ seed, isApplied }: SeedJob, { failure }: SeedResult): void {
+  done({ seed, isApplied }: SeedJob, { failure }: Pick<SeedResult, 'failure'>): void {
     this.isRunning = false;
-    if (isApplied && failure !== null) {
+    if (isApplied && failure?.found.startsWith(this.checker) === true) {
       this.candidate = { seed, ...failure };
       return;
     }
     if (failure === null) this.outcome.detection = this.candidate;
-    else this.outcome.controlFailures.push(seed);
+    else if (!isApplied) this.outcome.controlFailures.push(seed);
     this.candidate = null;
     this.seeds.shift();
   }
@@ -158,7 +169,8 @@ export async function searchMutations(
   const recorded = recordedSeeds();
   const searches = mutations.map((mutation) => {
     const limit = disablesEverywhere(mutation) ? seedsMax : Math.min(seedsMax, siteSeedsMax);
-    return new MutationSearch(mutation, seedOrder(recorded[mutation.rule], limit));
+    const { seed, checker } = recorded[mutation.rule] ?? {};
+    return new MutationSearch(mutation, seedOrder(seed, limit), checker);
   });
   const next = () => {
     for (const search of searches) {

@@ -7,7 +7,7 @@ import { safetyRules } from '../../../core/safety-rules.js';
 import { clientMutations } from '../../simulation/applications/client-mutations.js';
 import { findSites, parseSites } from '../../simulation/mutation-sites.js';
 import { findMutations, mutationName } from '../../simulation/mutations.js';
-import { disablesEverywhere, seedOrder } from '../../simulation/mutation-search.js';
+import { disablesEverywhere, MutationSearch, seedOrder } from '../../simulation/mutation-search.js';
 
 const text = `
 /** Asks isRuleEnabled("ack-after-durable"), but only in words. */
@@ -95,5 +95,14 @@ describe('the mutations that disable safety rules for mutation testing', () => {
     expect(seedOrder(undefined, 3)).toEqual([1, 2, 3]);
     expect(seedOrder(2, 3)).toEqual([2, 1, 3]);
     expect(seedOrder(70, 2)).toEqual([70, 1, 2]);
+  });
+
+  it('count as detected only by the expected checker', () => {
+    const search = new MutationSearch({ rule: 'ttl-clock-is-persisted', site: null }, [1, 2, 3], 'TTL late');
+    for (let job = search.next(); job !== null; job = search.next()) {
+      const failure = { found: job.seed === 1 ? 'invariant' : 'TTL late', reason: '' };
+      search.done(job, { failure: job.isApplied ? failure : null });
+    }
+    expect(search.outcome).toMatchObject({ detection: { seed: 2, found: 'TTL late' }, controlFailures: [] });
   });
 });
