@@ -82,10 +82,7 @@ export default {
     project('integration', ['integration/'], [...system, ...slow]),
     project('smoke', smoke),
     project('system', system, [...smoke, ...slow, ...exclusive]),
-    {
-      ...project('slow', slow),
-      testEnvironment: '<rootDir>/tools/scripts/test/jest-deadline-environment.cjs',
-    },
+    project('slow', slow),
     project('exclusive', exclusive),
   ],
   globalSetup: '<rootDir>/tools/scripts/test/jest-setup.mjs',

@@ -14,47 +14,8 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  check:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 20
-    steps:
-      - uses: actions/checkout@v4
-        with: { persist-credentials: false }
-      - uses: actions/setup-node@v4
-        with: { node-version: 24, cache: npm }
-      - uses: azure/setup-helm@v4
-      - run: npm run check
-      - run: .ci/client-package
-
-  test:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 20
-    strategy:
-      fail-fast: false
-      matrix:
-        # The oldest supported version, and the version in the container image.
-        node: ['20.19', '24']
-    steps:
-      - uses: actions/checkout@v4
-        with: { persist-credentials: false }
-      - uses: actions/setup-node@v4
-        with: { node-version: '${{ matrix.node }}', cache: npm }
-      - run: npm test
-
-  system-test:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@v4
-        with: { persist-credentials: false }
-      - uses: actions/setup-node@v4
-        with: { node-version: 24, cache: npm }
-      - uses: azure/setup-helm@v4
-      - name: Install the programs that the tests use
-        run: |
-          .ci/install-tools
-          echo "$(go env GOPATH)/bin" >> "$GITHUB_PATH"
-      - run: npm test -- --system
+  gate:
+    uses: ./.github/workflows/stages.yml
 
   quickstart:
     runs-on: ubuntu-24.04
@@ -78,27 +39,3 @@ jobs:
       - uses: actions/upload-artifact@v4
         if: always()
         with: { name: dashboards, path: '${{ runner.temp }}/dashboards' }
-
-  kind:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 40
-    steps:
-      - uses: actions/checkout@v4
-        with: { persist-credentials: false }
-      - uses: actions/setup-node@v4
-        with: { node-version: 24, cache: npm }
-      - uses: azure/setup-helm@v4
-      - uses: helm/kind-action@v1
-        with: { cluster_name: kvorum, config: manifests/kind.yaml }
-      - name: Build and load the image
-        run: |
-          docker build --tag kvorum:ci .
-          kind load docker-image kvorum:ci --name kvorum
-      - name: Install the chart and run the scenarios
-        run: npm test -- --cluster --image kvorum:ci --keep install documented-commands helm-test access-control pod-deleted transactions connect-application documented-manifests
-      - name: Collect the cluster logs
-        if: failure()
-        run: kind export logs "$RUNNER_TEMP/kind-logs" --name kvorum
-      - uses: actions/upload-artifact@v4
-        if: failure()
-        with: { name: kind-logs, path: '${{ runner.temp }}/kind-logs' }

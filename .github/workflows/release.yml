@@ -18,17 +18,10 @@ concurrency: release
 
 jobs:
   test:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
     permissions:
       contents: read
-    steps:
-      - uses: actions/checkout@v4
-        with: { persist-credentials: false }
-      - uses: actions/setup-node@v4
-        with: { node-version: 24 }
-      - run: npm run check
-      - run: npm test
+    uses: ./.github/workflows/stages.yml
+    with: { options: --full }
 
   release:
     needs: test

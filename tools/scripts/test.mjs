@@ -1,7 +1,8 @@
 // Runs a test tier and prints the totals in the last line, as "N passed, N failed".
 //   npm test                    unit and integration tests, a smoke test on real processes, simulation seeds
 //   npm test -- --system        real processes, CLI, client, browser, disk faults, development tools
-//   npm test -- --extended      slow tests, 2,000 simulation seeds, fault profiles, mutations
+//   npm test -- --slow          soak, restore, upgrade and other long tests
+//   npm test -- --simulation    2,000 simulation seeds, fault profiles, mutations
 //   npm test -- --all           all of the above
 //   npm test -- ring storage    only the test files whose path contains one of the words
 //   npm test -- --cluster ...   scenarios on a Kubernetes cluster; see --cluster --help
@@ -13,7 +14,7 @@ import { parseArgs } from 'node:util';
 import { whatIsMissing } from '../../dist/test/support/optional-dependencies.js';
 
 const defaultSeeds = 10;
-const extendedSeeds = Number(process.env.KVORUM_TEST_SEEDS ?? 2_000);
+const firstSeed = Number(process.env.KVORUM_TEST_SEED ?? 1);
 /** Each simulation thread has its own heap, so their number is limited. */
 const simulationThreads = Math.min(availableParallelism(), 4);
 const maxListedFailures = 30;
@@ -22,17 +23,17 @@ const maxListedFailures = 30;
 const tiers = {
   default: {
     'unit, integration and smoke tests': () => jest('--selectProjects', 'unit', 'integration', 'smoke'),
-    'simulation seeds': () => simulate('--seeds', defaultSeeds),
+    'simulation seeds': () => simulate('--from', firstSeed, '--seeds', defaultSeeds),
   },
   system: { 'system tests': () => jest('--selectProjects', 'system') },
-  extended: {
+  slow: {
     'exclusive tests': () => jest('--selectProjects', 'exclusive', '--runInBand'),
-    'more simulation seeds': () =>
-      simulate('--from', defaultSeeds + 1, '--seeds', extendedSeeds - defaultSeeds),
-    'fault profiles': () => simulate('--fault-profiles'),
-    mutations: () => simulate('--mutations', '--everywhere'),
-    // Last, because only this step observes KVORUM_TEST_DEADLINE.
     'slow tests': () => jest('--selectProjects', 'slow'),
+  },
+  simulation: {
+    'more simulation seeds': () => simulate('--from', firstSeed + defaultSeeds, '--seeds', 2_000),
+    'fault profiles': () => simulate('--from', firstSeed, '--fault-profiles'),
+    mutations: () => simulate('--mutations', '--everywhere'),
   },
 };
 
@@ -44,13 +45,15 @@ if (process.argv[2] === '--cluster') {
 }
 
 function selectSteps() {
-  const options = { system: { type: 'boolean' }, extended: { type: 'boolean' }, all: { type: 'boolean' } };
+  const options = Object.fromEntries(
+    ['system', 'slow', 'simulation', 'all'].map((name) => [name, { type: 'boolean' }]),
+  );
   let parsed;
   try {
     parsed = parseArgs({ options, allowPositionals: true });
   } catch (error) {
     console.error(
-      `${error.message}\nUsage: npm test -- [--system] [--extended] [--all] | PATH... | --cluster`,
+      `${error.message}\nUsage: npm test -- [--system] [--slow] [--simulation] [--all] | PATH... | --cluster`,
     );
     process.exit(2);
   }
@@ -92,6 +95,10 @@ async function jest(...options) {
   const report = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
   rmSync(directory, { recursive: true });
   if (report === undefined) return crashed('jest', code);
+  for (const { name, assertionResults } of report.testResults) {
+    if (assertionResults.some(({ status }) => status === 'pending'))
+      console.log(`Skipping tests in ${path.relative('.', name)}`);
+  }
   const failed = report.numFailedTests + report.numRuntimeErrorTestSuites;
   return {
     passed: report.numPassedTests,

@@ -1,7 +1,7 @@
 /**
  * Generates clients from the OpenAPI specification with openapi-generator, compiles them, and checks that
- * each can write and read back all 256 byte values and an empty value. Languages whose toolchain is not
- * installed are skipped with a message.
+ * each can write and read back all 256 byte values and an empty value. It requires Java, Maven and
+ * the toolchains of the selected languages.
  *
  *   node dist/test/system/generated-clients/main.js [python typescript go java csharp]
  */
@@ -78,13 +78,6 @@ const languages: Record<string, Language> = {
 const run = promisify(execFile);
 const print = (line: string) => process.stdout.write(`${line}\n`);
 
-async function has(program: string): Promise<boolean> {
-  return run('which', [program]).then(
-    () => true,
-    () => false,
-  );
-}
-
 async function tryLanguage(language: Language, directory: string, jar: string, url: string): Promise<void> {
   const { generator, options, program, place, commands } = language;
   const home = path.join(directory, generator);
@@ -106,10 +99,6 @@ async function tryLanguage(language: Language, directory: string, jar: string, u
 const quiet = { maxBuffer: 64 * 1024 * 1024 };
 
 async function main(desired: string[]): Promise<void> {
-  if (!(await has('java')) || !(await has('mvn'))) {
-    print('skipped: openapi-generator needs java, and mvn to fetch it');
-    return;
-  }
   const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-clients-'));
   const api = await new RunningApi().start();
   try {
@@ -119,11 +108,6 @@ async function main(desired: string[]): Promise<void> {
     await writeFile(path.join(directory, 'openapi-3.0.json'), JSON.stringify(openApi30Document));
     for (const [name, language] of Object.entries(languages)) {
       if (desired.length > 0 && !desired.includes(name)) continue;
-      const needed = language.commands[0]?.[0] ?? '';
-      if (!(await has(needed))) {
-        print(`${name}: skipped, there is no ${needed} on this machine`);
-        continue;
-      }
       try {
         await tryLanguage(language, directory, jar, api.url(''));
         print(`${name}: stores and reads back`);

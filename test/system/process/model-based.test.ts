@@ -2,7 +2,7 @@
  * Model-based test of the HTTP API: random sequences of requests must have the same outcomes on a real cluster
  * as in the reference model. Several sequences run concurrently, on disjoint keys in shared partitions.
  *
- * `KVORUM_MODEL_RUNS` sets the number of sequences, and `KVORUM_MODEL_SEED` the seed.
+ * `KVORUM_MODEL_RUNS` sets the number of sequences, and `KVORUM_TEST_SEED` the seed.
  */
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import fc from 'fast-check';
@@ -12,7 +12,7 @@ import { runSequence } from './model/run-sequence.js';
 import { sequences } from './model/steps.js';
 
 const runs = Number(process.env.KVORUM_MODEL_RUNS ?? 64);
-const seed = Number(process.env.KVORUM_MODEL_SEED ?? 1);
+const seed = Number(process.env.KVORUM_TEST_SEED ?? 1);
 const lanes = 8;
 const timeoutMs = 180_000 + runs * 4_000;
 

@@ -1,0 +1,15 @@
+# Runs all tests with new seeds. Each job prints the command that repeats it.
+name: Nightly
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  full:
+    uses: ./.github/workflows/stages.yml
+    with: { options: --full }
