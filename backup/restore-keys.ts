@@ -21,8 +21,6 @@ export interface RestoredRow {
   contentType?: string;
   /** Remaining TTL in seconds. */
   ttl?: number;
-  /** The owner key: when it is deleted or expires, this key is deleted too. */
-  owner?: string;
   /** The time at which a delayed job becomes available, in RFC 3339 format. */
   notBefore?: string;
 }
@@ -75,10 +73,7 @@ export interface KeyBatchResult {
  * progress.
  */
 export interface KeyRestoreDestination {
-  /**
-   * Writes a non-empty batch of restored keys to the cluster. If a key has an owner (another key whose
-   * deletion also deletes it), the owner is always passed first.
-   */
+  /** Writes a non-empty batch of restored keys to the cluster. */
   write(rows: readonly RestoredRow[]): Promise<KeyBatchResult>;
   /** Called after each batch with the totals so far and the number of completed partitions. */
   onProgress(totals: KeyRestoreTotals, partitionsDone: number): void;

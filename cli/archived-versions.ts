@@ -24,7 +24,7 @@ export interface ArchivedVersion {
   time: string;
   /** The value. Present only if this version was requested specifically. */
   valueBase64?: string;
-  /** Whether the version had a TTL or an owner key. Present together with `valueBase64`. */
+  /** Whether the version had a TTL. Present together with `valueBase64`. */
   expiring?: boolean;
 }
 
@@ -85,9 +85,9 @@ export async function restoreArchivedVersion(
     return { key, version: result?.version ?? found.version, restored: undefined };
   }
   const condition = current === undefined ? { ifAbsent: true } : { ifMatch: current.version };
-  const keepsExpiry = found.expiring === true && expiry.ttl === undefined && expiry.owner === undefined;
+  const keepsExpiry = found.expiring === true && expiry.ttl === undefined;
   if (keepsExpiry && current?.expiresIn === undefined) {
-    const message = `The earlier value of ${JSON.stringify(key)} had a TTL or an owner: specify --ttl or --owner to restore it`;
+    const message = `The earlier value of ${JSON.stringify(key)} had a TTL: specify --ttl to restore it`;
     throw new InvalidRequestError(message, { code: 'expiry-required', applied: 'nothing' });
   }
   const value = new Uint8Array(Buffer.from(found.valueBase64 ?? '', 'base64'));

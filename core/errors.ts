@@ -52,8 +52,6 @@ export const errorKinds = {
   'out-of-bounds': { title: 'Increment out of bounds', status: 409, ...caller },
   // The original request was applied, but the lock or claim that it acquired has been lost since.
   'ttl-expired': { title: 'Key or job claim has expired', status: 409, ...caller, applied: 'unknown' },
-  'hash-tag-mismatch': { title: 'Keys must share a hash tag', status: 409, ...caller },
-  'owner-has-dependents': { title: 'Owner key has dependent keys', status: 409, ...caller },
   'history-compacted': { title: 'Requested version has been compacted', status: 410, ...caller },
   'precondition-failed': { title: 'Precondition failed', status: 412, ...caller },
   'value-too-large': { title: 'Value too large', status: 413, ...caller },

@@ -53,8 +53,6 @@ export const defaultThresholds = Object.freeze({
    * rewrites the job's value, so it costs more than deleting an expired key.
    */
   expiredClaimsPerWrite: 25,
-  /** Maximum number of keys that a cascading delete removes in one transaction. */
-  dependentKeysPerWrite: 200,
   /**
    * Maximum number of bytes that a multiplexed response buffers. The client must request values that do not fit
    * separately.

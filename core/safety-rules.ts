@@ -164,7 +164,6 @@ export const safetyRules = {
     'A renewal extends an existing TTL or claim, and never adds a TTL to a permanent key.',
   'expiry-matches-version':
     'A listing reports a key as permanent only if the listed version has no expiry time.',
-  'dependents-deleted-first': 'An owner key is deleted only after all of its dependent keys.',
   'one-claim-per-job': 'A claimed job is not delivered to another consumer, even after a failover.',
   'claim-changes-version':
     'Each claim changes the version of a job, so only the current consumer can complete it.',

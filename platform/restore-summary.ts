@@ -14,11 +14,6 @@ export interface RestoredKeyCounts {
   kept: number;
   /** Keys that were skipped because they have expired. */
   ended: number;
-  /**
-   * Number of keys that were not restored because their owner does not exist. An owner is another key whose
-   * deletion also deletes the keys that depend on it.
-   */
-  ownerless: number;
 }
 
 /** Example key names to show in the summary of a restore from a backup. */
@@ -36,7 +31,7 @@ export function formatRestoreSummary(
   samples: RestoreSampleKeys,
   isDryRun: boolean,
 ): string[] {
-  const { created, replaced, equal, kept, ended, ownerless } = keys;
+  const { created, replaced, equal, kept, ended } = keys;
   const changed = formatSamples(samples.changed);
   const would = isDryRun ? 'would be ' : '';
   const texts: [count: number, text: string][] = [
@@ -45,7 +40,6 @@ export function formatRestoreSummary(
     [equal, 'unchanged'],
     [kept, `${would}skipped (the current value differs)${formatSamples(samples.kept)}`],
     [ended, `${would}skipped (expired)`],
-    [ownerless, `${would}skipped (the owner key does not exist)`],
   ];
   return texts.flatMap(([count, text]) =>
     count === 0 ? [] : `${count} ${count === 1 ? 'key' : 'keys'} ${text}`,

@@ -31,10 +31,7 @@ export interface KeyRestoreFilter {
 
 type Source = Pick<RestoredPartition, 'rows' | 'logTime'>;
 
-/**
- * Yields the keys of one partition as rows for `/v1/import`. Keys that have an owner key come last, so that
- * each owner is imported first.
- */
+/** Yields the keys of one partition as rows for `/v1/import`. */
 export function* toImportRows(
   source: Source,
   { prefix, elapsedMs, wallMs, onExpired }: KeyRestoreFilter,
@@ -50,20 +47,12 @@ export function* toImportRows(
       ? { ...formatRow(row), notBefore: new Date(wallMs + delayMs).toISOString() }
       : formatRow(row);
   };
-  let hasDependents = false;
   for (const row of source.rows(range)) {
     const expiry = expiryOf(row);
     const remainingMs = expiry === undefined ? null : expiry.at - source.logTime - elapsedMs;
-    if (expiry?.owner !== undefined) hasDependents = true;
-    else if (remainingMs === null || !isRuleEnabled('expired-keys-not-restored')) yield toImportRow(row);
+    if (remainingMs === null || !isRuleEnabled('expired-keys-not-restored')) yield toImportRow(row);
     else if (remainingMs > 0) yield { ...toImportRow(row), ttl: remainingMs / 1_000 };
     else onExpired();
-  }
-  if (!hasDependents) return;
-  for (const row of source.rows(range)) {
-    const owner = expiryOf(row)?.owner;
-    if (owner !== undefined)
-      yield { ...toImportRow(row), owner: Buffer.from(owner, 'latin1').toString('utf8') };
   }
 }
 

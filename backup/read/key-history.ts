@@ -23,7 +23,7 @@ export interface ArchivedVersion {
   value: Uint8Array;
   /** Timestamp of the replication log entry that made this change, in milliseconds. */
   logTimeMs: number;
-  /** True if this version of the key had a TTL, or was set to be deleted together with an owner key. */
+  /** True if this version of the key had a TTL. */
   isExpiring: boolean;
 }
 

@@ -1,5 +1,6 @@
 /** The `history` and `undo` commands. */
-import { Option, type Command } from 'commander';
+import type { Command } from 'commander';
+import { rejectedOwnerOption } from './keys.js';
 import {
   history as listVersions,
   KvorumError,
@@ -34,7 +35,6 @@ interface UndoCommandOptions extends HistoryCommandOptions {
   to?: string;
   /** TTL of the restored value, in milliseconds. */
   ttl?: number;
-  owner?: string;
 }
 
 /** Prints a key's versions as they arrive, because the history can be long. */
@@ -72,7 +72,7 @@ async function undo(key: string, options: UndoCommandOptions): Promise<CommandOu
 
 async function undoWithArchive(key: string, options: UndoCommandOptions): Promise<UndoResult> {
   const { to, archive } = options;
-  const expiry = { ttl: toSeconds(options.ttl), owner: options.owner };
+  const expiry = { ttl: toSeconds(options.ttl) };
   try {
     return await undoChange(createClient(options), key, { to, ...expiry });
   } catch (error) {
@@ -108,7 +108,7 @@ export function addHistoryCommands(program: Command, action: CommandActionFactor
     .argument('<KEY>', sharedHelpTexts.key)
     .option('--to <VERSION>', 'version to restore, as listed by `history` (default: the previous one)')
     .option('--ttl <TIME>', ttlHelp, parseDuration)
-    .addOption(new Option('--owner <KEY>', 'owner key of the restored value').conflicts('ttl'))
+    .addOption(rejectedOwnerOption())
     .option('--archive <TARGET>', archiveHelp)
     .option('--source-cluster <ID>', sharedHelpTexts.sourceCluster)
     .action(action('write', undo));

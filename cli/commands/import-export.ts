@@ -110,9 +110,9 @@ async function reportImport(
   dump: Record<'leased' | 'flagged' | 'invalid', number> | undefined,
   options: ImportCommandOptions,
 ): Promise<void> {
-  const { rows, expired, ownerMissing, conflicts, created, replaced, unchanged } = result;
+  const { rows, expired, conflicts, created, replaced, unchanged } = result;
   const stored = options.dryRun ? { created, replaced, unchanged } : { rows };
-  if (options.output === 'json') return writeJson({ ...stored, expired, ownerMissing, conflicts, ...dump });
+  if (options.output === 'json') return writeJson({ ...stored, expired, conflicts, ...dump });
   const preview = `dry run: would create ${formatCount(created, 'key')}, replace ${replaced} and leave ${unchanged} unchanged`;
   printNotice(options.dryRun ? preview : `imported ${formatCount(rows, 'row')}`);
   const { leased = 0, flagged = 0, invalid = 0 } = dump ?? {};
@@ -121,15 +121,13 @@ async function reportImport(
   if (flagged > 0) printNotice(`the flags of ${formatCount(flagged, 'key')} are not stored`);
   if (invalid > 0) printNotice(`skipped ${formatCount(invalid, 'key')} that cannot be imported`);
   if (expired > 0) printNotice(`skipped ${formatCount(expired, 'expired row')}`);
-  if (ownerMissing > 0)
-    printNotice(`skipped ${formatCount(ownerMissing, 'dependent row')} whose owner does not exist`);
   if (conflicts > 0) printNotice(`skipped ${formatCount(conflicts, 'row')} whose condition did not hold`);
 }
 
 const differenceTexts: Record<Difference, string> = {
   absent: 'is missing from the cluster',
   different: 'has a different value in the cluster',
-  permanent: 'has no TTL or owner in the cluster',
+  permanent: 'has no TTL in the cluster',
 };
 
 function verify(source: string, options: VerifyCommandOptions): Promise<CommandOutcome | number> {
@@ -174,7 +172,7 @@ export function addImportExportCommands(program: Command, action: CommandActionF
     .command('export')
     .description('write keys, values and expiry times to stdout, one key per line')
     .argument('[PREFIX]', sharedHelpTexts.prefix, '')
-    .option('--omit-expiring', 'omit keys with a TTL and dependent keys')
+    .option('--omit-expiring', 'omit keys with a TTL')
     .action(action('read', runExport));
   program
     .command('import')

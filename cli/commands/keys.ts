@@ -1,5 +1,6 @@
 /** The `get`, `put` and `rm` commands. They use the client library, which retries during a failover. */
-import { Option, type Command } from 'commander';
+import { InvalidArgumentError, Option, type Command } from 'commander';
+import { ownerUnsupported } from '../../client/src/owner-option.js';
 import { deleteKeys, type Entry } from '../../client/src/index.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { withSlowOperationNotice, printNotice, writeData, writeJson, writeResult } from '../output.js';
@@ -15,7 +16,6 @@ interface PutCommandOptions extends ConnectionOptions {
   contentType?: string;
   /** TTL in milliseconds, or `keep` to preserve the current expiry time. */
   ttl?: number | 'keep';
-  owner?: string;
 }
 
 interface GetCommandOptions extends ConnectionOptions {
@@ -54,7 +54,7 @@ async function put(
   const validKey = validateArgumentText(key);
   const { bytes, contentType } = await readValue(source);
   const ttl = typeof options.ttl === 'number' ? options.ttl / 1_000 : options.ttl;
-  const condition = { ttl, owner: options.owner, ...(ifMatch === undefined ? { ifAbsent } : { ifMatch }) };
+  const condition = { ttl, ...(ifMatch === undefined ? { ifAbsent } : { ifMatch }) };
   const store = createClient(options, type ?? contentType);
   const result = await runInterruptibleWrite(() => store.put(validKey, bytes, condition));
   if (options.output === 'json') await writeJson(result);
@@ -115,11 +115,17 @@ export async function runInterruptibleWrite<Result>(write: () => Promise<Result>
   }
 }
 
+/** Returns a hidden `--owner` option that fails with an error that names the alternatives. */
+export function rejectedOwnerOption(): Option {
+  return new Option('--owner <KEY>').hideHelp().argParser(() => {
+    throw new InvalidArgumentError(`Nothing was applied: ${ownerUnsupported}.`);
+  });
+}
+
 /** Registers `get`, `put` and `rm`. */
 export function addKeyCommands(program: Command, action: CommandActionFactory): void {
   const ifMatchHelp = 'succeed only if the key has this version, as printed by `get -o json`';
   const atVersionHelp = 'print the value of this version, as listed by `history` (default: the latest)';
-  const ownerHelp = 'delete the key when this owner key expires or is deleted; both need the same {tag}';
   const ttlHelp = 'time to live, such as 30m; "keep" preserves the current expiry time (default: no expiry)';
   program
     .command('get')
@@ -136,7 +142,7 @@ export function addKeyCommands(program: Command, action: CommandActionFactory): 
     .addOption(new Option('--if-absent', 'succeed only if the key does not exist').conflicts('ifMatch'))
     .option('--if-match <VERSION>', ifMatchHelp)
     .option('--ttl <TIME>', ttlHelp, (text) => (text === 'keep' ? text : parseDuration(text)))
-    .addOption(new Option('--owner <KEY>', ownerHelp).conflicts('ttl'))
+    .addOption(rejectedOwnerOption())
     .option('--content-type <TYPE>', sharedHelpTexts.contentType)
     .action(action('write', put));
   program

@@ -121,9 +121,9 @@ async function findBackupTarget(options: RestoreKeysOptions): Promise<string> {
 }
 
 function toBatchResult(result: ImportResult): KeyBatchResult {
-  const { created, replaced, unchanged, skipped, ownerMissing, sampleKeys } = result;
+  const { created, replaced, unchanged, skipped, sampleKeys } = result;
   return {
-    counts: { created, replaced, equal: unchanged, kept: skipped, ownerless: ownerMissing },
+    counts: { created, replaced, equal: unchanged, kept: skipped },
     samples: { ...sampleKeys, kept: sampleKeys.skipped },
   };
 }
@@ -132,9 +132,9 @@ function toBatchResult(result: ImportResult): KeyBatchResult {
  * Converts the key counts of a restore to JSON output, with the same field names as the output of `import`.
  */
 function toJson({ counts, samples }: KeyRestoreTotals): object {
-  const { created, replaced, equal: unchanged, kept: skipped, ownerless: ownerMissing } = counts;
+  const { created, replaced, equal: unchanged, kept: skipped } = counts;
   const sampleKeys = { created: samples.created, replaced: samples.replaced, skipped: samples.kept };
-  return { created, replaced, unchanged, skipped, ownerMissing, expired: counts.ended, sampleKeys };
+  return { created, replaced, unchanged, skipped, expired: counts.ended, sampleKeys };
 }
 
 /** Returns the error for a restore that failed after it had written keys. */

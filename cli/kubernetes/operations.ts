@@ -69,7 +69,7 @@ export async function createRestore(
     return mayHaveWritten ? 'unknown' : 'notApplied';
   }
   printNotice(message);
-  const counts = ['created', 'replaced', 'unchanged', 'skipped', 'expired', 'ownerMissing'];
+  const counts = ['created', 'replaced', 'unchanged', 'skipped', 'expired'];
   // Release 0.2.0 has other names for some counts.
   return counts.every((name) => status[name] === 0) ? 'no' : 'done';
 }

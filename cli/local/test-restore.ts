@@ -172,11 +172,10 @@ async function tryRestore(from: string, source: BackupKeyBatchReader): Promise<n
 
 /**
  * Checks that a batch of keys from the backup has the same values in the restored cluster, and returns the
- * number of keys checked. Keys that may have expired are skipped: those with a TTL, and those that are
- * deleted together with another key (their `owner`).
+ * number of keys checked. Keys with a TTL are skipped, because they may have expired.
  */
 async function compare(url: string, { rows }: RestoredRowBatch): Promise<number> {
-  const permanent = rows.filter((row) => row.ttl === undefined && row.owner === undefined);
+  const permanent = rows.filter((row) => row.ttl === undefined);
   if (permanent.length === 0) return 0;
   const body = permanent.map((row) => `${JSON.stringify(row)}\n`).join('');
   const target = `${url}/v1/import?partial=true&onConflict=skip&dryRun=true`;

@@ -48,17 +48,12 @@ export interface WriteOptions {
   /**
    * The key's TTL in seconds; fractions are allowed.
    *
-   * Pass `keep` to leave the key's current expiry time or `owner` setting unchanged. With `keep`, the write
+   * Pass `keep` to leave the key's current expiry time unchanged. With `keep`, the write
    * throws a `ConflictError` if the key does not exist.
    *
-   * If neither `ttl` nor `owner` is set, the key never expires.
+   * Without `ttl`, the key never expires.
    */
   ttl?: number | 'keep' | undefined;
-  /**
-   * Makes the key a dependent key, which is deleted when this owner key expires or is deleted. Both keys must
-   * contain the same hash tag, such as `{user-1}`.
-   */
-  owner?: string | undefined;
 }
 
 /** Options for {@link Collection.put}. */
@@ -71,15 +66,13 @@ export interface PutOptions extends CallOptions, WriteOptions {}
 export interface ExpiryOptions {
   /** A new TTL in seconds. */
   ttl?: number | undefined;
-  /** A new owner; see {@link WriteOptions.owner}. */
-  owner?: string | undefined;
 }
 
 /** Options for {@link Collection.update}. */
 export interface UpdateOptions extends CallOptions, ExpiryOptions {}
 
 /** Options for {@link Collection.delete}. `ifMatch` makes the deletion conditional on a version. */
-export type DeleteOptions = Omit<PutOptions, 'ifAbsent' | 'ttl' | 'owner'>;
+export type DeleteOptions = Omit<PutOptions, 'ifAbsent' | 'ttl'>;
 
 /**
  * A set of keys with a common prefix and a codec for their values. Obtain one from {@link connect}.
@@ -114,19 +107,18 @@ export interface Collection<Value> {
    * @throws {@link InvalidValueError} if the codec cannot encode the value.
    * @throws {@link UnknownOutcomeError} if the write may or may not have been applied.
    * @example
-   * await kv.put('owner', 'ada', { ifAbsent: true });
+   * await kv.put('leader', 'ada', { ifAbsent: true });
    * await kv.put('session/9', 'ada', { ttl: 1800 }); // expires after 30 minutes
    */
   put(key: string, value: Value, options?: PutOptions): Promise<WriteResult>;
 
   /**
-   * Deletes a key and its dependent keys.
+   * Deletes a key.
    *
    * @param key - The key, relative to the collection's prefix.
    * @param options - Set `ifMatch` to delete only a specific version.
    * @returns The key and the version of the deletion, or undefined if the key did not exist.
-   * @throws {@link ConflictError} if `ifMatch` is set and the key is absent or has a different version. Its
-   *   `applied` is `unknown` if an earlier attempt may have deleted dependent keys.
+   * @throws {@link ConflictError} if `ifMatch` is set and the key is absent or has a different version.
    * @throws {@link UnknownOutcomeError} if the deletion may or may not have been applied.
    * @example
    * await kv.delete('greeting');
@@ -137,15 +129,15 @@ export interface Collection<Value> {
    * Atomically reads, modifies and writes a key using compare-and-swap. If another client writes the key in
    * between, the update is retried, so `change` can run several times and should have no side effects.
    *
-   * An existing key keeps its TTL or owner, and a new key is permanent, unless `options` specifies an expiry.
+   * An existing key keeps its TTL, and a new key is permanent, unless `options` specifies an expiry.
    *
    * @param key - The key, relative to the collection's prefix.
    * @param change - Receives the current value, or undefined if the key does not exist. Returns the new
    *   value, or undefined to write nothing.
-   * @param options - A new `ttl` in seconds or owner, abort signal, and the timeout for all attempts
+   * @param options - A new `ttl` in seconds, abort signal, and the timeout for all attempts
    *   together.
    * @returns The entry after the update, or undefined if the key is absent.
-   * @throws {@link ConflictError} if conflicts persist until the timeout, or the owner does not exist.
+   * @throws {@link ConflictError} if conflicts persist until the timeout.
    * @throws {@link UnknownOutcomeError} if the write may or may not have been applied.
    * @example
    * await users.update('42', (user) => user && { ...user, visits: user.visits + 1 });

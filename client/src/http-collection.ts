@@ -1,5 +1,5 @@
 /** Implements `Collection` on top of the HTTP transport. */
-import { bytes, type Codec } from './codecs.js';
+import type { Codec } from './codecs.js';
 import type {
   Collection,
   DeleteOptions,
@@ -13,6 +13,7 @@ import type {
 import { ConflictError, InvalidValueError, KvorumError, invalidRequestError } from './errors.js';
 import { rejectLegacyOptions } from './operations/legacy-names.js';
 import type { ParsedResponse } from './transport/response.js';
+import { rejectOwnerOption } from './owner-option.js';
 import { isNewerVersion, SessionVersionTracker } from './transport/session-versions.js';
 import { sleep } from './transport/timeout.js';
 import { createTimeoutCountdown, type TransportCall, type Transport } from './transport/transport.js';
@@ -63,7 +64,8 @@ export class HttpCollection<Value> implements Collection<Value> {
     options: UpdateOptions = {},
   ): Promise<Entry<Value> | undefined> {
     rejectLegacyOptions(options);
-    const { signal, timeoutMs = this.transport.options.timeoutMs, ttl, owner } = options;
+    const { signal, timeoutMs = this.transport.options.timeoutMs, ttl } = options;
+    rejectOwnerOption(options);
     const remainingMs = createTimeoutCountdown(timeoutMs, false);
     for (;;) {
       const callOptions = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
@@ -71,18 +73,14 @@ export class HttpCollection<Value> implements Collection<Value> {
       const value = await change(found?.value);
       if (value === undefined) return found;
       const condition = found === undefined ? { ifAbsent: true } : { ifMatch: found.version };
-      const keepsExpiry = found !== undefined && ttl === undefined && owner === undefined;
-      const expiry = keepsExpiry ? ({ ttl: 'keep' } as const) : { ttl, owner };
+      const keepsExpiry = found !== undefined && ttl === undefined;
+      const expiry = keepsExpiry ? ({ ttl: 'keep' } as const) : { ttl };
       try {
         const { version } = await this.put(key, value, { ...callOptions(), ...condition, ...expiry });
         return { key, value, version };
       } catch (error) {
         const pauseMs = Math.random() * conflictPauseMs;
         if (!(error instanceof ConflictError) || pauseMs >= remainingMs()) throw error;
-        // A retry does not help if the owner is missing.
-        const isOwnerMissing =
-          owner !== undefined && (await this.collection('', bytes).get(owner, callOptions())) === undefined;
-        if (isOwnerMissing) throw error;
         await sleep(pauseMs, signal);
       }
     }
@@ -135,15 +133,14 @@ export class HttpCollection<Value> implements Collection<Value> {
 
   /** Returns the request for a put or delete, without its body. */
   buildWriteCall(method: 'PUT' | 'DELETE', key: string, options: PutOptions): TransportCall {
-    const { ifAbsent, ifMatch, ttl, owner, ...callOptions } = options;
+    const { ifAbsent, ifMatch, ttl, ...callOptions } = options;
     validateWriteOptions(options);
     const headers: Record<string, string> = {};
     const hasVersionCondition = ifMatch !== undefined && ifMatch !== '*';
     if (ifMatch !== undefined) headers['If-Match'] = hasVersionCondition ? `"${ifMatch}"` : '*';
     if (ifAbsent === true) headers['If-None-Match'] = '*';
     const ttlQuery = ttl === undefined ? '' : `&ttl=${ttl}`;
-    const ownerQuery = owner === undefined ? '' : `&owner=${encodeURIComponent(this.prefix + owner)}`;
-    const target = this.keyTarget(key) + ttlQuery + ownerQuery;
+    const target = this.keyTarget(key) + ttlQuery;
     return { ...callOptions, method, target, headers, hasVersionCondition };
   }
 
@@ -202,6 +199,7 @@ export class HttpCollection<Value> implements Collection<Value> {
  * @throws {@link InvalidRequestError}
  */
 export function validateWriteOptions(options: WriteOptions): void {
+  rejectOwnerOption(options);
   rejectLegacyOptions(options);
   // `ifMatch: found?.version` for an absent key must not become an unconditional write.
   if ('ifMatch' in options && typeof options.ifMatch !== 'string')

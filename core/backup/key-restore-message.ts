@@ -68,7 +68,6 @@ export const keyRestoreReportCodec = struct({
     replaced: safeIntegerCodec,
     equal: safeIntegerCodec,
     kept: safeIntegerCodec,
-    ownerless: safeIntegerCodec,
     ended: safeIntegerCodec,
   }),
   /**
@@ -86,7 +85,6 @@ export const emptyKeyRestoreCounts: KeyRestoreCounts = {
   replaced: 0,
   equal: 0,
   kept: 0,
-  ownerless: 0,
   ended: 0,
 };
 
@@ -97,7 +95,6 @@ export function addKeyRestoreCounts(one: KeyRestoreCounts, other: KeyRestoreCoun
     replaced: one.replaced + other.replaced,
     equal: one.equal + other.equal,
     kept: one.kept + other.kept,
-    ownerless: one.ownerless + other.ownerless,
     ended: one.ended + other.ended,
   };
 }

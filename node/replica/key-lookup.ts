@@ -9,10 +9,8 @@ import { findKeyChange } from '../../core/protocol/wire/log-entry-changes.js';
 import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import { expiryRecordKey, isInternalKey } from '../../core/protocol/model/expiry.js';
 import { jobClaimRecordKey, claimRecordRange } from '../../core/protocol/model/queue.js';
-import { keysToAttachDependent, dependentsMarkerKey } from '../../core/protocol/model/dependent-keys.js';
 import {
   keysReadByJobOperation,
-  transactionReadSet,
   transactionKeys,
   tryDecodeTransaction,
   type Transaction,
@@ -38,7 +36,7 @@ const noValue = new Uint8Array(0);
 const placeholderVersion: Version = { epoch: 0, seq: 0 };
 const placeholderRow: Row = { version: placeholderVersion, contentType: '', value: noValue };
 /** Types of transaction operations that do not need to load the current value of their key. */
-const ignoresValue: ReadonlySet<string> = new Set(['put', 'expire', 'keep', 'tie']);
+const ignoresValue: ReadonlySet<string> = new Set(['put', 'expire', 'keep']);
 
 export class KeyLookup {
   private readonly queues: QueueLookup;
@@ -98,8 +96,7 @@ export class KeyLookup {
   /** Returns whether the values that a transaction checks, reads or increments are too large to load. */
   isTooLarge(partition: number, operation: WriteOperation): boolean {
     const transaction = tryDecodeTransaction(operation);
-    // Only expiry uses `close`. It cannot split a rejected transaction, and bounds the number of keys itself.
-    if (transaction === null || transaction.operations.some(({ type }) => type === 'close')) return false;
+    if (transaction === null) return false;
     const keys = returnedKeys(transaction);
     if (keys.length * valueBytesUpperBound <= loadedBytesMax) return false;
     let bytes = 0;
@@ -164,19 +161,6 @@ export class KeyLookup {
       if (row === 'corrupt') return row;
       rows.set(text, row !== null && expiring.has(text) ? { ...row, value: noValue } : row);
     }
-    if (operation.mayHaveDependents !== true) return rows;
-    const written = transaction.operations.map(({ key }) => key);
-    const markers = this.dependentsMarkers(partition, written);
-    if (markers === 'corrupt') return markers;
-    // A placeholder must not replace a loaded marker, whose version a cascading delete checks.
-    for (const [name, marker] of markers) if (!rows.has(name)) rows.set(name, marker);
-    if (!transaction.operations.some(({ type }) => type === 'delete')) return rows;
-    // The expiry record of a dependent key references its owner, which the transaction may be deleting.
-    for (const key of transactionReadSet(transaction).map(expiryRecordKey)) {
-      const row = rows.get(toKeyString(key)) ?? this.rowInTable(partition, key);
-      if (row === 'corrupt') return row;
-      rows.set(toKeyString(key), row);
-    }
     return rows;
   }
 
@@ -196,23 +180,6 @@ export class KeyLookup {
       return undefined;
     const version = this.machine.known(partition, operation, false)?.version;
     return version === undefined || version === null ? version : { version, contentType: '', value: noValue };
-  }
-
-  /**
-   * Checks which of `keys` need a cascading delete, because other keys must be deleted together with them.
-   * Each such key has an internal marker row, which this method looks up.
-   *
-   * @returns A map from the key of each marker to its row, or to null if the marker does not exist.
-   */
-  dependentsMarkers(partition: number, keys: readonly Uint8Array[]): Map<string, Row | null> | 'corrupt' {
-    const markers = new Map<string, Row | null>();
-    for (const marker of keys.map(dependentsMarkerKey)) {
-      const text = toKeyString(marker);
-      const row = this.existence(partition, marker, text);
-      if (row === 'corrupt') return row;
-      markers.set(text, row);
-    }
-    return markers;
   }
 
   /**
@@ -250,12 +217,9 @@ function returnedKeys({ conditions, operations, reads }: Transaction): Uint8Arra
   return [...conditions, ...increments].map(({ key }) => key).concat(reads);
 }
 
-/**
- * Returns the keys that a transaction removes through TTL expiry or a cascading delete. Only the versions of
- * these keys need to be loaded, not their values.
- */
+/** Returns the keys that a transaction expires. Only their versions are needed, not their values. */
 function expiringKeys({ operations }: Transaction): Set<string> {
-  const removals = operations.filter(({ type }) => type === 'end' || type === 'endTied' || type === 'close');
+  const removals = operations.filter(({ type }) => type === 'end');
   return new Set(removals.map(({ key }) => toKeyString(key)));
 }
 
@@ -268,10 +232,9 @@ function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly
   const keys = [...jobs, ...reads];
   for (const { key } of conditions) keys.push(key);
   for (const operation of operations) {
-    const { type, key, value } = operation;
+    const { type, key } = operation;
     if (type === 'put' || type === 'delete') continue;
     keys.push(key, expiryRecordKey(key), jobClaimRecordKey(key), ...keysReadByJobOperation(operation));
-    if (type === 'tie') keys.push(...keysToAttachDependent(key, value));
   }
   return new Set(keys.map(toKeyString));
 }

@@ -47,9 +47,6 @@ function loadPart(
 ): LoadedPart {
   if (lookup.isTooLarge(partition, operation)) return 'tooLarge';
   if (valueBytesMax < Infinity && lookup.returnedBytes(partition, operation) > valueBytesMax) return 'large';
-  // Only a delete, or a TTL that replaces an expired one, can remove an owner key.
-  const types = operation.transaction?.operations.map(({ type }) => type) ?? [];
-  operation.mayHaveDependents = types.includes('delete') || types.includes('expire');
   const rows = lookup.transactionRows(partition, operation);
   if (rows === 'corrupt') return corruptRow;
   if (rows === null || rows === 'long') return malformedTransaction;

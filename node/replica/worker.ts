@@ -250,21 +250,12 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     const isDelayed =
       (machine.holdsWrites && machine.waitForWrites(() => this.write(partition, epoch, operation, done))) ||
       (machine.transactions.hasLocks && this.locks.delaysWrite(partition, epoch, operation, done));
-    if (isDelayed) {
-      // A cross-partition transaction may commit the partition's first dependent key in the meantime.
-      operation.mayHaveDependents = true;
-      return;
-    }
+    if (isDelayed) return;
     if (operation.type === 'transaction') return this.transact(partition, epoch, operation, done);
     const version = this.lookup.version(partition, operation);
     if (version === 'corrupt') return done(corruptRow);
     const idempotency = lookUpIdempotency(this.options.table, partition, operation);
     const stored: StoredWriteState = { version, idempotency };
-    if (operation.type === 'delete' && operation.mayHaveDependents === true) {
-      const markers = this.lookup.dependentsMarkers(partition, [operation.key]);
-      if (markers === 'corrupt') return done(corruptRow);
-      stored.rows = markers;
-    }
     this.run(this.machine.write(this.readClocks(), partition, epoch, operation, stored, done));
   }
 

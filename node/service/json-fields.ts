@@ -48,3 +48,7 @@ export function storedValueToJson(row: Pick<Row, 'value' | 'contentType'>, versi
     version: formatVersion(version),
   };
 }
+
+/** Explains why a parameter or a field named `owner` is rejected, and names the alternatives. */
+export const ownerUnsupported =
+  'dependent keys ("owner") are not supported; give each key a TTL, or use lease() in the TypeScript client';

@@ -3,7 +3,6 @@
  * data format check, tracing, metrics and auditing to every command. A protocol layer only parses requests
  * into commands and formats their results.
  */
-import type { RequiredPermission } from '../../core/access/permissions.js';
 import type { WriteOperation } from '../../core/protocol/model/operation.js';
 import { requireDataFormat } from '../../core/ring/data-format.js';
 import type { LatencyHistory } from '../../core/status-snapshot/latency-history.js';
@@ -23,11 +22,6 @@ export interface Authorizer {
   readonly isOpen: boolean;
   /** Authenticates the caller and checks its permissions. */
   check(caller: Caller, request: TypeTaggedValue): void;
-  /**
-   * Returns whether the caller also has `permission`. Call it only after {@link check} has succeeded. Unlike
-   * `check`, it does not write a denial to the audit log.
-   */
-  permits(caller: Caller, permission: RequiredPermission): boolean;
   /** Charges one request to the caller's rate limit. */
   admit(caller: Caller): void;
   /**
@@ -79,7 +73,6 @@ export class KvService {
     const { store, limits, clock, timers } = options;
     this.context = {
       ...{ store, limits, clock, timers },
-      permits: (caller, permission) => this.authorizer?.permits(caller, permission) ?? true,
       claimWaiters: new BlockedClaimRequests({ store, clock, timers }),
       write: (caller, operation, done) => this.write(caller, operation, done),
       run: (operation, command, caller, done) => {

@@ -10,13 +10,13 @@
  * - Otherwise, the key and its expiry record are read again together, in one transaction.
  */
 import { Buffer } from 'node:buffer';
-import { defaultLimits, keyBytesUpperBound } from '../../core/limits.js';
+import { defaultLimits } from '../../core/limits.js';
 import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import { expiryRecordKey, parseExpiryRecord, type ExpiryRecord } from '../../core/protocol/model/expiry.js';
 import { isJobDelayRecord } from '../../core/protocol/model/job-records.js';
 import { rangeBoundAfterKey, type KeyRange } from '../../core/protocol/model/key-range.js';
 import type { NotAppliedOutcome, Version } from '../../core/protocol/model/operation.js';
-import { keyStringToBytes, jobClaimRecordKey } from '../../core/protocol/model/queue.js';
+import { jobClaimRecordKey } from '../../core/protocol/model/queue.js';
 import type { RangeQuery } from '../../core/protocol/model/range-query.js';
 import {
   maxRangeBoundBytes,
@@ -35,12 +35,10 @@ import {
 } from './store-operations.js';
 import { notAppliedOutcome } from '../../core/replication/primary/request-admission.js';
 
-/** A listed key with its remaining TTL or its owner key. A key that never expires has neither. */
+/** A listed key with its remaining TTL, if it has one. */
 export interface RowWithExpiry extends RangeRow {
   /** The remaining TTL in milliseconds. */
   remainingMs?: number;
-  /** The owner key, whose deletion or expiry also deletes this key. */
-  owner?: Uint8Array;
 }
 
 export interface PageWithExpiry {
@@ -65,7 +63,7 @@ class ReadFailure extends Error {
 
 const internalPageRows = 1_000;
 /** Maximum number of concurrent read transactions. Each returns a value, so this bounds memory use. */
-export const maxConcurrentTtlReads = 8;
+const maxConcurrentTtlReads = 8;
 
 /** Returns the `PageReader` through which {@link listWithExpiry} reads on behalf of `caller`. */
 export function createPageReader(caller: Caller, context: OperationContext): PageReader {
@@ -126,16 +124,13 @@ async function readPage(store: PageReader, query: RangeQuery): Promise<PageWithE
 }
 
 /**
- * Adds expiry information to a listed row: the owner key if the key expires together with another key, and
- * otherwise the remaining TTL.
+ * Adds the remaining TTL to a listed row.
  *
  * @param expiry - The key's expiry record, or undefined if it never expires. Its `at` field must already have
  *   been converted from an expiry time to the remaining milliseconds.
  */
 function withExpiry(row: RangeRow, expiry: ExpiryRecord | undefined): RowWithExpiry {
-  if (expiry === undefined) return row;
-  const { owner, at } = expiry;
-  return owner === undefined ? { ...row, remainingMs: at } : { ...row, owner: keyStringToBytes(owner) };
+  return expiry === undefined ? row : { ...row, remainingMs: expiry.at };
 }
 
 function versionedName({ key, version }: { key: Uint8Array; version: Version | null }): string {
@@ -223,28 +218,11 @@ function internalQuery(query: RangeQuery, range: KeyRange, wanted: RangeQuery['w
 
 /** Reads a key and its expiry in one transaction. Returns null if the key is absent. */
 async function readAtomically(store: PageReader, key: Uint8Array): Promise<RowWithExpiry | null> {
-  const internal = expiryRecordKey(key);
-  const reads = internal.length > keyBytesUpperBound ? [key] : [key, internal];
-  const { rows, numbers } = await readTransaction(store, buildTtlReadTransaction(key, reads));
-  const [row, stored] = rows;
+  const { rows, numbers } = await readTransaction(store, buildTtlReadTransaction(key, [key]));
+  const [row] = rows;
   if (row === undefined || row.version === null) return null;
-  const expiry = stored === undefined || stored.version === null ? null : parseExpiryRecord(stored.value);
-  const applies = expiry !== null && versionedName({ key, version: expiry.version }) === versionedName(row);
-  return withExpiry(row, applies ? { ...expiry, at: numbers[0] ?? 0 } : undefined);
-}
-
-/**
- * Returns the remaining TTL of a key in milliseconds: Infinity if it has none, and null if it is absent.
- *
- * @throws {@link ReadFailure}
- */
-export async function readRemainingTtl(store: PageReader, key: Uint8Array): Promise<number | null> {
-  const conditions = [{ key, version: null, exists: true }];
-  const transaction = { ...buildTtlReadTransaction(key, []), conditions };
-  const { outcome, numbers } = await readTransaction(store, transaction);
   const [remainingMs = -1] = numbers;
-  if (outcome !== 'done') return null;
-  return remainingMs < 0 ? Infinity : remainingMs;
+  return remainingMs < 0 ? row : { ...row, remainingMs };
 }
 
 function readTransaction(store: PageReader, transaction: Transaction): Promise<TransactionResult> {

@@ -23,14 +23,9 @@ interface Identity {
 
 interface ResultKind {
   type: string;
-  cause?: string;
 }
 
-const noOps: readonly WriteResult[] = [
-  { type: 'absent' },
-  { type: 'preconditionFailed', current: null },
-  { type: 'preconditionFailed', current: null, cause: 'noOwner' },
-];
+const noOps: readonly WriteResult[] = [{ type: 'absent' }, { type: 'preconditionFailed', current: null }];
 
 /**
  * Ensures that a write that changed nothing, such as a delete of an absent key, has the same result when it
@@ -73,8 +68,7 @@ export function recordNoOpWrite<Result extends ResultKind & { reason?: string }>
  * The transaction changes no data, because it only expires an internal key that never exists. The simpler
  * `checkpointClock` operation is not used, because release 0.2.0 does not support it.
  */
-function markerOf({ key, idempotencyKey }: Identity, { type, cause }: ResultKind): WriteOperation {
-  const contentType = cause === 'noOwner' ? cause : type;
+function markerOf({ key, idempotencyKey }: Identity, { type: contentType }: ResultKind): WriteOperation {
   const operations = [
     { ...transactionOpDefaults, type: 'end', key: clockTickPlaceholderKey, contentType } as const,
   ];

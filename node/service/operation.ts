@@ -51,11 +51,6 @@ export interface OperationContext {
   readonly limits: Limits;
   readonly clock: Clock;
   readonly timers: Timers;
-  /**
-   * Returns whether the caller has `permission`. Use it for optional parts of a result, which the permissions
-   * of the command itself do not cover.
-   */
-  permits(caller: Caller, permission: RequiredPermission): boolean;
   readonly claimWaiters: BlockedClaimRequests;
   /** Submits a write to the store as part of the caller's trace. */
   write(caller: Caller, operation: WriteOperation, done: WriteCallback): void;

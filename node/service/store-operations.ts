@@ -17,7 +17,6 @@ import {
   maxRequestOverheadBytes,
   decodeTransactionResult,
   encodeTransaction,
-  readsDeletedDependentCode,
   type Transaction,
   type TransactionOperation,
   type TransactionResult,
@@ -44,21 +43,15 @@ export type AppliedWrite = Extract<WriteOutcome, { type: 'applied' }> & {
 
 export interface PreconditionFailed {
   type: 'preconditionFailed';
-  /**
-   * The key's current version, or null if the key is absent. It is withheld (null) if the write failed
-   * because its owner key is missing (`cause` is `noOwner`), since the client may lack permission to read the
-   * key.
-   */
+  /** The key's current version, or null if the key is absent. */
   current: Version | null;
   /**
    * Set if the write failed for another reason than its explicit condition:
    *
-   * - `noOwner`: the owner key (the key with which this one is to be deleted) does not exist or cannot be an
-   *   owner.
    * - `nothingToKeep`: the write preserves the current expiry, but the key does not exist.
    * - `nothingToRenew`: the key has no TTL or job claim to renew.
    */
-  cause?: 'noOwner' | 'nothingToKeep' | 'nothingToRenew';
+  cause?: 'nothingToKeep' | 'nothingToRenew';
 }
 
 /**
@@ -129,7 +122,6 @@ export function buildPutOperations(put: Put, wallMs = 0): TransactionOperation[]
 
 function expiryOperation(key: Uint8Array, expiry: Expiry, wallMs: number): TransactionOperation {
   if (expiry.type === 'keep') return { ...transactionOpDefaults, type: 'keep', key };
-  if (expiry.type === 'owner') return { ...transactionOpDefaults, type: 'tie', key, value: expiry.owner };
   const by = expiry.type === 'ttl' ? expiry.ttlMs : Math.max(1, Math.ceil(expiry.wallMs - wallMs));
   return { type: 'expire', key, contentType: '', value: noValue, by, min: null, max: null };
 }
@@ -161,7 +153,7 @@ export function encodeTransactionWrite(
   const bytesMax = limits.maxValueBytes + maxRequestOverheadBytes;
   if (value.length > bytesMax) {
     const problem = `the encoded transaction has ${value.length} bytes, the limit is ${bytesMax}`;
-    const cause = 'the key of a write counts again for its ttl or owner, and for each of its conditions';
+    const cause = 'the key of a write counts again for its ttl, and for each of its conditions';
     throw notAppliedError('body-too-large', `${problem}; ${cause}`);
   }
   const operation: WriteOperation = {
@@ -218,7 +210,7 @@ function needsCurrentPrimary({ conditions, operations }: Transaction): boolean {
   if (appends.some(({ by }) => by > 0) || operations.some(({ type }) => type === 'redrive')) return true;
   if (new Set(appends.map(({ key }) => toKeyString(key))).size < appends.length) return true;
   if (operations.length > 1 && operations.some(({ type }) => type === 'defer')) return true;
-  return operations.length > 2 && operations.some(({ type }) => type === 'tie' || type === 'keep');
+  return operations.length > 2 && operations.some(({ type }) => type === 'keep');
 }
 
 /** Decodes the result of a transaction. Returns null if the outcome has none. */
@@ -248,8 +240,6 @@ export function toWriteResult(write: Write, outcome: WriteOutcome): WriteResult 
 
 function failedPut(expiry: Expiry | null, result: TransactionResult | null): PreconditionFailed {
   const type = 'preconditionFailed';
-  // A 0.2.0 primary returns the key's row with `noOwner`, which the caller may have no permission to read.
-  if (result?.outcome === 'noOwner') return { type, current: null, cause: 'noOwner' };
   const current = result?.rows[0]?.version ?? null;
   if (expiry?.type === 'keep' && current === null) return { type, current, cause: 'nothingToKeep' };
   return { type, current };
@@ -258,11 +248,8 @@ function failedPut(expiry: Expiry | null, result: TransactionResult | null): Pre
 /** A transaction that the primary evaluated and did not apply. */
 export interface RejectedTransaction {
   type: 'rejected';
-  cause: Exclude<TransactionResult['outcome'], 'done'> | 'observesDependent';
-  /**
-   * The current state of the keys that caused the transaction to be rejected. Null if the rejection is of a
-   * kind for which the client might lack permission to read them.
-   */
+  cause: Exclude<TransactionResult['outcome'], 'done'>;
+  /** The current state of the keys that caused the rejection. Null if their values are too large. */
   rows: TransactionResult['rows'] | null;
 }
 
@@ -288,13 +275,6 @@ export const idempotencyConflictResult = notAppliedOutcome(
   'the idempotency key was used before',
 );
 
-/**
- * The reasons for rejecting a transaction for which the response may include the keys' current values. These
- * reasons arise only from conditions and increments, both of which require read permission. For any other
- * reason, the values are removed from the response, because a primary on release 0.2.0 includes them anyway.
- */
-const causesWithRows = new Set<RejectedTransaction['cause']>(['condition', 'notNumber', 'outOfBounds']);
-
 /** Decodes the outcome of a transaction. */
 export function classifyTransactionOutcome(outcome: WriteOutcome): TransactionCommitOrFailure {
   if (outcome.type === 'notApplied' || outcome.type === 'unknown') return outcome;
@@ -304,9 +284,7 @@ export function classifyTransactionOutcome(outcome: WriteOutcome): TransactionCo
     rows = [],
     commit,
   } = decodeTransactionOutcome(outcome) ?? {};
-  if (cause === 'noOwner' && numbers[0] === readsDeletedDependentCode)
-    return { type: 'rejected', cause: 'observesDependent', rows: null };
-  if (cause !== 'done') return { type: 'rejected', cause, rows: causesWithRows.has(cause) ? rows : null };
+  if (cause !== 'done') return { type: 'rejected', cause, rows: cause === 'tooLarge' ? null : rows };
   return outcome.type === 'applied'
     ? { ...outcome, numbers, rows, commit }
     : { type: 'unchanged', numbers, rows };

@@ -120,9 +120,6 @@ const putShape = {
         'An increment sets the TTL only if it creates the key.',
     )
     .optional(),
-  owner: keyFieldSchema
-    .describe('Another key with the same {tag}. This key expires together with it.')
-    .optional(),
 };
 
 /**
@@ -131,10 +128,6 @@ const putShape = {
  */
 const putRules = [
   {
-    if: { required: ['owner'] },
-    then: { properties: { key: { pattern: hashTagKeyPattern }, owner: { pattern: hashTagKeyPattern } } },
-  },
-  {
     if: { required: ['ttl'], properties: { ttl: { enum: ['keep'] } } },
     then: { properties: { ifAbsent: { enum: [false] }, ifNoneMatch: { not: { enum: ['*'] } } } },
   },
@@ -142,10 +135,9 @@ const putRules = [
 
 /** Returns the schema of a put with additional fields. */
 export function putSchema<Shape extends z.ZodRawShape>(shape: Shape) {
-  const atMostOne = [conditionFieldNames, ['ttl', 'owner']] as const;
   return strictObjectSchema(
     { ...shape, ...putShape },
-    { exactlyOne: valueFieldNames, atMostOne, documented: putRules },
+    { exactlyOne: valueFieldNames, atMostOne: [conditionFieldNames], documented: putRules },
   );
 }
 
@@ -169,7 +161,7 @@ export function rowToPut(row: Parsed<typeof putShape>, where: string, limits: Li
     value: decodeRowValueBytes(row, where, limits),
     contentType: row.contentType ?? '',
     condition: rowToWriteCondition(row),
-    expiry: toExpiry(row, where),
+    expiry: toExpiry(row),
   };
   checkPut(put, where);
   return put;
@@ -214,8 +206,7 @@ export function rowToWriteCondition(row: Parsed<typeof preconditionFieldSchemas>
   return row.ifAbsent === true ? keyAbsentCondition : noWriteCondition;
 }
 
-function toExpiry({ ttl, owner }: Parsed<typeof putShape>, where: string): Expiry | null {
-  if (owner !== undefined) return { type: 'owner', owner: parseKeyField(owner, `${where}, owner`) };
+function toExpiry({ ttl }: Parsed<typeof putShape>): Expiry | null {
   if (ttl === undefined) return null;
   return ttl === 'keep' ? { type: 'keep' } : { type: 'ttl', ttlMs: secondsToMs(ttl) };
 }

@@ -2,12 +2,11 @@
  * The write model shared by single-key requests, batches, transactions, imports and key restores: its types,
  * its validation and the permissions that it requires. `store-operations.ts` translates it for the store.
  */
-import { Buffer } from 'node:buffer';
 import type { RequiredPermission } from '../../core/access/permissions.js';
 import type { KvorumError, ErrorCode } from '../../core/errors.js';
 import { expiringKeyBytesMax } from '../../core/protocol/model/expiry.js';
 import type { Precondition } from '../../core/protocol/model/operation.js';
-import { hasHashTag, hashTagOf } from '../../core/ring/hash.js';
+import { hasHashTag } from '../../core/ring/hash.js';
 import { malformedBodyError, notAppliedError } from './json-fields.js';
 import { maxQueueNameBytes } from '../../core/protocol/model/queue.js';
 
@@ -23,16 +22,8 @@ export type Expiry =
   | { type: 'ttl'; ttlMs: number }
   /** The key expires at a wall-clock time, in Unix milliseconds. Used by imports and restores. */
   | { type: 'at'; wallMs: number }
-  /**
-   * Preserves the key's current expiry, which may be a TTL or a link to an owner key. The write fails if the
-   * key does not exist.
-   */
-  | { type: 'keep' }
-  /**
-   * The key expires together with `owner`, another key with the same hash tag. The write fails if `owner` is
-   * absent.
-   */
-  | { type: 'owner'; owner: Uint8Array };
+  /** Preserves the key's current expiry. The write fails if the key does not exist. */
+  | { type: 'keep' };
 
 export interface Put {
   type: 'put';
@@ -115,21 +106,9 @@ export function checkTransactionalCondition({ type, versions }: Condition, where
 export function checkPut({ key, condition, expiry }: Put, where: string | null): void {
   if (expiry === null) return;
   checkTransactionalCondition(condition, where);
-  if (expiry.type === 'owner') checkOwner(key, expiry.owner, where);
-  else if (expiry.type !== 'keep') checkKeyLengthForTtl(key, where);
+  if (expiry.type !== 'keep') checkKeyLengthForTtl(key, where);
   else if (requiresAbsentKey(condition))
     throw malformedQueryError('ttl=keep cannot be used in a write that requires the key to be absent', where);
-}
-
-function checkOwner(key: Uint8Array, owner: Uint8Array, where: string | null): void {
-  if (Buffer.compare(key, owner) === 0) throw malformedQueryError('a key cannot own itself', where);
-  if (hashTagOf(key) === null || hashTagOf(key) !== hashTagOf(owner)) {
-    const problem = 'owner must be a key that has the same {tag}, such as {w7}:alive for {w7}:job';
-    throw validationError('hash-tag-mismatch', where, problem);
-  }
-  if (key.length + owner.length <= expiringKeyBytesMax) return;
-  const problem = `a key and its owner are at most ${expiringKeyBytesMax} bytes in total`;
-  throw validationError('malformed-key', where, problem);
 }
 
 /** Returns whether a condition requires the key to be absent. */
@@ -137,16 +116,11 @@ export function requiresAbsentKey({ type, versions }: Condition): boolean {
   return type === 'ifNoneMatch' && versions === null;
 }
 
-/**
- * Returns the permissions that a write requires. A condition reveals the key's version, and specifying an
- * owner key reveals whether that key exists, so both also require `read`.
- */
+/** Returns the permissions that a write requires. A condition reveals the key's version, so it needs `read`. */
 export function permissionsOfWrite(write: Write): RequiredPermission[] {
   const { type, key, condition } = write;
   const permissions: RequiredPermission[] = [{ verb: type === 'put' ? 'write' : 'delete', keys: key }];
   if (condition.type !== 'none') permissions.push({ verb: 'read', keys: key });
-  if (type === 'put' && write.expiry?.type === 'owner')
-    permissions.push({ verb: 'read', keys: write.expiry.owner });
   return permissions;
 }
 

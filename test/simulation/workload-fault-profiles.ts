@@ -46,7 +46,6 @@ export const workloadFaultProfiles: Partial<Record<MutationName, FaultProfile>> 
     slowDisks(profile);
   },
   'ttl-clock-is-persisted': (profile) => run(profile, { session: 1 }, { restartsWhenIdle: true }),
-  'dependents-deleted-first': (profile) => run(profile, { session: 4 }),
   'one-claim-per-job': jobsDuringFailovers,
   'claim-changes-version': jobsDuringFailovers,
   'attempts-are-counted': jobsDuringFailovers,

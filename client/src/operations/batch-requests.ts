@@ -2,7 +2,6 @@
 import type { WriteOptions } from '../collection.js';
 import { KvorumError, UnknownOutcomeError } from '../errors.js';
 import {
-  partialDeletionFailure,
   requestJsonWrite,
   unrecordedRetry,
   type JsonRequest,
@@ -67,9 +66,10 @@ function reviewDeletions(rows: readonly BatchOperationRow[]): JsonRequest['revie
     if (results === undefined) return response;
     if (isUncertain && response.code === 'done')
       for (const [at, { status }] of results.entries()) {
-        if (rows[at]?.op !== 'delete') continue;
-        if (status === 412) return partialDeletionFailure(response);
-        if (status === 404 && attempts > finishedAttempts) return unrecordedRetry(response);
+        const row = rows[at];
+        if (row?.op !== 'delete') continue;
+        const foundNoKey = status === 404 || (status === 412 && 'ifMatch' in row && row.ifMatch === '*');
+        if (foundNoKey && attempts > finishedAttempts) return unrecordedRetry(response);
       }
     if (response.status !== 504) finishedAttempts += 1;
     return response;

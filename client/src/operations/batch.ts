@@ -44,8 +44,8 @@ const tooLargeStatus = 413;
  * @param callOptions - Abort signal and timeout. `timeoutMs` applies to each request.
  * @returns One result per operation, in order. Missing keys and unmet conditions are results, not errors.
  * @throws {@link InvalidValueError} if a value cannot be encoded or decoded.
- * @throws {@link UnknownOutcomeError} if a `delete` fails its condition on a retry, because the earlier attempt
- *   may have deleted dependent keys, or finds no key while an earlier attempt may still be in progress.
+ * @throws {@link UnknownOutcomeError} if the retry of a `delete` finds no key while an earlier attempt may still
+ *   be in progress.
  * @throws {@link KvorumError} if an operation cannot be executed. If `applied` is `unknown`, other operations
  *   may have been applied.
  * @example
@@ -104,7 +104,7 @@ async function toOperationRow<Value>(
   store.keyTarget(operation.key);
   const key = store.prefix + operation.key;
   if (operation.op === 'get') return { ...operation, key };
-  const options = writeOptionsToJson(store, operation);
+  const options = writeOptionsToJson(operation);
   if (operation.op === 'renew') return { ifMatch: '*', ...operation, key };
   if (operation.op !== 'put') return { ...operation, key };
   // Unknown fields are sent, so that the server reports them.

@@ -23,7 +23,7 @@ export interface DeleteKeysOptions extends CallOptions {
  *
  * @param collection - The collection that contains the keys.
  * @param options - The `prefix`, abort signal and timeout per request.
- * @returns The number of deleted keys. Dependent keys outside the prefix are deleted but not counted.
+ * @returns The number of deleted keys.
  * @throws {@link InvalidRequestError} if the combined prefix is empty and `all` is not set.
  * @throws {@link KvorumError} if a request fails. Some keys may have been deleted, and the call can be
  *   repeated.

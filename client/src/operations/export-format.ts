@@ -4,6 +4,7 @@
  */
 import { invalidRequestError, type InvalidRequestError } from '../errors.js';
 import { renameLegacyRowFields } from './legacy-names.js';
+import { ownerUnsupported } from '../owner-option.js';
 
 /** The contents of an export file, in chunks of any size. A Node.js readable stream is such a source. */
 export type ExportSource = AsyncIterable<Uint8Array | string> | Iterable<Uint8Array | string>;
@@ -17,15 +18,10 @@ export interface ExportRow {
   version?: string;
   /** The remaining TTL in seconds. If `expiresAt` is also present, the earlier expiry applies. */
   ttl?: number | 'keep';
-  /**
-   * The time at which the key expires, in RFC 3339 format. If `owner` is set, this is the expiry time of the
-   * owner key.
-   */
+  /** The time at which the key expires, in RFC 3339 format. */
   expiresAt?: string;
   /** For a delayed job in a queue, the time from which it can be claimed, in RFC 3339 format. */
   notBefore?: string;
-  /** The key that owns this key. When the owner expires or is deleted, this key is deleted too. */
-  owner?: string;
   deleted?: boolean;
   ifAbsent?: boolean;
   ifMatch?: string;
@@ -47,7 +43,6 @@ const textFields = [
   'version',
   'expiresAt',
   'notBefore',
-  'owner',
   'ifMatch',
   'ifNoneMatch',
 ];
@@ -171,7 +166,7 @@ function trailerProblem(fields: Record<string, unknown>, rows: number): string |
 function rowProblem(fields: Record<string, unknown>): string | undefined {
   for (const [name, value] of Object.entries(fields)) {
     const type = fieldTypes.get(name);
-    if (type === undefined) return unknownField(name);
+    if (type === undefined) return name === 'owner' ? ownerUnsupported : unknownField(name);
     if (name === 'ttl' && value === 'keep') continue;
     if (typeof value !== type) return `${name} must be a ${type}`;
     if (typeof value === 'string' && unpairedSurrogate.test(value))
@@ -190,19 +185,15 @@ function rowProblem(fields: Record<string, unknown>): string | undefined {
     return 'valueBase64 is not valid padded base64';
   if (row.notBefore !== undefined && !isTimestamp(row.notBefore))
     return 'notBefore must be an RFC 3339 timestamp';
-  return expiryProblem(key, row);
+  return expiryProblem(row);
 }
 
-function expiryProblem(key: string, { ttl, expiresAt, owner }: Partial<ExportRow>): string | undefined {
+function expiryProblem({ ttl, expiresAt }: Partial<ExportRow>): string | undefined {
   if (typeof ttl === 'number' && !(ttl > 0 && ttl <= maxTtlSeconds))
     return `ttl must be above 0 and at most ${maxTtlSeconds}`;
   if (ttl === 'keep' && expiresAt !== undefined) return 'expiresAt and "ttl":"keep" exclude each other';
   if (expiresAt !== undefined && !isTimestamp(expiresAt)) return 'expiresAt must be an RFC 3339 timestamp';
-  if (owner === undefined) return undefined;
-  if (ttl !== undefined) return 'a row cannot have both ttl and owner';
-  const [tag, ownerTag] = [key, owner].map((name) => /^[^{]*\{([^}]+)\}/.exec(name)?.[1]);
-  const isValid = tag !== undefined && tag === ownerTag && owner !== key;
-  return isValid ? undefined : 'owner must be another key with the same {tag}';
+  return undefined;
 }
 
 function isTimestamp(text: string): boolean {

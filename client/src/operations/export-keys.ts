@@ -10,8 +10,7 @@ export interface ExportOptions extends CallOptions {
   /** Exports only the keys with this prefix. */
   prefix?: string | undefined;
   /**
-   * Excludes keys that are deleted automatically from the export: keys with a TTL, and keys that were written
-   * with the `owner` option.
+   * Excludes keys with a TTL from the export.
    *
    * @defaultValue false
    */

@@ -1,5 +1,6 @@
 /** `history` and `undo`: access to the earlier versions of a key that have not been compacted yet. */
 import { rejectLegacyOptions } from './legacy-names.js';
+import { rejectOwnerOption } from '../owner-option.js';
 import type { Collection, ExpiryOptions, WriteResult } from '../collection.js';
 import { ConflictError, invalidRequestError, type InvalidRequestError } from '../errors.js';
 import {
@@ -43,7 +44,7 @@ interface HistoryRow extends JsonRow {
   version: string;
   deleted?: true;
   created?: true;
-  /** Present if the key had a TTL or an owner key in this version. */
+  /** Present if the key had a TTL in this version. */
   expiring?: true;
   bytes?: number;
 }
@@ -84,18 +85,18 @@ export async function* history(
  * reverts it.
  *
  * The restored key expires as follows:
- * - If `options` sets `ttl` or `owner`, that setting applies.
- * - If the earlier version had no TTL or owner, the key does not expire.
- * - Otherwise the key keeps its current TTL or owner. If it currently has neither, the call fails, so that an
+ * - If `options` sets `ttl`, that setting applies.
+ * - If the earlier version had no TTL, the key does not expire.
+ * - Otherwise the key keeps its current TTL. If it currently has none, the call fails, so that an
  *   expired session or lock is not restored as a permanent key.
  *
  * @param collection - The collection that contains the key.
  * @param key - The key to revert.
- * @param options - The version to restore (`to`), a condition, and a new `ttl` in seconds or owner.
+ * @param options - The version to restore (`to`), a condition, and a new `ttl` in seconds.
  * @returns The key's new version and the version that was restored.
  * @throws {@link ConflictError} if the key is modified concurrently or does not match `ifMatch`.
  * @throws {@link InvalidRequestError} with the code `history-compacted` if the earlier version is not available,
- *   or `expiry-required` if `ttl` or `owner` is required.
+ *   or `expiry-required` if `ttl` is required.
  * @example
  * await undo(kv, 'greeting');
  * await undo(kv, 'session/9', { ttl: 1800 });
@@ -106,7 +107,8 @@ export async function undo(
   options: UndoOptions = {},
 ): Promise<UndoResult> {
   rejectLegacyOptions(options);
-  const { to, ifMatch, ttl, owner, ...callOptions } = options;
+  const { to, ifMatch, ttl, ...callOptions } = options;
+  rejectOwnerOption(options);
   const store = asHttpCollection(collection);
   const [latest, before] = await readLatestRows(store, key, { limit: '2' }, callOptions);
   if (latest === undefined) throw historyCompactedError(key);
@@ -126,7 +128,7 @@ export async function undo(
     const result = await store.delete(key, { ...callOptions, ifMatch: latest.version });
     return { key, version: result?.version ?? latest.version, restored: undefined };
   }
-  const version = await restoreValue(store, key, latest, wanted, { ...callOptions, ttl, owner });
+  const version = await restoreValue(store, key, latest, wanted, { ...callOptions, ttl });
   return { key, version, restored: wanted.version };
 }
 
@@ -141,9 +143,9 @@ async function restoreValue(
   { contentType, expiring, ...row }: HistoryRow,
   options: CallOptions & ExpiryOptions,
 ): Promise<string> {
-  const hasExpiry = options.ttl !== undefined || options.owner !== undefined;
+  const hasExpiry = options.ttl !== undefined;
   if (!hasExpiry && expiring === true && latest.expiring !== true) {
-    const message = `The earlier value of ${JSON.stringify(key)} had a TTL or an owner: specify ttl or owner to restore it`;
+    const message = `The earlier value of ${JSON.stringify(key)} had a TTL: specify ttl to restore it`;
     throw invalidRequestError(message, 'expiry-required');
   }
   const condition = latest.deleted === true ? { ifAbsent: true } : { ifMatch: latest.version };

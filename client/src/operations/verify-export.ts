@@ -3,7 +3,7 @@ import { executeBatchRows, type BatchResultRow } from './batch-requests.js';
 import type { Collection } from '../collection.js';
 import { readExport, type ExportRow, type ExportSource } from './export-format.js';
 import { splitIntoImportBatches, requireRowsInCollection } from './import-keys.js';
-import { asHttpCollection, buildRequestTarget, rowValueBytes, getJson } from '../transport/json-request.js';
+import { asHttpCollection, buildRequestTarget, rowValueBytes } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -11,7 +11,7 @@ import type { CallOptions } from '../transport/transport.js';
  * How a key in the cluster differs from its row in an export file:
  * - `absent`: the key does not exist.
  * - `different`: the key has another value or content type.
- * - `permanent`: the value matches, but the row has a TTL or an owner and the key has neither.
+ * - `permanent`: the value matches, but the row has a TTL and the key has none.
  */
 export type Difference = 'absent' | 'different' | 'permanent';
 
@@ -43,7 +43,7 @@ const maxConcurrentReads = 16;
  * Checks that an export file is valid and complete. It reads the source once, with bounded memory.
  *
  * With `against`, it also checks that the cluster has the value and content type of every row, and that rows
- * with a TTL or an owner still have one. Keys that are not in the file are ignored.
+ * with a TTL still have one. Keys that are not in the file are ignored.
  *
  * @param source - The contents of a file written by {@link exportKeys}.
  * @param options - A collection to compare against, a callback for differences, abort signal and timeout.
@@ -99,7 +99,7 @@ async function* findDifferences(
       if (row === undefined) continue;
       if (found.status === tooLargeStatus && index > 1) again.push(row);
       else if (!isEqual(row, found)) yield [row, found.status === notFoundStatus ? 'absent' : 'different'];
-      else if (typeof row.ttl === 'number' || 'expiresAt' in row || 'owner' in row) expiring.push(row);
+      else if (typeof row.ttl === 'number' || 'expiresAt' in row) expiring.push(row);
     }
     left = again;
   }
@@ -121,15 +121,9 @@ function isEqual(row: ExportRow, found: BatchResultRow): boolean {
 
 async function isPermanent(
   store: HttpCollection<unknown>,
-  { key, owner }: ExportRow,
+  { key }: ExportRow,
   callOptions: CallOptions,
 ): Promise<boolean> {
-  if (owner !== undefined) {
-    // Only an export reveals the owner of a key.
-    const query = { prefix: key, limit: '1' };
-    const { keys } = await getJson<{ keys: ExportRow[] }>(store, '/v1/export', query, 'keys', callOptions);
-    return keys.some((found) => found.key === key && found.owner === undefined && found.ttl === undefined);
-  }
   const target = buildRequestTarget('/v1/kv', { key, includeTtl: 'true' });
   const response = await store.transport.send({ ...callOptions, method: 'GET', target });
   return response.status !== notFoundStatus && response.expiresIn === undefined;

@@ -11,6 +11,7 @@ import {
 import { snapshot } from '../operations/snapshot.js';
 import { sendTransaction } from '../operations/transaction-request.js';
 import { writeOptionsToJson, encodeRowValue, asHttpCollection } from '../transport/json-request.js';
+import { rejectOwnerOption } from '../owner-option.js';
 import type { HttpCollection } from '../http-collection.js';
 import { sleep } from '../transport/timeout.js';
 import { createTimeoutCountdown, type CallOptions } from '../transport/transport.js';
@@ -34,7 +35,7 @@ export interface Transaction<Value> {
   get(key: string): Promise<Entry<Value> | undefined>;
   /**
    * Writes a key on commit. As with {@link Collection.put}, the key becomes permanent unless `options` has
-   * `ttl` or `owner`. Pass `{ ttl: 'keep' }` to preserve its expiry.
+   * `ttl`. Pass `{ ttl: 'keep' }` to preserve its expiry.
    *
    * @param key - The key to write.
    * @param value - The new value.
@@ -115,11 +116,9 @@ const inputErrors = [InvalidRequestError, InvalidValueError, OutOfBoundsError];
  * @throws {@link ConflictError} if conflicts persist until the timeout, or a write's own condition is not
  *   met.
  * @throws {@link OutOfBoundsError} if an increment would violate its `min` or `max`.
- * @throws {@link InvalidRequestError} if a limit is exceeded, or with the code `owner-has-dependents` if the
- *   keys do not share a tag and a deleted key has or had dependent keys.
+ * @throws {@link InvalidRequestError} if a limit is exceeded.
  * @throws {@link UnsupportedError} if the keys do not share a tag and the upgrade from 0.2.0 is not finalized.
- * @throws {@link UnknownOutcomeError} if the transaction may or may not have committed, or may have deleted
- *   dependent keys without their owner.
+ * @throws {@link UnknownOutcomeError} if the transaction may or may not have committed.
  * @throws Any error that `work` throws, provided that its reads were consistent. Otherwise `work` runs again.
  * @example
  * await transaction(kv, async (t) => {
@@ -224,7 +223,7 @@ class Attempt<Value> implements Transaction<Value> {
   }
 
   put(key: string, value: Value, options: WriteOptions = {}): void {
-    const fields = writeOptionsToJson(this.store, options);
+    const fields = writeOptionsToJson(options);
     this.write({ op: 'put', key, row: this.encode(value), ...fields });
     const { ttl, ...conditions } = fields;
     this.hasOwnConditions ||= ttl === 'keep' || Object.keys(conditions).length > 0;
@@ -235,15 +234,17 @@ class Attempt<Value> implements Transaction<Value> {
   }
 
   increment(key: string, by = 1, options: CounterOptions = {}): void {
+    rejectOwnerOption(options);
     // JSON encodes a non-finite number as null, which would remove the bound.
     if (!((options.min ?? 0) < Infinity && (options.max ?? 0) > -Infinity))
       throw invalidRequestError('min and max must be integers', 'malformed-body');
     this.write({ op: 'increment', key, by, ...options });
   }
 
-  enqueue(queue: string, value: Value, { delay }: { delay?: number | undefined } = {}): void {
+  enqueue(queue: string, value: Value, options: { delay?: number | undefined } = {}): void {
+    rejectOwnerOption(options);
     this.checkWritable(queue);
-    this.enqueues.push({ op: 'enqueue', key: queue, row: this.encode(value), delay });
+    this.enqueues.push({ op: 'enqueue', key: queue, row: this.encode(value), delay: options.delay });
   }
 
   /** Encodes a value before the callback can modify it. A failure is reported by `commit`. */
@@ -321,14 +322,9 @@ class Attempt<Value> implements Transaction<Value> {
       operations.push({ ...write, key: store.prefix + write.key, ...(await row) });
     }
     const content = { if: conditions, do: operations };
-    // A conflict does not prove that an earlier attempt of a deletion left all dependent keys in place. Nor
-    // does it rule out an earlier attempt if the unmet condition can be met again later.
-    const hasDelete = operations.some(({ op }) => op === 'delete');
+    // A conflict does not rule out an earlier attempt if the unmet condition can be met again later.
     const hasVersionCondition =
-      !hasDelete &&
-      !this.hasOwnConditions &&
-      conditions.length > 0 &&
-      conditions.every((each) => 'version' in each);
+      !this.hasOwnConditions && conditions.length > 0 && conditions.every((each) => 'version' in each);
     const sessionKeys = [...writes.keys()];
     await sendTransaction(store, { ...this.callOptions(), content, hasVersionCondition, sessionKeys });
   }

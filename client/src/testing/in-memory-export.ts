@@ -12,9 +12,8 @@ import {
   type FakeHttpResponse,
 } from './in-memory-responses.js';
 import type { FakeStoreTable } from './in-memory-table.js';
-import { canOwnDependentKeys } from './in-memory-write.js';
 
-type Outcome = 'created' | 'replaced' | 'unchanged' | 'skipped' | 'expired' | 'ownerMissing' | 'conflict';
+type Outcome = 'created' | 'replaced' | 'unchanged' | 'skipped' | 'expired' | 'conflict';
 
 const maxSamples = 10;
 
@@ -23,16 +22,15 @@ export function exportRows(table: FakeStoreTable, parameters: URLSearchParams): 
   const all = table.keys(parameters.get('prefix') ?? '').flatMap((key) => {
     const row = table.get(key);
     if (row === undefined) return [];
-    const { owner } = row;
-    const timeLeftMs = (table.get(owner ?? key)?.expiresAtMs ?? 0) - performance.now();
+    const timeLeftMs = row.expiresAtMs - performance.now();
     const expiresAt = timeLeftMs === Infinity ? undefined : new Date(Date.now() + timeLeftMs).toISOString();
-    const ttl = timeLeftMs === Infinity || owner !== undefined ? undefined : Math.max(1, timeLeftMs) / 1_000;
+    const ttl = timeLeftMs === Infinity ? undefined : Math.max(1, timeLeftMs) / 1_000;
     const delayMs = row.delivery === undefined ? (row.heldUntil ?? 0) - performance.now() : 0;
     const notBefore = delayMs > 0 ? new Date(Date.now() + delayMs).toISOString() : undefined;
-    return [{ key, ...rowToJsonFields(row), ttl, expiresAt, notBefore, owner }];
+    return [{ key, ...rowToJsonFields(row), ttl, expiresAt, notBefore }];
   });
   const omits = parameters.get('omitExpiring') === 'true';
-  const keys = all.filter((row) => !omits || (row.ttl ?? row.owner) === undefined);
+  const keys = all.filter((row) => !omits || row.ttl === undefined);
   return okResponse({ keys, omitted: all.length - keys.length });
 }
 
@@ -60,11 +58,6 @@ export async function importRows(
   if (problem !== undefined) return problem;
   const outcomes = new Map(lines.map((line) => [line, importRow(table, line.row, onConflict, isDryRun)]));
   const having = (outcome: Outcome) => lines.filter((line) => outcomes.get(line) === outcome);
-  const lastLines = new Map(lines.map((line) => [line.row.key, line]));
-  for (const line of having('ownerMissing')) {
-    if (lastLines.get(line.row.key) !== line) outcomes.set(line, 'replaced');
-    else outcomes.set(line, importRow(table, line.row, onConflict, isDryRun));
-  }
   const names = (outcome: Outcome) => having(outcome).map(({ row }) => row.key);
   const [created, replaced, skipped] = [names('created'), names('replaced'), names('skipped')];
   const compared = {
@@ -80,7 +73,6 @@ export async function importRows(
     rows: isDryRun ? 0 : created.length + replaced.length,
     expired: having('expired').length,
     conflicts: having('conflict').length,
-    ownerMissingLines: having('ownerMissing').map(({ number }) => number),
     ...(onConflict === null ? {} : compared),
   });
 }
@@ -97,24 +89,21 @@ function importRow(
   const timeLeftMs = Math.min(ttlMs, expiresAt === undefined ? Infinity : Date.parse(expiresAt) - Date.now());
   if (timeLeftMs <= 0) return 'expired';
   if (!isConditionMet(row, current?.version)) return 'conflict';
-  const owner = ttl === 'keep' ? current?.owner : row.owner;
   const value = toBytes(text ?? decodeBase64(valueBase64));
   if (onConflict !== null && current !== undefined) {
     const isEqual = current.contentType === contentType && current.value.join() === value.join();
     if (onConflict === 'skip') return isEqual ? 'unchanged' : 'skipped';
-    const hasSameTtl =
-      owner !== undefined || Number.isFinite(current.expiresAtMs) === Number.isFinite(timeLeftMs);
-    if (isEqual && current.owner === owner && hasSameTtl) return 'unchanged';
+    const hasSameTtl = Number.isFinite(current.expiresAtMs) === Number.isFinite(timeLeftMs);
+    if (isEqual && hasSameTtl) return 'unchanged';
   }
   const outcome = current === undefined ? 'created' : 'replaced';
   if (isDryRun) return outcome;
-  if (owner !== undefined && !canOwnDependentKeys(table.get(owner))) return 'ownerMissing';
   const version = table.nextVersion();
-  const expiresAtMs = owner === undefined ? performance.now() + timeLeftMs : Infinity;
+  const expiresAtMs = performance.now() + timeLeftMs;
   const delayMs = row.notBefore === undefined ? 0 : Date.parse(row.notBefore) - Date.now();
   const heldUntil = delayMs > 0 ? performance.now() + delayMs : undefined;
   if (row.deleted === true) table.delete(key, version);
-  else table.put(key, { value, contentType, version, expiresAtMs, owner, heldUntil });
+  else table.put(key, { value, contentType, version, expiresAtMs, heldUntil });
   return outcome;
 }
 

@@ -28,7 +28,7 @@ export function listVersions(table: FakeStoreTable, parameters: URLSearchParams)
     return {
       ...rowToJsonFields(row),
       bytes: row.value.length,
-      ...(row.expiresAtMs < Infinity || row.owner !== undefined ? { expiring: true } : {}),
+      ...(row.expiresAtMs < Infinity ? { expiring: true } : {}),
       ...(before?.row === undefined ? { created: true } : {}),
     };
   });

@@ -14,7 +14,7 @@ import { transact } from './in-memory-transaction.js';
 import {
   buildRow,
   extendTtl,
-  isWritable,
+  findFailedPrecondition,
   validateOperations,
   type FakeStoreOperation,
 } from './in-memory-write.js';
@@ -54,7 +54,7 @@ function executeOperation(table: FakeStoreTable, operation: FakeStoreOperation):
   const { op, key, ttl } = operation;
   const row = table.get(key);
   if (op === 'get') return row === undefined ? { status: 404 } : { status: 200, ...rowToJsonFields(row) };
-  if (!isWritable(table, operation)) return { status: 412, version: row?.version };
+  if (findFailedPrecondition(operation, row) !== undefined) return { status: 412, version: row?.version };
   if (op === 'renew' && row !== undefined)
     return { status: 200, version: row.version, ...extendTtl(row, Number(ttl)) };
   if (op === 'delete' && row === undefined) return { status: 404 };

@@ -16,8 +16,8 @@ import {
 } from './in-memory-responses.js';
 import { enqueueJob, releaseJob } from './in-memory-queue.js';
 import { FakeStoreTable } from './in-memory-table.js';
+import { ownerUnsupported } from '../owner-option.js';
 import {
-  canOwnDependentKeys,
   expiryAfterWrite,
   validateExpiry,
   extendTtl,
@@ -74,6 +74,7 @@ export class MemoryStore {
   }
 
   private route(url: URL, init: FetchInit): FakeHttpResponse | Promise<FakeHttpResponse> {
+    if (url.searchParams.has('owner')) return problemResponse('unknown-parameter', ownerUnsupported);
     const path = multiKeyHandlers[url.pathname];
     if (path !== undefined) return path(this.table, url.searchParams, init);
     if (url.pathname !== '/v1/kv') return problemResponse('unknown-path', 'Path not found.');
@@ -113,11 +114,8 @@ export class MemoryStore {
       this.table.delete(key, version);
       return { status: 204, headers: { 'kvorum-version': version } };
     }
-    if (write.owner !== undefined && !canOwnDependentKeys(this.table.get(write.owner))) {
-      return problemResponse('precondition-failed', 'The owner key does not exist.');
-    }
     const contentType = headers['Content-Type'] ?? '';
-    this.table.put(key, { value, contentType, version, ...expiryAfterWrite(write, row) });
+    this.table.put(key, { value, contentType, version, expiresAtMs: expiryAfterWrite(write, row) });
     return { status: row === undefined ? 201 : 200, headers: { etag: `"${version}"` } };
   }
 
@@ -142,7 +140,7 @@ export class MemoryStore {
     const version = this.table.nextVersion();
     const contentType = row?.contentType ?? '';
     const value = toBytes(String(number));
-    this.table.put(key, { value, contentType, version, ...expiryAfterWrite(write, row) });
+    this.table.put(key, { value, contentType, version, expiresAtMs: expiryAfterWrite(write, row) });
     return okResponse({ key, value: number, version }, version);
   }
 
@@ -166,6 +164,5 @@ function parseWrite(
     ifMatch: headers['If-Match']?.replaceAll('"', ''),
     ifAbsent: headers['If-None-Match'] !== undefined,
     ttl: ttl === undefined || ttl === 'keep' ? ttl : Number(ttl),
-    owner: parameters.get('owner') ?? undefined,
   };
 }

@@ -16,8 +16,6 @@ export interface FakeStoreRow {
   attempts?: number;
   /** The parameters of the job's current claim. Times are in seconds. */
   delivery?: { queue: string; maxAttempts: number; retryAfter: number; maxRetryAfter: number } | undefined;
-  /** The owner, if this is a dependent key. */
-  owner?: string | undefined;
 }
 
 export interface FakeStoreChange {
@@ -32,7 +30,6 @@ const maxChanges = 10_000;
 
 export class FakeStoreTable {
   private readonly rows = new Map<string, FakeStoreRow>();
-  private readonly owners = new Set<string>();
   private readonly changes: FakeStoreChange[] = [];
   /** Number of changes dropped from the start of the log. */
   private droppedChanges = 0;
@@ -49,20 +46,12 @@ export class FakeStoreTable {
     return this.rows.get(key);
   }
 
-  /** Returns whether a key has had dependent keys since it was created. */
-  isOwner(key: string): boolean {
-    this.expire();
-    return this.owners.has(key);
-  }
-
   put(key: string, row: FakeStoreRow): void {
-    if (row.owner !== undefined) this.owners.add(row.owner);
     this.rows.set(key, row);
     this.recordChange({ key, row, version: row.version });
   }
 
   delete(key: string, version: string): void {
-    this.deleteDependents(key);
     if (this.rows.delete(key)) this.recordChange({ key, version });
   }
 
@@ -80,29 +69,18 @@ export class FakeStoreTable {
    * Otherwise it can be claimed again after `delaySeconds`. Returns its key and version afterwards.
    */
   endClaim(key: string, row: FakeStoreRow, delaySeconds: number): { key: string; version: string } {
-    const { queue = '', maxAttempts = 0, maxRetryAfter = 0 } = row.delivery ?? {};
+    const { queue = '', maxAttempts = 0 } = row.delivery ?? {};
     const version = this.nextVersion();
     const isExhausted = maxAttempts > 0 && (row.attempts ?? 0) >= maxAttempts;
-    if (isExhausted && row.owner === undefined && !this.owners.has(key)) {
+    if (isExhausted) {
       const suffix = version.replace(/\d+/g, (part) => Number(part).toString(36));
       const deadKey = `${queue}${deadLetterSegment}${key.slice(queue.length)}~${suffix}`;
       this.move(key, deadKey, row, version);
       return { key: deadKey, version };
     }
-    const seconds = isExhausted ? maxRetryAfter : delaySeconds;
-    const heldUntil = seconds > 0 ? performance.now() + 1_000 * seconds : undefined;
+    const heldUntil = delaySeconds > 0 ? performance.now() + 1_000 * delaySeconds : undefined;
     this.put(key, { ...row, version, heldUntil, delivery: undefined });
     return { key, version };
-  }
-
-  /** Deletes the dependent keys of `owner`. Called before the owner is deleted. */
-  private deleteDependents(owner: string): void {
-    if (!this.owners.delete(owner)) return;
-    for (const [key, row] of this.rows) {
-      if (row.owner !== owner) continue;
-      this.rows.delete(key);
-      this.recordChange({ key, version: this.nextVersion(), expired: true });
-    }
   }
 
   /** Returns the keys with `prefix`, in byte order. */
@@ -154,7 +132,6 @@ export class FakeStoreTable {
     for (const [key, row] of this.rows) {
       const { expiresAtMs, heldUntil = Infinity } = row;
       if (expiresAtMs <= now) {
-        this.deleteDependents(key);
         this.rows.delete(key);
         this.recordChange({ key, version: this.nextVersion(), expired: true });
       } else if (heldUntil <= now) {

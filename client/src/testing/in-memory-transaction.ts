@@ -14,7 +14,6 @@ import type { FakeStoreTable } from './in-memory-table.js';
 import {
   buildRow,
   findFailedPrecondition,
-  isWritable,
   tagOf,
   validateOperations,
   type FakeStoreOperation,
@@ -73,7 +72,7 @@ function parse(body: RequestBody): Transaction {
 function validate({ conditions, writes, reads, placements }: Transaction): FakeHttpResponse | undefined {
   const jobs = writes.filter(({ op }) => op === 'enqueue');
   const written = keysOf(writes.filter(({ op }) => op !== 'enqueue'));
-  const expiring = writes.filter(({ ttl, owner }) => (ttl ?? owner) !== undefined);
+  const expiring = writes.filter(({ ttl }) => ttl !== undefined);
   const items = Math.max(conditions.length, writes.length + expiring.length, jobs.length + reads.length);
   const keys = [...keysOf(conditions), ...keysOf(writes), ...reads];
   const violation = [
@@ -126,34 +125,14 @@ function findRejection(table: FakeStoreTable, transaction: Transaction): FakeHtt
     return problemResponse('precondition-failed', 'A condition is not met.', '', { rows });
   }
   for (const write of writes) {
-    if (!isWritable(table, write, writes))
-      return problemResponse('precondition-failed', 'The owner, or a key with ttl "keep", does not exist.');
+    if (findFailedPrecondition(write, table.get(write.key)) !== undefined)
+      return problemResponse('precondition-failed', 'A key with ttl "keep" does not exist.');
     const sum = write.op === 'increment' ? sumOf(table, write) : 0;
     if (typeof sum !== 'number') return sum;
   }
   if (reads.reduce((bytes, key) => bytes + (table.get(key)?.value.length ?? 0), 0) > maxReadBytes)
     return problemResponse('body-too-large', 'The values that the transaction reads exceed 8 MiB.');
-  return findOwnerRejection(table, transaction);
-}
-
-/** Returns the error response if the transaction deletes an owner whose dependent keys it cannot delete. */
-function findOwnerRejection(
-  table: FakeStoreTable,
-  { conditions, writes, reads, placements }: Transaction,
-): FakeHttpResponse | undefined {
-  const owners = keysOf(writes.filter(({ op, key }) => op === 'delete' && table.isOwner(key)));
-  if (owners.length === 0) return undefined;
-  if (placements.size > 1) {
-    const detail = 'A transaction can delete an owner of dependent keys only if all its keys share a {tag}.';
-    return problemResponse('owner-has-dependents', detail);
-  }
-  const updates = writes.filter(({ op, ttl }) => op === 'increment' || ttl === 'keep');
-  const observed = [...keysOf(conditions), ...keysOf(updates), ...reads];
-  if (!observed.some((key) => owners.includes(table.get(key)?.owner ?? ''))) return undefined;
-  return problemResponse(
-    'malformed-body',
-    'A transaction that deletes an owner cannot read its dependent keys.',
-  );
+  return undefined;
 }
 
 function commit(table: FakeStoreTable, { writes, reads, placements }: Transaction): FakeHttpResponse {

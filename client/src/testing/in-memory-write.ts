@@ -8,7 +8,8 @@ import {
   type FakeHttpResponse,
   type IncrementArguments,
 } from './in-memory-responses.js';
-import type { FakeStoreRow, FakeStoreTable } from './in-memory-table.js';
+import type { FakeStoreRow } from './in-memory-table.js';
+import { ownerUnsupported } from '../owner-option.js';
 
 /** A write, in the form of a batch operation. */
 export interface FakeStoreWrite {
@@ -18,7 +19,6 @@ export interface FakeStoreWrite {
   ifMatch?: string | undefined;
   ifAbsent?: boolean | undefined;
   ttl?: number | 'keep' | undefined;
-  owner?: string | undefined;
 }
 
 /** An operation of a batch or a transaction. */
@@ -29,28 +29,18 @@ export interface FakeStoreOperation extends Partial<IncrementArguments>, FakeSto
   delay?: number;
 }
 
-type Expiry = Pick<FakeStoreRow, 'expiresAtMs' | 'owner'>;
-
 const maxTtlSeconds = 315_360_000;
 
 /** Returns the hash tag of a key, with its braces: the text from the first `{` to the next `}`, unless empty. */
 export const tagOf = (key: string): string | undefined => /^[^{]*(\{[^}]+\})/.exec(key)?.[1];
 
 /**
- * Validates the `ttl` and `owner` options of a write. Returns an error response, or undefined if they are
- * valid.
+ * Validates the `ttl` option of a write. Returns an error response, or undefined if it is valid.
  *
  * @param code - The error code to use in the response.
  */
 export function validateExpiry(write: FakeStoreWrite, code: ErrorCode): FakeHttpResponse | undefined {
-  const { op, key, ttl, owner, ifAbsent } = write;
-  if (ttl !== undefined && owner !== undefined)
-    return problemResponse(code, 'ttl and owner exclude each other.');
-  if (owner === key) return problemResponse(code, 'a key cannot own itself.');
-  if (owner !== undefined && (tagOf(key) === undefined || tagOf(owner) !== tagOf(key))) {
-    const mismatchCode = code === 'malformed-query' ? 'hash-tag-mismatch' : code;
-    return problemResponse(mismatchCode, 'Both keys need the same {tag}.');
-  }
+  const { op, ttl, ifAbsent } = write;
   if (ttl === 'keep' && op === 'put') {
     return ifAbsent === true ? problemResponse(code, 'ttl=keep requires an existing key.') : undefined;
   }
@@ -71,19 +61,10 @@ export function findFailedPrecondition(
   return op === 'renew' && isPermanent ? 'The key has no TTL or claim that can be renewed.' : undefined;
 }
 
-/**
- * Returns whether a key may be named in the `owner` option of a write. The key must exist, and must not have
- * an owner itself.
- */
-export function canOwnDependentKeys(owner: Expiry | undefined): boolean {
-  return owner !== undefined && owner.owner === undefined;
-}
-
 /** Returns the expiry of a key after a put or an increment. An increment sets a TTL only on a new key. */
-export function expiryAfterWrite({ op, ttl, owner }: FakeStoreWrite, row: FakeStoreRow | undefined): Expiry {
-  if (row !== undefined && (ttl === 'keep' || op === 'increment'))
-    return { expiresAtMs: row.expiresAtMs, owner: row.owner };
-  return { expiresAtMs: typeof ttl === 'number' ? performance.now() + 1_000 * ttl : Infinity, owner };
+export function expiryAfterWrite({ op, ttl }: FakeStoreWrite, row: FakeStoreRow | undefined): number {
+  if (row !== undefined && (ttl === 'keep' || op === 'increment')) return row.expiresAtMs;
+  return typeof ttl === 'number' ? performance.now() + 1_000 * ttl : Infinity;
 }
 
 /**
@@ -103,31 +84,13 @@ export function extendTtl(
 
 /** Returns the error response if an operation has an invalid key, condition or expiry. */
 export function validateOperations(operations: readonly FakeStoreOperation[]): FakeHttpResponse | undefined {
+  if (operations.some((operation) => 'owner' in operation))
+    return problemResponse('malformed-body', ownerUnsupported);
   if (operations.some(({ op, ifAbsent }) => op === 'delete' && ifAbsent !== undefined))
     return problemResponse('malformed-body', 'A delete does not accept ifAbsent.');
   return operations
     .map((operation) => validateKey(operation.key) ?? validateExpiry(operation, 'malformed-body'))
     .find((found) => found !== undefined);
-}
-
-/**
- * Returns whether the in-memory store can apply a write. The write's conditions must be met. If the write
- * sets `owner`, that key must exist and must not have an owner itself.
- *
- * @param transaction - All writes of the same transaction, which may create or delete the owner key.
- */
-export function isWritable(
-  table: FakeStoreTable,
-  write: FakeStoreOperation,
-  transaction: readonly FakeStoreOperation[] = [],
-): boolean {
-  if (findFailedPrecondition(write, table.get(write.key)) !== undefined) return false;
-  if (write.owner === undefined) return true;
-  const stored = table.get(write.owner);
-  const written = transaction.find(({ key }) => key === write.owner);
-  return written === undefined
-    ? canOwnDependentKeys(stored)
-    : written.op !== 'delete' && canOwnDependentKeys(expiryAfterWrite(written, stored));
 }
 
 /** Returns the row that an operation stores. `before` is the row that it replaces. */
@@ -139,5 +102,5 @@ export function buildRow(
   const { op, value, valueBase64 = '', contentType: type = '' } = operation;
   const contentType = op === 'increment' ? (before?.contentType ?? '') : type;
   const bytes = toBytes(value ?? decodeBase64(valueBase64));
-  return { value: bytes, contentType, version, ...expiryAfterWrite(operation, before) };
+  return { value: bytes, contentType, version, expiresAtMs: expiryAfterWrite(operation, before) };
 }

@@ -26,17 +26,11 @@ interface FailedCall {
   applied: Applied;
   attempts: number;
   url: string;
-  /**
-   * Whether the write requires the key to have a specific version, as with `ifMatch`. A key never returns to
-   * an earlier version. Once the server reports a mismatch, a delayed attempt of the same write therefore
-   * cannot succeed either.
-   */
-  hasVersionCondition?: boolean;
 }
 
 export function toClientError(
   outcome: ParsedResponse | FailedAttempt,
-  { applied, attempts, url, hasVersionCondition = false }: FailedCall,
+  { applied, attempts, url }: FailedCall,
 ): KvorumError {
   const isResponse = outcome.type === 'answer';
   const isUnsendable = outcome.type === 'unsendable';
@@ -44,11 +38,8 @@ export function toClientError(
   const { text, cause } = isResponse
     ? { text: `${outcome.detail} (${outcome.status} ${code})`, cause: undefined }
     : { text: outcome.detail ?? failureMessages[outcome.type], cause: outcome.cause };
-  const isConflict = isResponse && outcome.status === 412 && (hasVersionCondition || applied === 'nothing');
-  const effect = isConflict
-    ? ' An earlier attempt may have deleted dependent keys.'
-    : ' The write may have been applied, or may be applied later.';
-  const caveat = applied === 'unknown' ? effect : '';
+  const isConflict = isResponse && outcome.status === 412 && applied === 'nothing';
+  const caveat = applied === 'unknown' ? ' The write may have been applied, or may be applied later.' : '';
   const message = `${text}${caveat} Attempts: ${attempts}, last endpoint: ${url}`;
   const requestId = isResponse ? outcome.requestId : undefined;
   const errorOptions = { code, applied, attempts, cause, requestId };

@@ -31,15 +31,6 @@ export interface JsonRequest extends Omit<TransportCall, 'body' | 'headers' | 'r
 }
 
 /**
- * Returns the failure that replaces a successful response in which a deletion failed its condition, although an
- * earlier attempt may have been applied. A cascading delete is not atomic, so a plain conflict would be wrong.
- */
-export function partialDeletionFailure(response: ParsedResponse): ParsedResponse {
-  const detail = 'A deletion failed its condition. An earlier attempt may have deleted dependent keys.';
-  return { ...response, code: 'precondition-failed', detail, applied: 'unknown' };
-}
-
-/**
  * Returns the failure that replaces the success of a retry that deleted an absent key. Such a deletion is not
  * recorded, so a delayed earlier attempt could still delete keys that the caller writes next.
  */
@@ -194,13 +185,12 @@ export function rowValueBytes({ value, valueBase64 = '' }: Partial<JsonRow>): Ui
 }
 
 /** Returns the JSON fields for the conditions and expiry options of a write in a batch or transaction. */
-export function writeOptionsToJson(store: HttpCollection<unknown>, options: WriteOptions): WriteOptions {
-  const { ifAbsent, ifMatch, ttl, owner } = options;
+export function writeOptionsToJson(options: WriteOptions): WriteOptions {
+  const { ifAbsent, ifMatch, ttl } = options;
   validateWriteOptions(options);
   return {
     ...(ifAbsent === true ? { ifAbsent } : {}),
     ...(ifMatch === undefined ? {} : { ifMatch }),
     ...(ttl === undefined ? {} : { ttl }),
-    ...(owner === undefined ? {} : { owner: store.prefix + owner }),
   };
 }

@@ -52,11 +52,6 @@ export interface CallState {
    * cannot succeed either.
    */
   hasVersionCondition: boolean;
-  /**
-   * Whether the call deletes a key. A deletion also removes the keys that name the deleted key as their
-   * `owner`. A failed deletion may already have removed some of those keys.
-   */
-  isDelete: boolean;
   attempts: number;
   /** Whether an earlier attempt may have been or may still be applied. */
   uncertain: boolean;
@@ -110,8 +105,7 @@ export function decideRetry(
     if (status === 401 && input.mayRenewToken) {
       return { type: 'repeat', pauseMs: 0, switchEndpoint: false, cost: 0 };
     }
-    if (status === 412 && call.hasVersionCondition && !call.isDelete)
-      return { type: 'fail', applied: 'nothing' };
+    if (status === 412 && call.hasVersionCondition) return { type: 'fail', applied: 'nothing' };
   }
   return retry(call, outcome, input) ?? { type: 'fail', applied: call.uncertain ? 'unknown' : 'nothing' };
 }

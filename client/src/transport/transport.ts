@@ -4,6 +4,7 @@
 import { invalidRequestError } from '../errors.js';
 import { Batcher, type Defer } from './batcher.js';
 import { toClientError } from './error-mapping.js';
+import { rejectOwnerOption } from '../owner-option.js';
 import { Exchanges, type AttemptResult } from './exchanges.js';
 import type { HttpClient } from './http-client.js';
 import {
@@ -115,6 +116,8 @@ export class Transport {
 
   /** Resolves to a successful or key-not-found response. Throws a `KvorumError` otherwise. */
   async send(call: TransportCall): Promise<ParsedResponse> {
+    // Operations pass on the options that they do not recognize.
+    rejectOwnerOption(call);
     const { endpoints, tokens, timeoutMs } = this.options;
     const isWrite = call.method !== 'GET' && call.isRead !== true;
     let remainingMs = createTimeoutCountdown(call.timeoutMs ?? timeoutMs, isWrite);
@@ -125,8 +128,7 @@ export class Transport {
     if (isWrite) request.headers = { 'Idempotency-Key': this.nextIdempotencyKey(), ...call.headers };
     this.budget.recordRequest();
     const hasVersionCondition = call.hasVersionCondition === true;
-    const isDelete = call.method === 'DELETE';
-    let state: CallState = { isWrite, hasVersionCondition, isDelete, attempts: 0, uncertain: false };
+    let state: CallState = { isWrite, hasVersionCondition, attempts: 0, uncertain: false };
     let spent = 0;
     let mayRenewToken = tokens.isRenewable;
     for (;;) {
@@ -161,8 +163,7 @@ export class Transport {
         return outcome as ParsedResponse;
       }
       const { attempts } = state;
-      if (next.type === 'fail')
-        throw toClientError(outcome, { applied: next.applied, attempts, url, hasVersionCondition });
+      if (next.type === 'fail') throw toClientError(outcome, { applied: next.applied, attempts, url });
       if (outcome.type === 'answer' && outcome.status === 401) {
         tokens.invalidate(token);
         mayRenewToken = false;

@@ -47,12 +47,10 @@ const partResultCodec = struct({
   failure: optional(
     struct({
       index: u16,
-      outcome: stringEnum(['condition', 'notNumber', 'outOfBounds', 'noOwner']),
+      outcome: stringEnum(['condition', 'notNumber', 'outOfBounds']),
       rows: list(transactionRowCodec, 1),
     }),
   ),
-  /** `deleted` if the part deletes an owner with dependent keys, `expired` if it overwrites an expired one. */
-  owner: stringEnum(['none', 'expired', 'deleted']),
   hasChanges: boolean,
   numbers: list(timeCodec, transactionItemsMax),
   jobs: rowsCodec,

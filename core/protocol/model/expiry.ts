@@ -4,9 +4,9 @@
  * internal keys start with a zero byte. A key expires only through a log entry, so no replica hides a key
  * based on its own clock.
  *
- *   \0k KEY                       -> "DEADLINE TTL EPOCH-SEQ [OWNER]"
- *                                    Applies only to that version of the key. OWNER is present for a
- *                                    dependent key (see `dependent-keys.ts`).
+ *   \0k KEY                       -> "DEADLINE TTL EPOCH-SEQ [EXTRA]"
+ *                                    Applies only to that version of the key. EXTRA is present for a
+ *                                    job's claim or attempt count (see `job-records.ts`).
  *   \0t DEADLINE (16 digits) KEY  -> empty
  */
 import { toKeyString } from '../wire/log-entry.js';
@@ -30,11 +30,8 @@ export interface ExpiryRecord {
   at: number;
   ttlMs: number;
   version: Version;
-  /**
-   * Set for a dependent key (a key that is deleted together with its owner key): the owner key, as a
-   * `toKeyString` string. A dependent key has no expiry time of its own.
-   */
-  owner?: string;
+  /** The additional fields of a job record, separated by spaces. */
+  extra?: string;
 }
 
 /** Returns whether a key is internal bookkeeping, such as an expiry record, as opposed to user data. */
@@ -92,8 +89,8 @@ export function parseExpiryIndexKey(name: Uint8Array): { at: number; key: Uint8A
   return { at: Number(toKeyString(name.subarray(2, 2 + digits))), key: name.slice(2 + digits) };
 }
 
-export function formatExpiryRecord({ at, ttlMs, version, owner }: ExpiryRecord): Uint8Array {
-  const suffix = owner === undefined ? '' : ` ${owner}`;
+export function formatExpiryRecord({ at, ttlMs, version, extra }: ExpiryRecord): Uint8Array {
+  const suffix = extra === undefined ? '' : ` ${extra}`;
   const text = `${at} ${ttlMs} ${version.epoch}-${version.seq}${suffix}`;
   const bytes = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
@@ -104,6 +101,6 @@ export function parseExpiryRecord(value: Uint8Array): ExpiryRecord {
   const text = toKeyString(value);
   const [at = 0, ttlMs = 0, epoch = 0, seq = 0] = text.split(/[ -]/, 4).map(Number);
   const expiry = { at, ttlMs, version: { epoch, seq } };
-  const ownerAt = text.indexOf(' ', text.indexOf('-'));
-  return ownerAt < 0 ? expiry : { ...expiry, owner: text.slice(ownerAt + 1) };
+  const extraAt = text.indexOf(' ', text.indexOf('-'));
+  return extraAt < 0 ? expiry : { ...expiry, extra: text.slice(extraAt + 1) };
 }

@@ -1,6 +1,6 @@
 /**
  * The internal records that track the deliveries of a job. Both have the form of an expiry record
- * (`expiry.ts`), with extra fields where a dependent key has its owner. Snapshots and backups therefore carry
+ * (`expiry.ts`), with extra fields at the end. Snapshots and backups therefore carry
  * them, and release 0.2.0 reads and cleans them up, ignoring the extra fields.
  *
  *   \0k \0c JOB -> "DEADLINE TTL EPOCH-SEQ ATTEMPTS [QUEUE-BYTES MAX-ATTEMPTS RETRY-MS MAX-RETRY-MS]"
@@ -14,7 +14,7 @@
 import { buildInternalKey, expiryRecordKey, parseExpiryRecord, type ExpiryRecord } from './expiry.js';
 import type { RetryPolicy } from './retry-policy.js';
 
-export interface JobRecord extends Omit<ExpiryRecord, 'owner'> {
+export interface JobRecord extends Omit<ExpiryRecord, 'extra'> {
   /** Number of deliveries so far, including the current one. */
   attempts: number;
   /**
@@ -54,7 +54,7 @@ export function jobAttemptCountKey(job: Uint8Array): Uint8Array {
 
 /** Parses the value of a claim record or an attempt count. */
 export function parseJobRecord(value: Uint8Array): JobRecord {
-  const { owner: extra = '0', ...deadline } = parseExpiryRecord(value);
+  const { extra = '0', ...deadline } = parseExpiryRecord(value);
   const [attempts = 0, queueBytes, maxAttempts = 0, retryAfterMs = 0, maxRetryAfterMs = 0] = extra
     .split(' ')
     .map(Number);
@@ -64,13 +64,13 @@ export function parseJobRecord(value: Uint8Array): JobRecord {
 
 /**
  * Converts a job's claim or attempt count to the format in which it is stored, a TTL expiry record. The
- * job-specific fields are joined with spaces and put in the record's `owner` field.
+ * job-specific fields are joined with spaces and put in the record's `extra` field.
  */
 export function toExpiryRecord({ attempts, delivery, ...deadline }: JobRecord): ExpiryRecord {
-  if (delivery === null) return { ...deadline, owner: String(attempts) };
+  if (delivery === null) return { ...deadline, extra: String(attempts) };
   const { maxAttempts, retryAfterMs, maxRetryAfterMs } = delivery.policy;
   const fields = [attempts, delivery.queueBytes, maxAttempts, retryAfterMs, maxRetryAfterMs];
-  return { ...deadline, owner: fields.join(' ') };
+  return { ...deadline, extra: fields.join(' ') };
 }
 
 /**
@@ -78,6 +78,6 @@ export function toExpiryRecord({ attempts, delivery, ...deadline }: JobRecord): 
  * argument is the expiry record that makes the job unavailable. Release 0.2.0 stored delays and claims alike,
  * so its records always give false.
  */
-export function isJobDelayRecord({ owner: extra }: ExpiryRecord): boolean {
+export function isJobDelayRecord({ extra }: ExpiryRecord): boolean {
   return extra?.includes(' ') === false;
 }

@@ -42,12 +42,6 @@ export interface WriteOperation {
   /** The decoded `value` of a transaction. */
   transaction?: Transaction;
   /**
-   * If true, the primary checks whether the key has dependent keys (keys that must be deleted together with
-   * it) before it deletes or expires the key. The check is skipped for partitions that are known to have no
-   * dependent keys.
-   */
-  mayHaveDependents?: boolean;
-  /**
    * If true, the reads in a transaction return only versions, without values or content types. This keeps the
    * stored result small.
    *

@@ -70,7 +70,7 @@ function isDataKey(key: Uint8Array): boolean {
 }
 
 /** @param written - The keys that earlier operations have written. The operation's key is added. */
-function isValidOperation({ type, key, value, by }: TransactionOperation, written: Set<string>): boolean {
+function isValidOperation({ type, key, by }: TransactionOperation, written: Set<string>): boolean {
   const text = toKeyString(key);
   const isDuration = Number.isSafeInteger(by) && by >= 0;
   switch (type) {
@@ -86,8 +86,6 @@ function isValidOperation({ type, key, value, by }: TransactionOperation, writte
     case 'limit':
     case 'defer':
       return written.has(text) && isDuration && key.length <= expiringKeyBytesMax;
-    case 'tie':
-      return written.has(text) && isDataKey(value) && key.length + value.length <= expiringKeyBytesMax;
     default:
       return false;
   }

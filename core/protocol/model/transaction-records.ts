@@ -58,7 +58,7 @@ const changeCodec: Codec<Intent['changes'][number]> = struct({
   contentType: shortTextCodec,
   value: entryBytesCodec,
 });
-/** Conditions, operations, their owner keys or generated job keys, and reads can each add a lock. */
+/** Conditions, operations, generated job keys, and reads can each add a lock. */
 const lockedKeysCodec = list(keyCodec, 4 * transactionItemsMax);
 const intentCodec: Codec<Intent> = struct({
   token: versionCodec,

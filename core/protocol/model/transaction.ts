@@ -7,7 +7,6 @@ import { toKeyString } from '../wire/log-entry.js';
 import { expiryRecordKey } from './expiry.js';
 import { jobAttemptCountKey } from './job-records.js';
 import { jobClaimRecordKey, deadLetterToJobKey } from './queue.js';
-import { keysToAttachDependent } from './dependent-keys.js';
 import {
   entryBytesCodec,
   keyCodec,
@@ -49,17 +48,14 @@ export const maxResultValueBytes = 8 * 1024 * 1024;
 /** One step of a transaction. */
 export interface TransactionOperation {
   /**
-   * The operation to perform. TTL and dependent key operations:
+   * The operation to perform. TTL operations:
    *
    * - `expire` makes the key expire after `by` milliseconds. On a key that the transaction has not written,
    *   it is a renewal, which fails unless the key has a TTL or a claim.
    * - `end` deletes the key if its expiry time is still `by` and has passed.
-   * - `close` makes an expired key non-renewable.
    * - `keep` preserves the expiry time of a key that an earlier operation wrote. It fails if the key was
    *   absent.
    * - `left` only returns the remaining TTL.
-   * - `tie` makes a key that an earlier operation wrote a dependent of the owner key in the value.
-   * - `endTied` deletes a dependent key of the owner in the value.
    * - `limit` sets a TTL of `by` milliseconds if an earlier operation created the key.
    *
    * Queue operations (see `replication/primary/queue-operations.ts`). The key of the first two is the queue's name:
@@ -92,7 +88,7 @@ export interface TransactionOperation {
 
 const operationTypeCodec = stringEnum([
   ...(['put', 'delete', 'increment', 'expire', 'end', 'keep', 'left'] as const),
-  ...(['tie', 'endTied', 'close', 'append', 'claim', 'release', 'defer', 'limit'] as const),
+  ...(['append', 'claim', 'release', 'defer', 'limit'] as const),
   'checkpointClock',
   'redrive',
 ]);
@@ -145,18 +141,9 @@ export type TransactionRow = CodecValue<typeof transactionRowCodec>;
 const resultFieldsCodec = struct({
   /**
    * `done` if the transaction succeeded. Any other value is the reason why it was rejected without changing
-   * anything, such as `condition` for a failed precondition. Only a cross-partition transaction is rejected
-   * with `ownerHasDependents`.
+   * anything, such as `condition` for a failed precondition.
    */
-  outcome: stringEnum([
-    'done',
-    'condition',
-    'notNumber',
-    'outOfBounds',
-    'tooLarge',
-    'noOwner',
-    'ownerHasDependents',
-  ]),
+  outcome: stringEnum(['done', 'condition', 'notNumber', 'outOfBounds', 'tooLarge']),
   /**
    * The numeric results of the operations, in their order:
    *
@@ -233,8 +220,8 @@ export function tryDecodeTransaction(operation: {
 export const decodeTransactionResult = (bytes: Uint8Array): TransactionResult => decode(resultCodec, bytes);
 
 /**
- * Returns the distinct keys that a transaction reads or changes, including the internal keys of TTLs, claims
- * and dependents, by their `toKeyString`.
+ * Returns the distinct keys that a transaction reads or changes, including the internal keys of TTLs and
+ * claims, by their `toKeyString`.
  */
 export function transactionKeys({ conditions, operations, reads }: Transaction): Map<string, Uint8Array> {
   const keys = new Map<string, Uint8Array>();
@@ -246,7 +233,6 @@ export function transactionKeys({ conditions, operations, reads }: Transaction):
     if (item.type !== 'put' && item.type !== 'delete') add(expiryRecordKey(item.key));
     if (mayBeClaimed(item, operations)) add(jobClaimRecordKey(item.key));
     keysReadByJobOperation(item).forEach(add);
-    if (item.type === 'tie') keysToAttachDependent(item.key, item.value).forEach(add);
   }
   for (const each of reads) add(each);
   return keys;
@@ -262,15 +248,6 @@ export function transactionReadSet({ conditions, operations, reads }: Transactio
   const updates = operations.filter(({ type }) => type === 'increment' || type === 'keep');
   return [...conditions, ...updates].map(({ key }) => key).concat(reads);
 }
-
-/**
- * Error code for a transaction that reads a key which the same transaction would remove by a cascading
- * delete.
- *
- * The result has the outcome `noOwner` and carries this code in `numbers`. The error has no outcome value of
- * its own, because release 0.2.0 could not decode a new value.
- */
-export const readsDeletedDependentCode = 1;
 
 /**
  * Returns the keys that a job queue operation must read in addition to the job's own key.

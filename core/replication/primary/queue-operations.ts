@@ -26,7 +26,6 @@ import {
   deadLetterToJobKey,
 } from '../../protocol/model/queue.js';
 import { backoffMs, decodeRetryPolicy, defaultRetryPolicy } from '../../protocol/model/retry-policy.js';
-import { dependentsMarkerKey } from '../../protocol/model/dependent-keys.js';
 import type { TransactionOperation, TransactionRow } from '../../protocol/model/transaction.js';
 import { assert } from '../../assert.js';
 import { keyBytesUpperBound } from '../../limits.js';
@@ -218,14 +217,10 @@ function deadLetterIfExhausted(target: Target, held: JobRecord | null): JobChang
 /**
  * Returns the changes that rename a queue job to `key`, preserving its TTL. `key` must not exist yet.
  *
- * Returns null if the job cannot be renamed:
- *
- * - `key` is too long or locked, or another operation of the transaction uses it.
- * - The job is linked to other keys for cascading deletes. Those links refer to its current key.
+ * Returns null if `key` is too long or locked, or if another operation of the transaction uses it.
  */
 function move({ job, current, state }: Target, key: Uint8Array): Change[] | null {
   const expiry = getCurrentExpiryRecord(job, state);
-  if (expiry?.owner !== undefined || state.of(dependentsMarkerKey(job)) !== null) return null;
   if (key.length > (expiry === null ? keyBytesUpperBound : expiringKeyBytesMax)) return null;
   if (state.isReserved(toKeyString(key))) return null;
   const { contentType, value } = current;
@@ -274,7 +269,7 @@ function makeAvailable(target: Target, attempts: number): JobChanges {
 
 /**
  * Returns the changes that give a queue job a new version without changing its value. The job's TTL is
- * preserved. If the job is set to be deleted together with another key, that link is preserved too.
+ * preserved.
  */
 function rewrite({ job, current, state }: Target): Change[] {
   const { contentType, value } = current;

@@ -61,7 +61,7 @@ type OperationType = TransactionOperation['type'];
  * Transaction operations that are accepted even when the disk is nearly full. They include deletes, which
  * free space, and TTL renewal and expiry, which locks need in order to keep working.
  */
-const allowedWhenFull = new Set<OperationType>(['delete', 'end', 'endTied', 'close', 'expire', 'left']);
+const allowedWhenFull = new Set<OperationType>(['delete', 'end', 'expire', 'left']);
 
 function isAllowedWhenFull({ type, transaction }: WriteOperation): boolean {
   if (type === 'delete') return true;

@@ -8,11 +8,8 @@ import { toKeyString } from '../../protocol/wire/log-entry.js';
 import { clockTickPlaceholderKey } from '../../protocol/model/expiry.js';
 import type { Row, Version } from '../../protocol/model/operation.js';
 import { keyStringToBytes, claimSecondsMax, jobKey } from '../../protocol/model/queue.js';
-import { dependentsMarkerKey } from '../../protocol/model/dependent-keys.js';
 import {
   encodeTransactionResult,
-  transactionReadSet,
-  readsDeletedDependentCode,
   maxResultValueBytes,
   type Transaction,
   type TransactionOperation,
@@ -31,7 +28,6 @@ import {
   remainingTtlMsFromChanges,
   buildDeleteChange,
   type TransactionContext,
-  getStoredExpiryRecord,
   emptyValueBytes,
   type Change,
 } from './ttl-operations.js';
@@ -46,15 +42,6 @@ import {
   renewClaim,
   type JobChanges,
 } from './queue-operations.js';
-import {
-  blockExpiredOwnerRenewal,
-  dependsOnAnyOwner,
-  deleteDependentKey,
-  isOwnerRenewalBlocked,
-  hasDependentKeys,
-  attachDependentKey,
-  type OwnerKeyWithDependents,
-} from './dependent-key-operations.js';
 
 /** The table rows that a transaction needs, by `toKeyString`. Null means that the key is not in the table. */
 export type StoredRowsByKey = ReadonlyMap<string, Row | null>;
@@ -74,11 +61,6 @@ export interface EvaluatedTransaction {
    * A response must wait until this position is committed.
    */
   needSeq: number;
-  /**
-   * Keys that the transaction cannot delete yet, because a cascading delete must first remove the keys that
-   * depend on them. If this field is set, the transaction makes no changes.
-   */
-  owners?: readonly OwnerKeyWithDependents[];
   /** Number of jobs that the changes move to a dead-letter queue. */
   deadLettered?: number;
 }
@@ -118,8 +100,6 @@ export function evaluateTransaction(
   if ('outcome' in performed) return refused(performed.outcome, performed.keys);
   const rows = state.rowsOf(reads);
   if (rows === null) return refused('tooLarge', []);
-  // Checked last, because a rejected transaction must not delete dependent keys.
-  if (state.owners.length > 0) return awaitDependents(transaction, state);
   const { changes, numbers, jobs, deadLettered } = performed;
   const { result, kept } = encodeOutput({ numbers, jobs, rows });
   return { changes, result, kept, needSeq: state.newestSeq, deadLettered };
@@ -160,9 +140,7 @@ export function performOperations(
   let deadLettered = 0;
   for (const [index, operation] of operations.entries()) {
     const done = perform(operation, state);
-    // A dependent key can be written without permission to read it, so its row is not returned.
-    if (typeof done === 'string')
-      return { index, outcome: done, keys: done === 'noOwner' ? [] : [operation.key] };
+    if (typeof done === 'string') return { index, outcome: done, keys: [operation.key] };
     // A skipped release is still due, and a later entry will perform it.
     if (operation.type === 'release' && exceedsEntrySize(changes, done.changes)) continue;
     if (done.number !== undefined) numbers.push(done.number);
@@ -193,22 +171,7 @@ export function encodeOutput(
   return { result, kept };
 }
 
-/**
- * Postpones a transaction that deletes an owner key until the keys that depend on that owner have been
- * deleted. A transaction that also reads or checks such a dependent key is rejected instead, because it could
- * fail after the dependent keys are already gone.
- */
-function awaitDependents(transaction: Transaction, state: CurrentState): EvaluatedTransaction {
-  const { owners } = state;
-  const deleted = owners.filter(({ dueAt }) => dueAt === null);
-  if (!transactionReadSet(transaction).some((key) => dependsOnAnyOwner(key, deleted, state)))
-    return { changes: [], result: emptyValueBytes, needSeq: state.newestSeq, owners };
-  const numbers = [readsDeletedDependentCode];
-  const result = encodeTransactionResult({ outcome: 'noOwner', numbers, rows: [] });
-  return { changes: [], result, needSeq: state.newestSeq };
-}
-
-type Rejection = 'condition' | 'notNumber' | 'outOfBounds' | 'noOwner';
+type Rejection = 'condition' | 'notNumber' | 'outOfBounds';
 
 interface Performed extends JobChanges {
   numbers?: number[];
@@ -222,9 +185,7 @@ function perform(operation: TransactionOperation, state: CurrentState): Performe
     case 'put':
       return { changes: [{ kind: 'put', created, key, contentType, value }] };
     case 'delete':
-      if (current === null) return { changes: [] };
-      state.blockIfOwner(key, current, null);
-      return { changes: [buildDeleteChange(key)] };
+      return { changes: current === null ? [] : [buildDeleteChange(key)] };
     case 'increment': {
       const number = incremented(operation, current);
       if (typeof number === 'string') return number;
@@ -243,19 +204,8 @@ function perform(operation: TransactionOperation, state: CurrentState): Performe
       const changes = type === 'keep' ? preserveExpiry(key, state) : [];
       return { changes, number: remainingTtlMs(key, state) };
     }
-    case 'end': {
-      const changes = expireKeyIfDue(key, by, state);
-      if (changes.some((change) => change.key === key)) state.blockIfOwner(key, current, by);
-      return { changes };
-    }
-    case 'tie':
-      return attachToOwner(operation, state);
-    case 'endTied':
-      return { changes: deleteDependentKey(key, value, state) };
-    case 'close': {
-      const changes = blockExpiredOwnerRenewal(key, by, state);
-      return changes === null ? 'condition' : { changes };
-    }
+    case 'end':
+      return { changes: expireKeyIfDue(key, by, state) };
     case 'append':
       return enqueueJob(operation, state.nextJobKey(key), state);
     case 'claim': {
@@ -277,8 +227,6 @@ function perform(operation: TransactionOperation, state: CurrentState): Performe
 
 /** Sets the TTL of a key that an earlier operation of the transaction has written. */
 function setTtl({ key, by }: TransactionOperation, state: CurrentState): Performed {
-  if (isOwnerRenewalBlocked(key, state))
-    state.blockIfOwner(key, state.of(key), getStoredExpiryRecord(key, state)?.at ?? 0);
   return { changes: buildTtlChanges(key, by, state.evaluation.version, state) };
 }
 
@@ -289,7 +237,6 @@ function renew({ key, by }: TransactionOperation, state: CurrentState): Performe
   const { evaluation } = state;
   const claimed = renewClaim(key, Math.min(by, claimSecondsMax * 1_000), state);
   if (claimed !== null) return { changes: claimed, number: remainingTtlMsFromChanges(claimed, evaluation) };
-  if (isOwnerRenewalBlocked(key, state)) return 'condition';
   if (remainingTtlMs(key, state) < 0 && isRuleEnabled('renewal-only-extends')) return 'condition';
   const changes = buildTtlChanges(key, by, current.version, state);
   // A 0.2.0 worker, which never sets `headOnly`, would report any number as the duration of a claim.
@@ -302,40 +249,6 @@ function renew({ key, by }: TransactionOperation, state: CurrentState): Performe
 function limit({ key, by }: TransactionOperation, state: CurrentState): Change[] {
   if (state.pending(key)?.created !== true) return [];
   return buildTtlChanges(key, by, state.evaluation.version, state);
-}
-
-/**
- * Returns the changes that link a key to an owner key, so that it is deleted when the owner is deleted. The
- * owner may have been written earlier in the same transaction. Returns `noOwner` if there is no valid owner.
- */
-function attachToOwner(operation: TransactionOperation, state: CurrentState): Performed | 'noOwner' {
-  const { evaluation } = state;
-  const latest = (name: Uint8Array): Row | null => {
-    const change = state.pending(name);
-    if (change === undefined) return state.of(name);
-    return change.kind === 'delete' ? null : { ...change, version: evaluation.version };
-  };
-  const changes = attachDependentKey(operation.key, operation.value, { of: latest, evaluation });
-  if (changes === null) return 'noOwner';
-  // Dependents of one owner share its marker, and an entry changes each key at most once.
-  return { changes: changes.filter((change) => state.pending(change.key) === undefined) };
-}
-
-/**
- * Checks whether `key` cannot be deleted yet because other keys depend on it. Returns a list that contains
- * the key if so, and an empty list otherwise.
- */
-export function findOwnersWithDependents(
-  replica: Replica,
-  leader: LeaderState,
-  stored: StoredRowsByKey,
-  evaluation: TransactionContext,
-  key: Uint8Array,
-  current: Version,
-): readonly OwnerKeyWithDependents[] {
-  const state = new CurrentState(replica, leader, stored, evaluation);
-  state.blockIfOwner(key, { version: current }, null);
-  return state.owners;
 }
 
 /** Returns the incremented value, or the reason why the increment fails. */
@@ -351,11 +264,6 @@ function incremented({ by, min, max }: TransactionOperation, current: Row | null
 /** The state of each key as of the latest log entry. */
 export class CurrentState {
   newestSeq = 0;
-  /**
-   * The keys that the transaction cannot delete or expire yet, because their dependent keys must be deleted
-   * first.
-   */
-  readonly owners: OwnerKeyWithDependents[] = [];
   private names: ReadonlySet<string> | undefined;
   private readonly changes = new Map<string, Change>();
   /** The job number that this transaction last assigned in each queue, by queue name. */
@@ -366,7 +274,7 @@ export class CurrentState {
     private readonly leader: LeaderState,
     private readonly stored: StoredRowsByKey,
     readonly evaluation: TransactionContext,
-    private readonly operations: readonly TransactionOperation[] = [],
+    private readonly operations: readonly TransactionOperation[],
     readonly headOnly = false,
   ) {}
 
@@ -421,12 +329,6 @@ export class CurrentState {
     while (this.isReserved(toKeyString(jobKey(queue, version, number - 1)))) number += 1;
     this.jobNumbers.set(name, number);
     return jobKey(queue, version, number - 1);
-  }
-
-  blockIfOwner(key: Uint8Array, current: Pick<Row, 'version'> | null, dueAt: number | null): void {
-    // Epoch 0 is a placeholder, used when the write does not need the real version.
-    const version = current === null || current.version.epoch === 0 ? null : current.version;
-    if (hasDependentKeys(this.of(dependentsMarkerKey(key)))) this.owners.push({ key, version, dueAt });
   }
 
   /**

@@ -75,9 +75,7 @@ export function replaceExpiry(key: Uint8Array, before: ExpiryRecord | null, next
   const own = buildPutChange(expiryRecordKey(key), formatExpiryRecord(next), before === null);
   if (before?.at === next.at) return [own];
   const due = buildPutChange(expiryIndexKey(next.at, key), emptyValueBytes, true);
-  // The record of a dependent key has no time, and no entry in the index.
-  const hadTime = before !== null && before.at > 0;
-  return hadTime ? [own, buildDeleteChange(expiryIndexKey(before.at, key)), due] : [own, due];
+  return before === null ? [own, due] : [own, buildDeleteChange(expiryIndexKey(before.at, key)), due];
 }
 
 /** Returns the changes that make `version` of a key expire after `ttlMs`. */
@@ -98,7 +96,7 @@ export function preserveExpiry(key: Uint8Array, state: KeyState): Change[] {
 /** Returns the remaining TTL of a key in milliseconds, or -1 if it has no TTL. */
 export function remainingTtlMs(key: Uint8Array, state: KeyState): number {
   const expiry = getCurrentExpiryRecord(key, state);
-  if (expiry === null || expiry.owner !== undefined) return -1;
+  if (expiry === null) return -1;
   return Math.max(0, Math.floor(expiry.at - state.evaluation.logTime));
 }
 

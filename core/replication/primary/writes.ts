@@ -33,13 +33,7 @@ import {
   type PendingWrite,
 } from '../state/leader.js';
 import { transactionDataFormat, type Transaction } from '../../protocol/model/transaction.js';
-import { blockedByDependentsOutcome } from './dependent-key-operations.js';
-import {
-  evaluateTransaction,
-  findOwnersWithDependents,
-  type StoredRowsByKey,
-  type EvaluatedTransaction,
-} from './transactions.js';
+import { evaluateTransaction, type StoredRowsByKey, type EvaluatedTransaction } from './transactions.js';
 import { nextLogTime } from '../state/partition-clock.js';
 import type { Replica } from '../state/replica.js';
 import type { LogEntryApplier } from '../table/log-entry-applier.js';
@@ -114,22 +108,8 @@ export class WriteHandler {
       return this.answerAsRead(replica, leader, newestSeq ?? 0, outcome, done);
     }
     if (!before && this.answerRetry(replica, leader, operation, stored.idempotency, done)) return;
-    if (operation.type === 'delete') {
-      if (current === null)
-        return this.answerAsRead(replica, leader, newestSeq ?? 0, { type: 'absent' }, done);
-      if (operation.mayHaveDependents === true && stored.rows !== undefined) {
-        const evaluation = this.nextEntry(replica, leader);
-        const owners = findOwnersWithDependents(
-          replica,
-          leader,
-          stored.rows,
-          evaluation,
-          operation.key,
-          current,
-        );
-        if (owners.length > 0) return this.context.answer(() => done(blockedByDependentsOutcome(owners)));
-      }
-    }
+    if (operation.type === 'delete' && current === null)
+      return this.answerAsRead(replica, leader, newestSeq ?? 0, { type: 'absent' }, done);
     const { contentType, value } = operation;
     const kind = operation.type === 'delete' ? 'delete' : 'put';
     const part = { kind, created: current === null, contentType, value, result: null } as const;
@@ -151,8 +131,7 @@ export class WriteHandler {
     const rows = stored.rows ?? new Map<string, null>();
     const evaluation = this.nextEntry(replica, leader);
     const evaluated = evaluateTransaction(replica, leader, transaction, rows, evaluation, operation.headOnly);
-    const { changes, result, needSeq, owners, kept } = evaluated;
-    if (owners !== undefined) return this.context.answer(() => done(blockedByDependentsOutcome(owners)));
+    const { changes, result, needSeq, kept } = evaluated;
     if (changes.length === 0)
       return this.answerAsRead(replica, leader, needSeq, { type: 'unchanged', result }, done);
     const identity = buildIdempotencyFields(this.context, operation, stored.idempotency);

@@ -26,9 +26,7 @@ interface LockRange {
 
 /** Returns the name of the lock that covers a data key or an internal key. */
 export function lockNameOf(key: Uint8Array): string {
-  if (key[0] !== 0) return toKeyString(key);
-  // The internal keys of an owner continue with a zero byte and the name of a dependent key.
-  return toKeyString(internalKeyToDataKey(key)).split('\0', 1)[0] ?? '';
+  return toKeyString(internalKeyToDataKey(key));
 }
 
 export function locksOfRead(key: Uint8Array): LockSet {
@@ -56,16 +54,12 @@ export function locksOfTransaction({ conditions, operations, reads }: Transactio
   const shared = [...conditions.map(({ key }) => key), ...reads];
   const exclusive: Uint8Array[] = [];
   const ranges: LockRange[] = [];
-  for (const { type, key, value } of operations) {
+  for (const { type, key } of operations) {
     switch (type) {
       // A renewal changes neither the value nor the version. A TTL for a new value follows a put of the key.
       case 'expire':
       case 'left':
         shared.push(key);
-        break;
-      case 'tie':
-        exclusive.push(key);
-        shared.push(value);
         break;
       // Any key with the prefix may be or become the first job. The range includes the name of the queue.
       case 'claim':

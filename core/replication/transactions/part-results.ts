@@ -46,7 +46,6 @@ export function evaluatePart(
     conditionsAreMet: conditionsAreMet(conditions, state),
     conditionRows: state.rowsOf(conditions.map(({ key }) => key)),
     failure: null,
-    owner: 'none',
     hasChanges: false,
     numbers: [],
     jobs: [],
@@ -58,8 +57,7 @@ export function evaluatePart(
     const { index, outcome, keys } = performed;
     result.failure = { index, outcome, rows: state.rowsOf(keys) ?? [] };
   } else if (performed !== null) {
-    if (state.owners.length === 0) changes = performed.changes;
-    else result.owner = state.owners.some(({ dueAt }) => dueAt === null) ? 'deleted' : 'expired';
+    changes = performed.changes;
     result.hasChanges = changes.length > 0;
     result.numbers = performed.numbers;
     result.jobs = performed.jobs;
@@ -104,7 +102,6 @@ export class CombinedResult {
   private conditionsAreMet = true;
   /** The failed operation that comes first in the whole transaction. */
   private failure: PartResult['failure'] = null;
-  private readonly owners = new Set<PartResult['owner']>();
   /** The numbers and the enqueued jobs, by the index of their operation. */
   private readonly numbers: number[] = [];
   private readonly jobs: TransactionRow[] = [];
@@ -117,7 +114,6 @@ export class CombinedResult {
   add({ transaction, indexes }: TransactionPart, result: PartResult): void {
     this.conditionsAreMet &&= result.conditionsAreMet;
     this.hasChanges ||= result.hasChanges;
-    this.owners.add(result.owner);
     this.conditionRows.add(result.conditionRows, indexes.conditions);
     this.readRows.add(result.readRows, indexes.reads);
     if (result.failure !== null) {
@@ -141,13 +137,7 @@ export class CombinedResult {
     if (!this.conditionsAreMet)
       return { outcome: 'condition', numbers: [], rows: this.conditionRows.toArray() };
     if (failure !== null) return { outcome: failure.outcome, numbers: [], rows: failure.rows };
-    if (this.readRows.isTooLarge) return { outcome: 'tooLarge', numbers: [], rows: [] };
-    return this.owners.has('deleted') ? { outcome: 'ownerHasDependents', numbers: [], rows: [] } : null;
-  }
-
-  /** True if a part overwrites an expired owner. That is possible only after the sweeper has deleted it. */
-  get awaitsExpiry(): boolean {
-    return this.owners.has('expired');
+    return this.readRows.isTooLarge ? { outcome: 'tooLarge', numbers: [], rows: [] } : null;
   }
 
   /** Returns the output of a transaction that has no {@link rejection}. */

@@ -50,10 +50,6 @@ import { VoteMemoryBudget } from './vote-memory.js';
 
 const timedOut = notAppliedOutcome('blocked', 'the transaction could not lock all of its keys in time');
 const outOfMemory = notAppliedOutcome('unavailable', 'too many transactions are reading values');
-const ownerExpiring = notAppliedOutcome(
-  'unavailable',
-  'the dependent keys of an expired key are being deleted',
-);
 const unresolved: WriteOutcome = {
   type: 'unknown',
   reason: 'the transaction is committed, but a partition has not confirmed that it has applied its part',
@@ -234,7 +230,6 @@ export class TransactionCoordinator {
         ? isRuleEnabled('retry-checked-at-decision')
         : isRuleEnabled('retry-checked-before-conditions');
     if (checksRetry && this.replay(request, loaded.idempotency)) return this.abort(attempt, 'duplicate');
-    if (rejection === null && result.awaitsExpiry) return this.fail(attempt, ownerExpiring);
     if (rejection !== null || !result.hasChanges) return this.confirm(attempt, evaluated.needSeq);
     const refusal = runtime.writes.checkAdmission(primary.leader, operation);
     if (refusal === null) this.commit(attempt, evaluated.changes, loaded.idempotency);

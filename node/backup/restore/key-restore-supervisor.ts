@@ -90,10 +90,10 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
           onConflict: existing === 'keep' ? 'skip' : 'overwrite',
           isDryRun,
         });
-        const ownerless = await writer.write(rows.map((row) => toImportRow(row, limits)));
+        await writer.write(rows.map((row) => toImportRow(row, limits)));
         const { counts, samples } = writer;
         return {
-          counts: { ...counts, equal: counts.unchanged, kept: counts.skipped, ownerless: ownerless.length },
+          counts: { ...counts, equal: counts.unchanged, kept: counts.skipped },
           samples: { ...samples, kept: samples.skipped },
         };
       },

@@ -56,8 +56,7 @@ export class Gateway implements KvBackend {
   }
 
   get isIdle(): boolean {
-    const hasNoRequests = this.counts.inFlight === 0 && this.listings.isIdle && this.histories.isIdle;
-    return hasNoRequests && this.expiry.isIdle;
+    return this.counts.inFlight === 0 && this.listings.isIdle && this.histories.isIdle;
   }
 
   write(operation: WriteOperation, done: WriteCallback): void {

@@ -15,6 +15,7 @@ import {
 import type { WriteOperation } from '../../../core/protocol/model/operation.js';
 import { claimNameToJobKey } from '../../../core/protocol/model/queue.js';
 import {
+  encodeTransaction,
   transactionOpDefaults,
   type TransactionOperation,
 } from '../../../core/protocol/model/transaction.js';
@@ -22,9 +23,9 @@ import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import { ClockCheckpoints } from './clock-checkpoints.js';
-import { CascadeDeleter, scanRangeUpToLimit, toInternalTransaction } from './cascade-delete.js';
+import type { PartitionRangeRead, RangeRow } from '../../../core/protocol/messages/range-read.js';
+import type { RangeReadCallback } from '../../../core/replication/primary/range-reads.js';
 import { interceptWrites } from '../intercept-writes.js';
-import { isDependentRecordKey } from '../../../core/protocol/model/dependent-keys.js';
 import type { Change } from '../../../core/replication/primary/ttl-operations.js';
 
 const retryMs = 500;
@@ -50,18 +51,11 @@ export class ExpirySweeper {
   /** Current epoch of each partition that this worker leads. */
   private readonly ledEpochs = new Map<number, number>();
   /**
-   * The partitions that this worker has already checked, in their current epoch, for keys that need a
-   * cascading delete (keys that are deleted together with an owner key).
-   */
-  private readonly checkedForDependents = new Set<number>();
-  /**
    * This worker's replicas, wrapped so that the TTL sweeper sees every write. Other components must write
-   * through this wrapper. When a write sets a TTL, the wrapper schedules a scan for expired keys. When a
-   * write deletes a key, it first deletes the keys that have that key as their owner.
+   * through this wrapper. When a write sets a TTL, the wrapper schedules a scan for expired keys.
    */
   readonly replicas: LocalReplicas;
   readonly clockCheckpoints: ClockCheckpoints;
-  private readonly cascades: CascadeDeleter;
   /** The number of expired keys that were locked in each partition's last scan. The next one reads past them. */
   private readonly lockedCounts = new Map<number, number>();
   /** The partitions in which a write that expires locked keys is waiting for their locks. */
@@ -72,15 +66,11 @@ export class ExpirySweeper {
     private readonly clock: Clock,
     private readonly local: LocalReplicas,
   ) {
-    // Another scan expires the keys that share a write with the blocked owner.
-    this.cascades = new CascadeDeleter(local, clock, (partition) =>
-      this.scheduleScan(partition, batchDelayMs),
-    );
     this.clockCheckpoints = new ClockCheckpoints(clock, (partition) => this.checkpointClock(partition));
     local.onTransactionChanges((partition, changes) => this.onTransactionChanges(partition, changes));
     this.replicas = interceptWrites(local, (partition, epoch, operation, done) => {
-      if (operation.type === 'put') return local.write(partition, epoch, operation, done);
-      this.cascades.write(partition, epoch, operation, (outcome) => {
+      if (operation.type !== 'transaction') return local.write(partition, epoch, operation, done);
+      local.write(partition, epoch, operation, (outcome) => {
         if (outcome.type === 'applied' && operation.isCrossPartition !== true)
           this.onWrite(partition, operation);
         done(outcome);
@@ -99,23 +89,14 @@ export class ExpirySweeper {
         this.ledEpochs.delete(partition);
         this.scanAt.delete(partition);
         this.clockCheckpoints.setEnabled(partition, false);
-        this.cascades.invalidate(partition);
       } else if (this.ledEpochs.get(partition) !== epoch) {
         this.ledEpochs.set(partition, epoch);
-        this.checkedForDependents.delete(partition);
-        this.cascades.invalidate(partition);
         this.scanAt.set(partition, this.clock.now());
       }
     }
   }
 
-  /** Whether the expiry sweeper is idle. False while a cascading delete is waiting to be retried. */
-  get isIdle(): boolean {
-    return this.cascades.isIdle;
-  }
-
   tick(): void {
-    this.cascades.tick();
     this.clockCheckpoints.tick();
     if (this.scanAt.size === 0) return;
     const now = this.clock.now();
@@ -132,7 +113,6 @@ export class ExpirySweeper {
   private onTransactionChanges(partition: number, changes: readonly Change[]): void {
     for (const { kind, key } of changes) {
       if (kind === 'delete') continue;
-      if (isDependentRecordKey(key)) this.cascades.addedDependent(partition);
       const logTime = isExpiryIndexKey(key) ? this.local.logTime(partition) : null;
       if (logTime !== null) this.addedDeadline(partition, parseExpiryIndexKey(key).at - logTime);
     }
@@ -164,8 +144,6 @@ export class ExpirySweeper {
     this.scanAt.delete(partition);
     if (epoch === undefined) return;
     if (logTime === null) return this.scheduleScan(partition, retryMs);
-    if (!this.checkedForDependents.has(partition)) this.cascades.checkForDependents(partition, epoch);
-    this.checkedForDependents.add(partition);
     // An eventual read suffices: the primary's replica has all committed entries, and each key is rechecked
     // before deletion.
     const limit = thresholds.expiredKeysPerWrite + (this.lockedCounts.get(partition) ?? 0);
@@ -189,14 +167,12 @@ export class ExpirySweeper {
    * their own, which waits its turn for the locks. They then neither delay the other keys nor outlive their TTL
    * by being locked at every scan.
    *
-   * Keys with a stalled lock, and owners whose deletion is waiting for a dependent key, would block that write
-   * indefinitely. They are left to a later scan.
+   * Keys with a stalled lock would block that write indefinitely. They are left to a later scan.
    */
   private expire(partition: number, epoch: number, due: readonly DueKey[]): void {
     const locked: DueKey[] = [];
     const unlocked: DueKey[] = [];
     for (const each of due) {
-      if (this.cascades.isBlocked(each.key)) continue;
       const state = this.local.lockState(partition, each.key);
       if (state !== 'stalled') (state === 'locked' ? locked : unlocked).push(each);
     }
@@ -235,7 +211,7 @@ export class ExpirySweeper {
     let left = batches.length;
     let isDone = true;
     for (const operations of batches)
-      this.cascades.write(partition, epoch, toInternalTransaction(operations), (outcome) => {
+      this.local.write(partition, epoch, toInternalTransaction(operations), (outcome) => {
         isDone &&= outcome.type === 'applied' || outcome.type === 'unchanged';
         left -= 1;
         if (left === 0) done(isDone);
@@ -253,4 +229,39 @@ function earliestDeadlineMs({ type, by }: TransactionOperation): number | null {
   if (type === 'append') return by > 0 ? by : null;
   // The primary computes the backoff of a released job. The next scan finds it.
   return type === 'defer' || type === 'release' ? 0 : null;
+}
+
+/** Wraps operations that the sweeper initiates in a transaction that can be submitted as a write. */
+function toInternalTransaction(operations: TransactionOperation[]): WriteOperation {
+  return {
+    type: 'transaction',
+    key: operations[0]?.key ?? new Uint8Array(0),
+    value: encodeTransaction({ conditions: [], operations, reads: [] }),
+    contentType: '',
+    precondition: { type: 'none', versions: null },
+    idempotencyKey: '',
+  };
+}
+
+/**
+ * Lists the first keys of a range in a local partition, reading repeatedly until it has at least `read.limit`
+ * rows or reaches the end. It may return up to twice the limit.
+ */
+function scanRangeUpToLimit(
+  local: LocalReplicas,
+  partition: number,
+  epoch: number,
+  read: Pick<PartitionRangeRead, 'range' | 'consistency' | 'limit'>,
+  done: RangeReadCallback,
+  before: readonly RangeRow[] = [],
+): void {
+  const keysOnly = { wanted: 'keys', isReverse: false, bytesMax: 1 } as const;
+  local.readRange([{ partition, epoch }], { ...read, ...keysOnly }, (outcome) => {
+    if (outcome.type === 'notApplied') return done(outcome);
+    const { next } = outcome;
+    const rows = [...before, ...outcome.rows];
+    if (next === null || rows.length >= read.limit) return done({ ...outcome, rows });
+    const range = { ...read.range, start: next };
+    scanRangeUpToLimit(local, partition, epoch, { ...read, range }, done, rows);
+  });
 }

@@ -1,6 +1,6 @@
 /** Authorizer interface and client identity types. Without an authorizer, all requests are allowed. */
 import { KvorumError } from '../../../core/errors.js';
-import { accessVerbs, type RequiredPermission, type Permissions } from '../../../core/access/permissions.js';
+import { accessVerbs, type Permissions } from '../../../core/access/permissions.js';
 import type { AccessRule } from '../../../platform/access/policy-parser.js';
 import type { VerifiedClaims } from '../../../platform/access/jwt-verifier.js';
 import type { ApiRequest } from '../request-types.js';
@@ -78,8 +78,6 @@ export interface RequestAuthorizer {
    * @throws KvorumError if authentication fails or a required permission is missing.
    */
   check(auth: AuthContext, apiRequest: ApiRequest): void;
-  /** Returns whether a client that passed {@link check} also has `permission`. A denial is not audited. */
-  permits(auth: AuthContext, permission: RequiredPermission): boolean;
   /**
    * Charges one request to the client's rate limit. Call once per request, after {@link check}.
    *

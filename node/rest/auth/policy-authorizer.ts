@@ -6,7 +6,6 @@
  *   permissive   allows everything, but counts and audits requests that would be denied
  *   enforce      denies unauthorized requests
  */
-import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { KvorumError } from '../../../core/errors.js';
 import type { CompiledPolicy } from '../../../platform/access/compiled-policy.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
@@ -106,11 +105,6 @@ export class PolicyAuthorizer implements RequestAuthorizer {
     this.auditor.denied(client.subject, auth, apiRequest, denial);
     if (!isPermissive) throw error;
     this.permissiveDenials.forbidden += 1;
-  }
-
-  permits({ client }: AuthContext, permission: RequiredPermission): boolean {
-    if (this.mode === 'disabled' || this.mode === 'permissive') return true;
-    return client?.permissions.findMissing([permission]) === null;
   }
 
   admit({ client = null }: AuthContext): void {

@@ -1,7 +1,6 @@
 /** The OpenAPI definitions of the single-key routes, `/v1/kv` and `/v1/kv/{key}`. */
 import { delaySecondsMax } from '../../../core/protocol/model/queue.js';
 import { maxAllowedJobAttempts } from '../../../core/protocol/model/retry-policy.js';
-import { hashTagKeyPattern } from '../../service/write-field-schemas.js';
 import {
   idempotencyKeyParameter,
   ifMatchParameter,
@@ -20,13 +19,7 @@ import {
   idempotentReplayHeaders,
   readHeaders,
 } from './components.js';
-import {
-  responseOf,
-  keySchema,
-  safeIntegerSchema,
-  ttlSecondsSchema,
-  keyVersionSchema,
-} from './schema-builders.js';
+import { responseOf, safeIntegerSchema, ttlSecondsSchema, keyVersionSchema } from './schema-builders.js';
 
 function valueResponses(content: object | null): Record<string, object> {
   return {
@@ -46,10 +39,6 @@ const timeToLive = queryParameter(
     pattern: '^(keep|0[.]0*[1-9][0-9]*|([1-9][0-9]{0,7}|[12][0-9]{8}|3[01][0-9]{7})([.][0-9]+)?)$',
   },
 );
-const owner = queryParameter('owner', 'Another key with the same {tag}. This key expires together with it.', {
-  ...keySchema,
-  pattern: hashTagKeyPattern,
-});
 const pastVersion = queryParameter('version', 'Reads this earlier version of the key.', versionParameter);
 const includeTtl = booleanQueryParameter('includeTtl', 'Returns the remaining TTL in `Kvorum-Expires-In`.');
 const waitForLock = waitParameter(
@@ -144,14 +133,14 @@ export const buildKeyPathItem = (parameter: object, idSuffix: string) => ({
   put: {
     operationId: `putValue${idSuffix}`,
     summary: 'Writes a value',
-    parameters: [timeToLive, owner, waitForLock, ...writeParameters],
+    parameters: [timeToLive, waitForLock, ...writeParameters],
     requestBody: { required: true, description: 'The raw value.', content: rawContent },
     responses: {
       '200': writeResponse('The value was replaced.'),
       '201': writeResponse('The key was created.'),
       ...writeErrorCodes,
       ...errorResponses('length-required', 'value-too-large', 'unsupported-media-type'),
-      ...errorResponses('ttl-expired', 'hash-tag-mismatch', 'upgrade-not-finalized', 'body-too-large'),
+      ...errorResponses('ttl-expired', 'upgrade-not-finalized', 'body-too-large'),
     },
   },
   post: postOperation(idSuffix),

@@ -141,7 +141,7 @@ export const historyOperations = {
       queryParameter('limit', 'The maximum number of versions per page.', { ...pageLimit, default: 100 }),
       queryParameter('after', 'Continues after the previous page.', historyCursor),
       booleanQueryParameter('values', 'Includes the values.'),
-      booleanQueryParameter('includeTtl', 'Marks the versions that had a TTL or an owner as `expiring`.'),
+      booleanQueryParameter('includeTtl', 'Marks the versions that had a TTL as `expiring`.'),
       requestIdParameter,
     ],
     responses: { '200': responseOf('History', 'The versions.'), ...readErrorCodes },
@@ -154,7 +154,7 @@ export const exportOperations = {
     summary: 'Exports the keys of a range with their values and expiry times',
     parameters: [
       ...range,
-      booleanQueryParameter('omitExpiring', 'Omits keys with a TTL and dependent keys.'),
+      booleanQueryParameter('omitExpiring', 'Omits keys with a TTL.'),
       queryParameter(
         'limit',
         'Returns one page of at most this many keys as JSON, instead of a stream.',
@@ -186,7 +186,6 @@ export const transactionOperations = {
       ...errorResponses(
         'malformed-body',
         'too-many-partitions',
-        'owner-has-dependents',
         'not-an-integer',
         'out-of-bounds',
         'upgrade-not-finalized',
@@ -243,11 +242,6 @@ const importOperation = (operationId: string) => ({
       oneOfSchema('skip', 'overwrite'),
     ),
     booleanQueryParameter('dryRun', 'With `onConflict`: reports the outcomes without writing.'),
-    queryParameter(
-      'missingOwner',
-      'Lists the rows whose owner does not exist in `ownerMissingLines`, instead of failing.',
-      oneOfSchema('report'),
-    ),
     idempotencyKeyParameter,
   ],
   requestBody: { required: true, content: lines },

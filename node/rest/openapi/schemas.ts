@@ -65,7 +65,7 @@ const historyRow = objectSchema({
   version: keyVersionSchema,
   'deleted?': booleanSchema('This version deleted the key.'),
   'created?': booleanSchema('This version created the key.'),
-  'expiring?': booleanSchema('With `includeTtl=true`: it had a TTL or an owner.'),
+  'expiring?': booleanSchema('With `includeTtl=true`: it had a TTL.'),
   'bytes?': countSchema('The size of the value.'),
   'contentType?': stringSchema,
   ...valueFieldSchemas,
@@ -83,9 +83,8 @@ const exportRow = objectSchema({
   ...contentSchemas,
   version: keyVersionSchema,
   'ttl?': { type: 'number', description: 'The remaining TTL in seconds.' },
-  'expiresAt?': describeSchema(dateTime, 'The expiry time of the key or of its owner.'),
+  'expiresAt?': describeSchema(dateTime, 'The expiry time of the key.'),
   'notBefore?': describeSchema(dateTime, 'The end of the delay of a job.'),
-  'owner?': textSchema('The owner of a dependent key.'),
 });
 
 const accessRule = objectSchema({
@@ -215,11 +214,6 @@ export const componentSchemas = {
     rows: countSchema('Rows that were stored.'),
     'expired?': countSchema('Rows that were skipped because they have expired.'),
     'conflicts?': countSchema('Rows that were skipped because their condition did not hold.'),
-    'ownerMissing?': countSchema('Dependent rows that were skipped because their owner does not exist.'),
-    'ownerMissingLines?': arraySchema(
-      nonNegativeIntSchema,
-      'With `missingOwner=report`: their line numbers.',
-    ),
     'created?': countSchema('With `onConflict`: keys that were absent.'),
     'replaced?': countSchema('With `onConflict`: keys whose value was replaced.'),
     'unchanged?': countSchema('With `onConflict`: keys that already had the value.'),

@@ -16,7 +16,7 @@ import { ImportEvictedError, ImportLimiter } from './import-limiter.js';
 import { notAppliedError } from '../../service/json-fields.js';
 
 export const importPath = '/v1/import';
-export const importParameters = ['partial', 'onConflict', 'dryRun', 'missingOwner'];
+export const importParameters = ['partial', 'onConflict', 'dryRun'];
 const discardForMs = 2_000;
 
 export interface ImportServices {
@@ -26,7 +26,7 @@ export interface ImportServices {
   bulk: BulkScheduler;
 }
 
-type RequestOptions = Pick<ImportSettings, 'isPartial' | 'onConflict' | 'isDryRun' | 'reportsMissingOwners'>;
+type RequestOptions = Pick<ImportSettings, 'isPartial' | 'onConflict' | 'isDryRun'>;
 
 export function addImportRoute(
   app: Express,
@@ -85,28 +85,23 @@ function parseOptions(request: Request): RequestOptions {
   });
   const parameters = parseQuery(splitRequestTarget(request.originalUrl).query, importParameters);
   const onConflict = parameters.get('onConflict') ?? null;
-  const missingOwner = parameters.get('missingOwner');
   const isDryRun = parseBooleanParameter(parameters, 'dryRun');
   if (onConflict !== null && onConflict !== 'skip' && onConflict !== 'overwrite')
     throw new KvorumError('malformed-query', 'onConflict must be skip or overwrite');
 
   if (isDryRun && onConflict === null) throw new KvorumError('malformed-query', 'dryRun requires onConflict');
-  if (missingOwner !== undefined && missingOwner !== 'report')
-    throw new KvorumError('malformed-query', 'missingOwner must be "report" or be omitted');
   const isPartial = parseBooleanParameter(parameters, 'partial');
-  return { isPartial, onConflict, isDryRun, reportsMissingOwners: missingOwner !== undefined };
+  return { isPartial, onConflict, isDryRun };
 }
 
-function formatResult(result: ImportResult, { onConflict, reportsMissingOwners }: RequestOptions): object {
-  const { stored, counts, samples: sampleKeys, ownerMissingLines } = result;
+function formatResult(result: ImportResult, { onConflict }: RequestOptions): object {
+  const { stored, counts, samples: sampleKeys } = result;
   const { created, replaced, unchanged, skipped } = counts;
-  const ownerMissing = ownerMissingLines.length;
-  const notStored = Object.entries({ expired: counts.expired, conflicts: counts.conflict, ownerMissing });
+  const notStored = Object.entries({ expired: counts.expired, conflicts: counts.conflict });
   return {
     rows: stored,
     ...Object.fromEntries(notStored.filter(([, count]) => count > 0)),
-    ...(onConflict === null ? {} : { created, replaced, unchanged, skipped, ownerMissing, sampleKeys }),
-    ...(reportsMissingOwners ? { ownerMissingLines } : {}),
+    ...(onConflict === null ? {} : { created, replaced, unchanged, skipped, sampleKeys }),
   };
 }
 

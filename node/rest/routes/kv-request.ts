@@ -1,5 +1,4 @@
 /** Parses a request for one key into a command, before its body is read. */
-import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
 import { keyBytesUpperBound, type Limits } from '../../../core/limits.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
@@ -22,7 +21,7 @@ import {
 import { parseVersion } from '../../service/key-versions.js';
 import { parseEntityTagCondition, parseWritePrecondition } from '../entity-tag.js';
 import type { RequestHead } from '../server/request-head.js';
-import { validateKey, parseRequestKey, kvPathPrefix, parseQuery, type PathAndQuery } from '../key-path.js';
+import { parseRequestKey, kvPathPrefix, parseQuery, type PathAndQuery } from '../key-path.js';
 import {
   checkIdempotencyKey,
   parseBooleanParameter,
@@ -45,7 +44,7 @@ type Parameters = ReadonlyMap<string, string>;
 
 const readParameters = ['key', 'consistency', 'minVersion', 'wait', 'includeTtl', 'version'];
 const deleteParameters = ['key'];
-const putParameters = ['key', 'ttl', 'owner', 'wait'];
+const putParameters = ['key', 'ttl', 'wait'];
 /**
  * The operations that a POST request to a key can perform. Each property name is the query parameter that
  * selects an operation. Its value lists the additional query parameters that the operation accepts.
@@ -121,17 +120,14 @@ function parsePut(head: RequestHead, key: Uint8Array, parameters: Parameters, pa
     value: noValue,
     contentType: parseContentType(head),
     condition: parseWritePrecondition(head.ifMatch, head.ifNoneMatch),
-    expiry: parseExpiry(parameters.get('ttl'), parameters.get('owner')),
+    expiry: parseExpiry(parameters.get('ttl')),
     idempotencyKey: checkIdempotencyKey(head.idempotencyKey),
     waitMs: wait === undefined ? null : parseWaitMs(wait),
     encodedKey: path.slice(kvPathPrefix.length),
   };
 }
 
-function parseExpiry(ttl: string | undefined, owner: string | undefined): Expiry | null {
-  if (ttl !== undefined && owner !== undefined) throw malformedQueryError('ttl and owner cannot be combined');
-  if (owner !== undefined)
-    return { type: 'owner', owner: validateKey(Buffer.from(owner), keyBytesUpperBound) };
+function parseExpiry(ttl: string | undefined): Expiry | null {
   if (ttl === undefined) return null;
   return ttl === 'keep' ? { type: 'keep' } : { type: 'ttl', ttlMs: toTtlMs(parseDecimal(ttl), 'ttl') };
 }

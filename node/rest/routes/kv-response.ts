@@ -33,7 +33,6 @@ export const errorCodeByReason: Record<NotAppliedReason, ErrorCode> = {
  * if the key does not exist. Failed `If-Match` and `If-None-Match` headers are not covered here.
  */
 export const preconditionFailureMessages: Record<NonNullable<PreconditionFailed['cause']>, string> = {
-  noOwner: 'the key that `owner` names does not exist, or one of the two keys depends on a third',
   nothingToKeep: 'ttl=keep requires an existing key, but the key does not exist or has expired',
   nothingToRenew: 'the key has no TTL or claim that can be renewed',
 };

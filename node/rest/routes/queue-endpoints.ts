@@ -102,6 +102,6 @@ function redriveResponse(_command: unknown, result: RedriveResult): HttpResponse
   if (result.type === 'absent')
     return problemResponse('key-not-found', 'Nothing was applied: the dead-lettered job does not exist.');
   if (result.type !== 'blocked') return formatTransactionFailure(result);
-  const reason = "the job's original key is in use, or the job is a dependent key or an owner";
+  const reason = "the job's original key is in use";
   return problemResponse('precondition-failed', `Nothing was applied: ${reason}.`);
 }

@@ -12,12 +12,7 @@ import type { ReleaseCommand, ReleaseResult } from '../../service/operations/rel
 import type { TransactionResult } from '../../service/operations/transaction.js';
 import type { RejectedTransaction, TransactionFailure } from '../../service/store-operations.js';
 import { formatVersion } from '../../service/key-versions.js';
-import {
-  preconditionFailureMessages,
-  appliedWriteResponse,
-  errorCodeByReason,
-  etagHeaders,
-} from './kv-response.js';
+import { appliedWriteResponse, errorCodeByReason, etagHeaders } from './kv-response.js';
 import { decodeKey, storedValueToJson } from '../../service/json-fields.js';
 
 const rejections: Record<RejectedTransaction['cause'], [ErrorCode, string]> = {
@@ -26,15 +21,6 @@ const rejections: Record<RejectedTransaction['cause'], [ErrorCode, string]> = {
     'a condition is not met, or a key written with ttl "keep" does not exist',
   ],
   notNumber: ['not-an-integer', 'the value is not an integer'],
-  noOwner: ['precondition-failed', preconditionFailureMessages.noOwner],
-  observesDependent: [
-    'malformed-body',
-    'a transaction that deletes an owner cannot check, read or update its dependent keys; delete the owner separately',
-  ],
-  ownerHasDependents: [
-    'owner-has-dependents',
-    'a transaction whose keys do not share a {tag} cannot delete a key that has or had dependent keys; delete the owner separately',
-  ],
   tooLarge: ['body-too-large', 'the values that the transaction reads exceed 8 MiB'],
   outOfBounds: ['out-of-bounds', 'the result would be out of bounds'],
 };

@@ -11,20 +11,13 @@ import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { thresholds } from '../../../core/performance-thresholds.js';
 import { quoteFieldName } from '../json-validation.js';
 import { keyAbsentCondition, permissionsOfWrite, type Write } from '../write.js';
-import { RowsAwaitingOwnerKey } from './rows-awaiting-owner-key.js';
 import { parseImportRow, describeRowError, type ImportRow } from './import-row.js';
 import { NdjsonLines } from './ndjson-lines.js';
 import { ImportRowWriter, type ImportRowWriterOptions } from './row-writer.js';
-import { decodeKey } from '../json-fields.js';
 
 export interface ImportSettings extends Pick<ImportRowWriterOptions, 'onConflict' | 'isDryRun'> {
   /** Whether to accept a file that lacks the trailer line with which a complete export ends. */
   isPartial: boolean;
-  /**
-   * Controls what happens to an imported row whose owner key (the key whose deletion also deletes the row)
-   * does not exist. If true, the row's line number is listed in the result and the import does not fail.
-   */
-  reportsMissingOwners: boolean;
   /**
    * Identifies the import across retries. A row with the same idempotency key, line number and content is
    * applied at most once.
@@ -59,10 +52,7 @@ export function permissionsOfRow({ write, isRead }: ImportRowRequest): RequiredP
   return isRead ? [{ verb: 'read', keys: write.key }] : permissionsOfWrite(write);
 }
 
-export interface ImportResult extends Pick<ImportRowWriter, 'stored' | 'counts' | 'samples'> {
-  /** Line numbers of the rows that were skipped because their owner key does not exist. */
-  ownerMissingLines: number[];
-}
+export type ImportResult = Pick<ImportRowWriter, 'stored' | 'counts' | 'samples'>;
 
 /** Why an import failed, and the line of the file that caused it, if any. */
 interface ImportFailureCause {
@@ -93,7 +83,6 @@ const trailerFields = ['end', 'rows', 'omitted'];
 
 export class FileImporter {
   private readonly writer: ImportRowWriter;
-  private readonly deferred = new RowsAwaitingOwnerKey();
   /**
    * The rows of the import file that have been validated but not stored yet. They are kept as raw text, which
    * needs far less memory than parsed rows.
@@ -141,7 +130,7 @@ export class FileImporter {
       throw this.invalidLine(`${found}; use ?partial=true to import it anyway`);
     }
     await this.storeChunk({ isLast: true });
-    return this.finish();
+    return this.writer;
   }
 
   /**
@@ -277,47 +266,17 @@ export class FileImporter {
   }
 
   private async storeBatch(batch: ReadonlyMap<string, ImportRow>): Promise<void> {
-    const own = [...batch.values()];
-    const { released, superseded } = this.deferred.release(new Set(batch.keys()));
-    const rows = [...own, ...released];
+    const rows = [...batch.values()];
     // Permissions may have been revoked since the rows arrived.
     for (const row of rows) this.authorize(row);
-    for (const row of own) this.options.audit(this.requestFor(row, this.options.isDryRun));
-    this.startedLine = own.at(-1)?.line ?? 0;
+    for (const row of rows) this.options.audit(this.requestFor(row, this.options.isDryRun));
+    this.startedLine = rows.at(-1)?.line ?? 0;
     try {
-      for (const row of await this.writer.write(rows)) this.deferred.add(row);
+      await this.writer.write(rows);
     } catch (error) {
       throw error instanceof KvorumError ? this.failure(error.code, error.detail) : error;
     }
-    // Superseded rows count as written: the result is the same as if they had been stored and overwritten.
-    this.writer.counts.written += superseded;
     this.processedLine = this.startedLine;
-    this.processedRows += own.length;
-  }
-
-  private finish(): ImportResult {
-    const { onConflict, reportsMissingOwners } = this.options;
-    const { overflow, remaining } = this.deferred;
-    if (overflow !== null) {
-      const reason = 'too many rows precede their owner; import the file again to store them';
-      const count = overflow.count + remaining.length;
-      throw this.ownerFailure(reason, overflow.firstLine, count);
-    }
-    // An owner with an expiry time can legitimately be gone.
-    const missing = remaining.find(({ expiresAtMs }) => expiresAtMs === Infinity);
-    if (missing !== undefined && onConflict === null && !reportsMissingOwners) {
-      const key = quoteFieldName(decodeKey(missing.write.key));
-      const problem = `the owner of ${key} does not exist, or is itself a dependent key, or the key has dependents`;
-      throw this.ownerFailure(problem, missing.line, remaining.length);
-    }
-    const { stored, counts, samples } = this.writer;
-    return { stored, counts, samples, ownerMissingLines: remaining.map(({ line }) => line) };
-  }
-
-  private ownerFailure(reason: string, line: number, count: number): ImportError {
-    const { stored } = this.writer;
-    if (stored === 0) return this.failure('invalid-import', reason, line);
-    const progress = `${count} dependent rows were not stored. The other rows were stored (${stored} in total).`;
-    return new ImportError('invalid-import', { reason, line }, progress, 'unknown');
+    this.processedRows += rows.length;
   }
 }

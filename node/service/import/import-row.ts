@@ -60,8 +60,8 @@ export function parseImportRow(fields: Fields, where: string, limits: Limits, wa
   const { expiry } = put;
   if (expiry?.type === 'keep')
     throw malformedBodyError(where, 'expiresAt and "ttl":"keep" cannot be combined');
-  // A dependent key has its owner's `expiresAt`. If a row also has `ttl`, the earlier expiry applies.
-  if (expiry !== null && (expiry.type !== 'ttl' || wallMs + expiry.ttlMs < expiresAtMs))
+  // If a row also has `ttl`, the earlier expiry applies.
+  if (expiry?.type === 'ttl' && wallMs + expiry.ttlMs < expiresAtMs)
     return { ...permanent, write: put, expiresAtMs };
   if (expiresAtMs - wallMs > ttlSecondsMax * 1_000)
     throw malformedBodyError(where, `expiresAt must be at most ${ttlSecondsMax} seconds from now`);
@@ -77,14 +77,6 @@ function addDelay(put: Put, notBeforeMs: number, wallMs: number, where: string):
   if (notBeforeMs - wallMs > ttlSecondsMax * 1_000)
     throw malformedBodyError(where, `notBefore must be at most ${ttlSecondsMax} seconds from now`);
   if (notBeforeMs > wallMs) put.notBeforeMs = notBeforeMs;
-}
-
-/**
- * Returns the owner key of an imported row, or null if it has none. When an owner key is deleted or expires,
- * the keys that it owns are deleted too.
- */
-export function ownerKeyOfRow({ write }: ImportRow): Uint8Array | null {
-  return write.type === 'put' && write.expiry?.type === 'owner' ? write.expiry.owner : null;
 }
 
 /**

@@ -1,6 +1,5 @@
 /** Writes the rows of an import or a key restore, retries temporary failures, and counts the outcomes. */
 import { Buffer } from 'node:buffer';
-import { createHash } from 'node:crypto';
 import { KvorumError } from '../../../core/errors.js';
 import { defaultLimits, type Limits } from '../../../core/limits.js';
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
@@ -16,12 +15,11 @@ import {
   type WriteResult,
 } from '../store-operations.js';
 import { keyAbsentCondition, noWriteCondition, type Put, type Write } from '../write.js';
-import { ownerKeyOfRow, type ImportRow } from './import-row.js';
+import type { ImportRow } from './import-row.js';
 import {
   expiryRecordKey,
   expiringKeyBytesMax,
   parseExpiryRecord,
-  type ExpiryRecord,
 } from '../../../core/protocol/model/expiry.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { matchesVersionList } from '../key-versions.js';
@@ -73,10 +71,7 @@ interface PlannedWrite {
   outcome: ImportRowOutcome;
 }
 
-/**
- * The rows that were not stored in one attempt to write a batch of import rows. `failed` rows are retried.
- * `ownerMissing` rows refer to an owner key that does not exist.
- */
+/** The rows that were not stored in one attempt to write a batch of import rows. They are retried. */
 interface Attempt {
   failed: PendingRow[];
   /**
@@ -84,20 +79,11 @@ interface Attempt {
    * retrying.
    */
   reason: string;
-  ownerMissing: ImportRow[];
-  /** The number of deletions that failed their condition after an earlier attempt with an unknown outcome. */
-  partlyDeleted: number;
 }
 
 const retryForMs = 20_000;
 const retryPauseMs = 250;
 const samplesMax = 10;
-/**
- * Maximum number of concurrent import writes of keys that have an owner key (a key whose deletion also
- * deletes them). All keys of one owner go to the same primary, which loads the owner key for each write. Too
- * many at once would block the primary's event loop and delay its heartbeats.
- */
-const concurrentDependentsMax = 32;
 
 export class ImportRowWriter {
   readonly counts = {
@@ -123,37 +109,24 @@ export class ImportRowWriter {
   }
 
   /**
-   * Writes a batch of rows with distinct keys. Rows that have an owner key are written last.
+   * Writes a batch of rows with distinct keys.
    *
-   * @returns The rows that were not written because their owner key does not exist or cannot be an owner.
-   * @throws KvorumError `import-interrupted` if a row keeps failing for 20 seconds, or if a deletion may have
-   *   been applied in part.
+   * @throws KvorumError `import-interrupted` if a row keeps failing for 20 seconds.
    */
-  async write(rows: readonly ImportRow[]): Promise<ImportRow[]> {
-    await this.writeWithRetries(rows.filter((row) => ownerKeyOfRow(row) === null));
-    const dependents = rows.filter((row) => ownerKeyOfRow(row) !== null);
-    const ownerMissing: ImportRow[] = [];
-    while (dependents.length > 0)
-      ownerMissing.push(...(await this.writeWithRetries(dependents.splice(0, concurrentDependentsMax))));
-    return ownerMissing;
-  }
-
-  private async writeWithRetries(rows: readonly ImportRow[]): Promise<ImportRow[]> {
+  async write(rows: readonly ImportRow[]): Promise<void> {
     const { clock } = this.options;
-    const ownerMissing: ImportRow[] = [];
     let pending = rows.map((row): PendingRow => ({ row, uncertain: null }));
     for (const deadline = clock.now() + retryForMs; pending.length > 0;) {
-      const attempt: Attempt = { failed: [], reason: '', ownerMissing, partlyDeleted: 0 };
+      const attempt: Attempt = { failed: [], reason: '' };
       await this.apply(await this.plan(pending, attempt), attempt);
       pending = attempt.failed;
-      if (pending.length + attempt.partlyDeleted === 0) break;
-      if (attempt.partlyDeleted > 0 || clock.now() >= deadline) {
-        this.uncertain = attempt.partlyDeleted + pending.filter(({ uncertain }) => uncertain !== null).length;
+      if (pending.length === 0) break;
+      if (clock.now() >= deadline) {
+        this.uncertain = pending.filter(({ uncertain }) => uncertain !== null).length;
         throw new KvorumError('import-interrupted', attempt.reason);
       }
       await new Promise((resolve) => setTimeout(resolve, retryPauseMs));
     }
-    return ownerMissing;
   }
 
   /**
@@ -206,14 +179,6 @@ export class ImportRowWriter {
       case 'absent':
         return this.count(pending.row, outcome);
       case 'preconditionFailed':
-        if (result.cause === 'noOwner') return void attempt.ownerMissing.push(forResend(pending.row));
-        if (pending.uncertain !== null && pending.row.write.type === 'delete') {
-          // A conflict would imply that the row had no effect.
-          attempt.partlyDeleted += 1;
-          attempt.reason =
-            'a deletion failed its condition after an earlier attempt may have deleted dependent keys';
-          return;
-        }
         if (this.options.onConflict === null) return this.count(pending.row, 'conflict');
         return fail(attempt, pending, 'other clients keep changing the same keys');
       case 'notApplied':
@@ -230,19 +195,6 @@ export class ImportRowWriter {
     if (outcome !== 'created' && outcome !== 'replaced' && outcome !== 'skipped') return;
     if (this.samples[outcome].length < samplesMax) this.samples[outcome].push(decodeKey(write.key));
   }
-}
-
-/**
- * Prepares an import row to be written again, after it failed because its owner key did not exist yet.
- *
- * If the file may contain the same key again later, the failure may have been recorded under the row's
- * idempotency key. Such a row gets a new idempotency key, so that the second write does not just return the
- * recorded failure.
- */
-function forResend(row: ImportRow): ImportRow {
-  if (row.mayBeOverwritten !== true) return row;
-  const hash = createHash('sha256').update(row.idempotencyKey).digest('base64url');
-  return { ...row, idempotencyKey: `import-${hash.slice(0, 22)}` };
 }
 
 function runAll<Item extends { write: Write }>(
@@ -303,18 +255,9 @@ function compareWithCurrentValue(
       const [record] = decodeTransactionOutcome(outcome)?.rows ?? [];
       if (record === undefined) return done({ detail: 'the expiry of a key could not be read' });
       const stored = record.version === null ? null : parseExpiryRecord(record.value);
-      const current = matchesVersionList({ versions }, stored?.version ?? null) ? stored : null;
-      done(hasSameExpiry(put, current) ? { outcome: 'unchanged', write: null } : replaced);
+      const hasTtl = matchesVersionList({ versions }, stored?.version ?? null);
+      // The lengths of the TTLs are not compared: they never match exactly, and an import must not undo a renewal.
+      done(hasTtl === (put.expiry !== null) ? { outcome: 'unchanged', write: null } : replaced);
     });
   });
-}
-
-/**
- * Returns whether an imported row and the stored key have the same kind of expiry: both have none, both have
- * a TTL, or both have the same owner key. The lengths of two TTLs are not compared. They would never match
- * exactly, and an import must not undo a TTL renewal.
- */
-function hasSameExpiry({ expiry }: Put, stored: ExpiryRecord | null): boolean {
-  if (expiry === null || stored === null) return expiry === null && stored === null;
-  return stored.owner === (expiry.type === 'owner' ? toKeyString(expiry.owner) : undefined);
 }

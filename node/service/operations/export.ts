@@ -1,17 +1,13 @@
 /** Exports the keys in a range with their values and expiry times, one page at a time. */
-import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { rangeBoundAfterKey } from '../../../core/protocol/model/key-range.js';
 import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
 import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
 import {
-  maxConcurrentTtlReads,
   listWithExpiry,
   readJobDelays,
   createPageReader,
-  readRemainingTtl,
   unwrapReadFailure,
   type RowWithExpiry,
-  type PageReader,
 } from '../list-with-expiry.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import { toJsonValueFields } from '../../../platform/json-value-fields.js';
@@ -21,7 +17,7 @@ import { decodeKey } from '../json-fields.js';
 export interface ExportCommand {
   type: 'export';
   query: RangeQuery;
-  /** Whether to leave out keys that can expire: those with a TTL or an owner key. */
+  /** Whether to leave out keys that have a TTL. */
   omitsExpiring: boolean;
 }
 
@@ -61,21 +57,11 @@ async function readPage(
   const store = createPageReader(caller, context);
   const page = await listWithExpiry(store, query);
   if (page.type !== 'found') return page;
-  const included = page.rows.filter(({ remainingMs, owner }) => {
-    // The row of a dependent key reveals the name and the expiry time of its owner.
-    if (owner !== undefined) return !omitsExpiring && context.permits(caller, { verb: 'read', keys: owner });
-    return !omitsExpiring || remainingMs === undefined;
-  });
-  const owners = await readOwners(store, included);
+  const included = page.rows.filter(({ remainingMs }) => !omitsExpiring || remainingMs === undefined);
   const delays = await readJobDelays(store, query, included);
   // Taken after the reads, so that no expiry time is too early.
   const wallMs = context.clock.wall();
-  const rows = included.flatMap((row) => {
-    const remainingMs =
-      row.owner === undefined ? (row.remainingMs ?? Infinity) : (owners.get(toKeyString(row.owner)) ?? null);
-    // A key does not outlive its owner, so it has been deleted too.
-    return remainingMs === null ? [] : [formatRow(row, remainingMs, delays.get(row), wallMs)];
-  });
+  const rows = included.map((row) => formatRow(row, delays.get(row), wallMs));
   const readAfter = (key: Uint8Array) => {
     const range = { ...query.range, start: rangeBoundAfterKey(key) };
     return readPage({ ...command, query: { ...query, range } }, caller, context).catch(unwrapReadFailure);
@@ -84,41 +70,16 @@ async function readPage(
 }
 
 /**
- * Looks up the remaining TTLs of the owner keys that `rows` reference. A row expires together with its owner
- * key.
- *
- * @returns A map from each owner key, as a string, to its TTL in milliseconds. The value is Infinity if the
- *   owner key has no TTL, and null if it does not exist.
- */
-async function readOwners(store: PageReader, rows: RowWithExpiry[]): Promise<Map<string, number | null>> {
-  const times = new Map<string, number | null>();
-  const owners = new Map(
-    rows.flatMap(({ owner }) => (owner === undefined ? [] : [[toKeyString(owner), owner] as const])),
-  );
-  for (const { key, remainingMs = Infinity } of owners.size === 0 ? [] : rows)
-    if (owners.delete(toKeyString(key))) times.set(toKeyString(key), remainingMs);
-  const remaining = [...owners];
-  while (remaining.length > 0) {
-    const group = remaining.splice(0, maxConcurrentTtlReads);
-    await Promise.all(
-      group.map(async ([name, owner]) => times.set(name, await readRemainingTtl(store, owner))),
-    );
-  }
-  return times;
-}
-
-/**
  * Formats a key as an export row. A key with a TTL gets both `expiresAt` (absolute) and `ttl` (relative). The
  * `ttl` keeps the key from living much too long if the importing cluster's clock is behind. It is also needed
  * by release 0.2.0, which ignores `expiresAt`.
  */
 function formatRow(
-  { key, value, contentType, version, owner }: RowWithExpiry,
-  remainingMs: number,
+  { key, value, contentType, version, remainingMs }: RowWithExpiry,
   delayMs: number | undefined,
   wallMs: number,
 ): object {
-  const isExpiring = remainingMs < Infinity;
+  const isExpiring = remainingMs !== undefined;
   // Remaining times are rounded down to milliseconds.
   const timeAfter = (ms: number) => new Date(Math.ceil(wallMs) + ms + 1).toISOString();
   return {
@@ -126,8 +87,7 @@ function formatRow(
     ...toJsonValueFields(value),
     contentType: contentType === '' ? undefined : contentType,
     version: version === null ? undefined : formatVersion(version),
-    owner: owner === undefined ? undefined : decodeKey(owner),
-    ttl: isExpiring && owner === undefined ? Math.max(1, remainingMs) / 1_000 : undefined,
+    ttl: isExpiring ? Math.max(1, remainingMs) / 1_000 : undefined,
     expiresAt: isExpiring ? timeAfter(remainingMs) : undefined,
     notBefore: delayMs === undefined ? undefined : timeAfter(delayMs),
   };

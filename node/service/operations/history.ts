@@ -13,14 +13,11 @@ import { formatVersion } from '../key-versions.js';
 export interface HistoryCommand {
   type: 'history';
   query: HistoryQuery;
-  /** Whether to report which of the versions had a TTL or an owner key. */
+  /** Whether to report which of the versions had a TTL. */
   includeTtl: boolean;
 }
 
-/**
- * The version history of a key. If requested, `expiring` contains the versions that had a TTL or an owner
- * key.
- */
+/** The version history of a key. If requested, `expiring` contains the versions that had a TTL. */
 export type VersionHistoryResult = HistoryResult & { expiring?: ReadonlySet<HistoricalVersion> };
 
 /**
@@ -49,7 +46,7 @@ export const keyHistoryOperation: Operation<HistoryCommand, VersionHistoryResult
 };
 
 /**
- * Determines which versions in a key's history were written with an expiry (a TTL or an owner key). For each
+ * Determines which versions in a key's history were written with a TTL. For each
  * version, it checks whether the same log entry also wrote the internal row that stores the key's expiry.
  */
 function findExpiring(

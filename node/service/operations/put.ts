@@ -52,8 +52,7 @@ function waitForLock(
 ): void {
   const attempt = (attempted: (result: Attempt) => void) =>
     putWithExpiry(command, caller, context, attempted);
-  // Waiting for the key would not bring back a missing owner.
-  const shouldWait = (result: Attempt) => result.type === 'preconditionFailed' && result.cause === undefined;
+  const shouldWait = (result: Attempt) => result.type === 'preconditionFailed';
   new KeyChangeWaiter({ key: command.key, waitMs, attempt, shouldWait, done }, context, caller).start();
 }
 

@@ -21,8 +21,7 @@ export interface RedriveCommand extends IdempotentCommand {
  * The result of moving a job from the dead-letter queue back to its original queue.
  * - On success, `job` is the job's key in the original queue.
  * - `absent`: the job is not in the dead-letter queue.
- * - `blocked`: the job cannot be moved. Either its destination key already exists, or the job is linked to
- *   another key by a cascading delete.
+ * - `blocked`: the job cannot be moved, because its destination key is in use.
  */
 export type RedriveResult =
   (AppliedWrite & { job: Uint8Array }) | { type: 'absent' } | { type: 'blocked' } | StoreFailure;

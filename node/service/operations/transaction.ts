@@ -166,14 +166,11 @@ function operationsOf(write: TransactionWrite, wallMs: number): TransactionOpera
 function translate({ conditions, writes, reads }: TransactionCommand, wallMs: number): Transaction {
   const allConditions = [...conditions];
   const operations: TransactionOperation[] = [];
-  // A `tie` links a key to its owner key. Ties come last, so that the owner can be written at any position.
-  const ties: TransactionOperation[] = [];
   for (const write of writes) {
     if (write.type !== 'enqueue') allConditions.push(...toTransactionConditions(write.key, write.condition));
-    for (const operation of operationsOf(write, wallMs))
-      (operation.type === 'tie' ? ties : operations).push(operation);
+    operations.push(...operationsOf(write, wallMs));
   }
-  return { conditions: allConditions, operations: operations.concat(ties), reads };
+  return { conditions: allConditions, operations, reads };
 }
 
 /** Throws `malformed-body` if a transaction has no keys, or writes a key twice. */
@@ -195,7 +192,7 @@ function checkCounts(command: TransactionCommand): void {
   const enqueues = operations.filter(({ type }) => type === 'append');
   const counts = [
     [conditions.length, 'conditions, including those in do'],
-    [operations.length, 'operations, where a write with ttl or owner counts twice'],
+    [operations.length, 'operations, where a write with ttl counts twice'],
     [enqueues.length + reads.length, 'enqueue operations and reads'],
   ] as const;
   for (const [count, items] of counts)

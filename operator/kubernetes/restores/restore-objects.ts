@@ -79,8 +79,8 @@ export function parseRestoreProgress({ status }: KvorumRestore): KeyRestoreProgr
   const [done = 0, partitions = 0] = (status.progress ?? '').split('/').map(Number);
   const instantMs = Date.parse(status.recoveryPoint ?? '');
   const { created = 0, replaced = 0, unchanged: equal = 0 } = status;
-  const { skipped: kept = 0, ownerMissing: ownerless = 0, expired: ended = 0 } = status;
-  const counts = { created, replaced, equal, kept, ownerless, ended };
+  const { skipped: kept = 0, expired: ended = 0 } = status;
+  const counts = { created, replaced, equal, kept, ended };
   return {
     ...initialKeyRestoreProgress,
     ...{ backup: status.backup ?? '', instantMs: Number.isNaN(instantMs) ? null : instantMs },
@@ -113,7 +113,6 @@ export function buildRestoreStatus(
     replaced: counts.replaced,
     unchanged: counts.equal,
     skipped: counts.kept,
-    ownerMissing: counts.ownerless,
     expired: counts.ended,
     startedAt: before.startedAt ?? now,
     completedAt: isEnded ? now : null,

@@ -148,9 +148,6 @@ export const restoreStatus = z
     unchanged: countFieldSchema.describe('Keys that already had the value in the backup.'),
     skipped: countFieldSchema.describe('Keys that have a different value and were not overwritten.'),
     expired: countFieldSchema.describe('Keys that were not restored because their TTL has expired.'),
-    ownerMissing: countFieldSchema.describe(
-      'Dependent keys that were not restored because their owner does not exist.',
-    ),
   })
   .partial()
   .meta(unserved);

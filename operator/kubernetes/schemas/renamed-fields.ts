@@ -80,7 +80,6 @@ export const renamedFields: Partial<Record<string, Rename[]>> = {
     { path: 'spec.onConflict', previous: 'existing', values: { skip: 'keep', overwrite: 'replace' } },
     ...operationStatus,
     { path: 'status.expired', previous: 'ended' },
-    { path: 'status.ownerMissing', previous: 'ownerless' },
     { path: 'status.skipped', previous: 'kept' },
     { path: 'status.unchanged', previous: 'equal' },
   ],

@@ -1,5 +1,5 @@
 /**
- * Tests TTLs, dependent keys and version history over real sockets. Responses are validated against the
+ * Tests TTLs and version history over real sockets. Responses are validated against the
  * OpenAPI specification.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
@@ -74,39 +74,6 @@ describe('the remaining TTL of a key', () => {
       expect((await parseProblem('GET', kvPath, await get('a', `?${query}`))).code).toBe('malformed-query');
     },
   );
-});
-
-describe('a dependent key (a key that is deleted together with its owner key)', () => {
-  const tie = (key: string, query: string) =>
-    api.fetch(`/v1/kv?key=${encodeURIComponent(key)}&${query}`, { method: 'PUT', body: 'work' });
-
-  it('can be written only if its owner key exists and is not itself a dependent key', async () => {
-    const absent = await parseProblem('PUT', kvPath, await tie('{w}job', 'with=%7Bw%7Dalive'));
-    expect(absent).toMatchObject({ status: 412, applied: 'nothing' });
-    await put('%7Bw%7Dalive', 'here');
-    expect(await textOf(await tie('{w}job', 'with=%7Bw%7Dalive'), kvPath, 'PUT')).toContain('"version"');
-    // Chains and cycles of dependent keys are rejected.
-    for (const [key, owner] of [
-      ['{w}part', '{w}job'],
-      ['{w}alive', '{w}job'],
-    ] as const)
-      expect((await tie(key, `owner=${encodeURIComponent(owner)}`)).status).toBe(412);
-    const { keys } = JSON.parse(await textOf(await api.fetch('/v1/keys?includeTtl=true'), '/v1/keys')) as {
-      keys: object[];
-    };
-    expect(keys.some((row) => 'expiresIn' in row)).toBe(false);
-  });
-
-  it.each([
-    ['with=%7Bv%7Dalive', 'hash-tag-mismatch'],
-    ['with=alive', 'hash-tag-mismatch'],
-    ['with=%7Bw%7Djob', 'malformed-query'],
-    ['with=%7Bw%7Dalive&ttl=5', 'malformed-query'],
-    ['with=', 'hash-tag-mismatch'],
-    [`owner=%7Bw%7D${'k'.repeat(1_000)}`, 'malformed-key'],
-  ])('cannot be written with the invalid query ?%s', async (query, code) => {
-    expect((await parseProblem('PUT', kvPath, await tie('{w}job', query))).code).toBe(code);
-  });
 });
 
 describe('the version history API', () => {

@@ -40,26 +40,24 @@ async function exportRows(query = ''): Promise<ExportRow[]> {
 
 async function seed(): Promise<void> {
   const kv = client();
-  await kv.put('{t}z-owner', 'o', { ttl: 600 });
-  await kv.put('{t}a-dependent', 'd', { owner: '{t}z-owner' });
+  await kv.put('{t}z', 'o', { ttl: 600 });
+  await kv.put('{t}a', 'd', { ttl: 900 });
   await kv.put('was-expiring', 'old', { ttl: 600 });
   await kv.put('was-expiring', 'permanent');
 }
 
 describe('an export', () => {
-  it('includes expiring and dependent keys with their expiry time', async () => {
+  it('includes expiring keys with their expiry time', async () => {
     const earliest = Date.now() + 600_000;
     await seed();
-    const [permanent, dependent, owner] = await exportRows();
+    const [permanent, , expiring] = await exportRows();
     expect(Object.keys(permanent ?? {})).toEqual(['key', 'value', 'contentType', 'version']);
-    expect(dependent).toMatchObject({ owner: '{t}z-owner', expiresAt: owner?.expiresAt });
-    expect(dependent).not.toHaveProperty('ttl');
-    expect(owner?.ttl).toBeLessThanOrEqual(600);
-    expect(Date.parse(owner?.expiresAt ?? '')).toBeGreaterThanOrEqual(earliest);
-    expect(Date.parse(owner?.expiresAt ?? '')).toBeLessThanOrEqual(Date.now() + 600_002);
+    expect(expiring?.ttl).toBeLessThanOrEqual(600);
+    expect(Date.parse(expiring?.expiresAt ?? '')).toBeGreaterThanOrEqual(earliest);
+    expect(Date.parse(expiring?.expiresAt ?? '')).toBeLessThanOrEqual(Date.now() + 600_002);
   });
 
-  it('omits expiring and dependent keys on request, and reports how many it omitted', async () => {
+  it('omits expiring keys on request, and reports how many it omitted', async () => {
     await seed();
     expect(await exportText('omitExpiring=true')).toMatch(
       /^\{"key":"was-expiring".*\n\{"end":true,"rows":1,"omitted":2\}\n$/,
@@ -76,21 +74,19 @@ describe('an export', () => {
       rows.push(...page.keys);
       after = page.nextAfter;
     }
-    const summary = (all: ExportRow[]) => all.map((row) => [row.key, row.owner, 'expiresAt' in row]);
+    const summary = (all: ExportRow[]) => all.map((row) => [row.key, 'expiresAt' in row]);
     expect(summary(rows)).toEqual(summary(await exportRows()));
   });
 
-  it('keeps expiry times and owner keys when it is made with the client library', async () => {
+  it('keeps expiry times when it is made with the client library', async () => {
     await seed();
     const before = await exportRows();
     const file: string[] = [];
     for await (const chunk of exportKeys(client())) file.push(chunk);
     store.rows.clear();
-    expect(await importKeys(client(), file)).toMatchObject({ rows: 3, expired: 0, ownerMissing: 0 });
+    expect(await importKeys(client(), file)).toMatchObject({ rows: 3, expired: 0 });
     const after = await exportRows();
-    expect(after.map((row) => [row.key, row.value, row.owner])).toEqual(
-      before.map((row) => [row.key, row.value, row.owner]),
-    );
+    expect(after.map((row) => [row.key, row.value])).toEqual(before.map((row) => [row.key, row.value]));
     expect(after[2]?.ttl).toBeLessThanOrEqual(600.01);
     expect(after[2]?.ttl).toBeGreaterThan(300);
   });

@@ -58,11 +58,9 @@ describe.each([
         { key: 'earlier-at', value: '', ttl: 590, expiresAt: inSeconds(290) },
         { key: 'earlier-ttl', value: '', ttl: 290, expiresAt: inSeconds(590) },
         { key: 'permanent', value: '', version: '7-1' },
-        { key: '{t}dependent', value: '', owner: '{t}expired', expiresAt: inSeconds(-1) },
         { key: '{t}expired', value: '', ttl: 590, expiresAt: inSeconds(-1) },
-        { key: '{t}orphan', value: '', owner: '{t}gone', expiresAt: inSeconds(590) },
       ];
-      expect(await load(rows, { onConflict })).toMatchObject({ rows: 5, expired: 2, ownerMissing: 1 });
+      expect(await load(rows, { onConflict })).toMatchObject({ rows: 5, expired: 1 });
       expect(await Promise.all(storedKeys().map(ttlOf))).toEqual([600, 300, 300, 300, null]);
     },
   );
@@ -78,30 +76,6 @@ describe.each([
     expect([(await client().get('a'))?.value, await ttlOf('a')]).toEqual(['new', 600]);
   });
 
-  it.each([undefined, 'skip'] as const)(
-    'an import finds an owner key that appears in a later chunk, with onConflict=%s',
-    async (onConflict) => {
-      setThresholds({ importChunkBytes: 10_000 });
-      const rows = [{ key: '{t}a', value: '', owner: '{t}z' }, ...filler(1_001), { key: '{t}z', value: '' }];
-      expect(await load(rows, { onConflict })).toMatchObject({ rows: 1_003 });
-      expect(await (await api.fetch('/v1/export?prefix={t}')).text()).toContain('"owner":"{t}z"');
-    },
-  );
-
-  it('keeps the last of two rows for the same key, even if the write of the first was deferred until its owner key was imported', async () => {
-    const first = { key: '{t}a', value: 'first', owner: '{t}z' };
-    await load([first, ...filler(1_000), { key: '{t}a', value: 'last' }, { key: '{t}z', value: '' }]);
-    expect((await client().get('{t}a'))?.value).toBe('last');
-  });
-
-  it('an import stores all other rows and then fails if a row references an owner key that does not exist', async () => {
-    const rows = [...filler(2), { key: '{t}a', value: '', owner: '{t}z' }];
-    await expect(load(rows)).rejects.toThrow(
-      /ine 3: the owner of "\{t\}a".*1 dependent rows were not stored.*2/,
-    );
-    expect(storedKeys()).toHaveLength(2);
-  });
-
   it('an import that fails partway reports the invalid line number and how many rows were stored', async () => {
     setThresholds({ importChunkBytes: 20_000 });
     const failure = await load([...filler(1_200), { key: 'large', value: 'x'.repeat(1_001) }]).catch(String);
@@ -111,11 +85,10 @@ describe.each([
     expect(failure).not.toContain('Nothing');
   });
 
-  it('an import fails if the worker retries a deletion with an unknown outcome and gets a conflict', async () => {
-    await client().put('owner', 'value');
+  it('an import counts a conflict if the worker retries a deletion whose condition is not met', async () => {
+    await client().put('a', 'value');
     jest.spyOn(api.store, 'write').mockImplementationOnce((_, done) => done({ type: 'unknown', reason: '' }));
-    const rows = [{ key: 'owner', deleted: true, ifMatch: '1-1' }];
-    await expect(load(rows)).rejects.toThrow('may have deleted dependent keys');
+    const rows = [{ key: 'a', deleted: true, ifMatch: '1-1' }];
     expect(await load(rows)).toMatchObject({ conflicts: 1 });
   });
 });
@@ -136,7 +109,7 @@ describe('an invalid import file of up to 8 MiB', () => {
     ['a TTL of zero', '{"key":"b","value":"","ttl":0}', 'ttl must be'],
     ['a time without a zone', '{"key":"b","value":"","expiresAt":"2030-01-01T00:00:00"}', 'expiresAt'],
     ['a date that does not exist', '{"key":"b","value":"","expiresAt":"2030-02-30T00:00:00Z"}', 'expiresAt'],
-    ['an owner with another tag', '{"key":"{a}b","value":"","owner":"{b}c"}', 'same {tag}'],
+    ['an owner', '{"key":"{a}b","value":"","owner":"{a}c"}', 'give each key a TTL, or use lease()'],
     ['an array', '[]', 'not a JSON object'],
     ['half a line', '{"key":"b","va', 'not a JSON object'],
     ['no trailer', '', 'truncated'],
@@ -160,45 +133,7 @@ describe('an invalid import file of up to 8 MiB', () => {
   });
 });
 
-describe('importing dependent keys (keys that are deleted together with an owner key)', () => {
-  const dependents = (length: number, value: string) => [
-    ...Array.from({ length }, (_, at) => ({ key: `{t}a${at}`, value, owner: '{t}z' })),
-    { key: '{t}z', value: '' },
-  ];
-
-  it('limits the number of concurrent writes, because keys with the same owner all go to one primary', async () => {
-    await client().put('{t}z', '');
-    api.store.held = [];
-    const imported = overHttp(dependents(100, '').slice(0, -1));
-    while (api.store.held.length === 0) await new Promise((resolve) => setImmediate(resolve));
-    expect(api.store.held).toHaveLength(32);
-    api.store.release();
-    expect(await imported).toEqual({ rows: 100 });
-  });
-
-  it('tells the client to import the file again if too many dependent keys appear before their owner key', async () => {
-    const large = await new RunningApi().start();
-    const body = fileOf(dependents(42, 'x'.repeat(1_000_000)));
-    const send = async () => (await large.fetch('/v1/import?partial=true', { method: 'PUT', body })).text();
-    try {
-      expect(await send()).toMatch(/import the file again.* 7 dependent rows were not stored.*36 in total/);
-      expect(JSON.parse(await send())).toEqual({ rows: 43 });
-    } finally {
-      await large.stop();
-    }
-  });
-});
-
 describe('importKeys', () => {
-  it('fails instead of sending `expiresAt` to a worker of an older release that would ignore the field', async () => {
-    // Release 0.2.0 rejects unknown parameters, but ignores unknown fields.
-    const earlier: Fetch = (url, init) => fetch(url.replace('missingOwner', 'unknown'), init);
-    const load = (row: object) => importKeys(client(earlier), [fileOf([row])], { partial: true });
-    const rejected = load({ key: 'a', value: '', expiresAt: inSeconds(600) });
-    await expect(rejected).rejects.toMatchObject({ name: 'UnsupportedError', applied: 'nothing' });
-    expect(await load({ key: 'b', value: '', ttl: 600 })).toMatchObject({ rows: 1 });
-  });
-
   it('does not apply a row twice when it retries a request', async () => {
     let isFirst = true;
     const lossy: Fetch = async (url, init) => {
@@ -282,29 +217,8 @@ it.each([1, 2 ** 23])(
   },
 );
 
-it.each([1, 2 ** 23])(
-  'a retried import keeps the last row for a key whose earlier row had an owner key (chunks of %i bytes)',
-  async (importChunkBytes) => {
-    setThresholds({ importChunkBytes });
-    const body = fileOf([
-      { key: '{t}a', value: 'first', owner: '{t}owner' },
-      { key: '{t}b', value: 'dependent', owner: '{t}owner' },
-      { key: '{t}a', value: 'last' },
-      { key: '{t}owner', value: '' },
-    ]);
-    const headers = { 'Idempotency-Key': `no-owner-${importChunkBytes}` };
-    for (let attempt = 0; attempt < 2; attempt += 1) {
-      const response = await api.fetch('/v1/import?partial=true', { method: 'PUT', body, headers });
-      expect(await response.json()).toEqual({ rows: 4 });
-      expect((await client().get('{t}a'))?.value).toBe('last');
-      expect((await client().get('{t}b'))?.value).toBe('dependent');
-    }
-  },
-);
-
-it('an import with onConflict=overwrite replaces an existing key even if only its TTL or its owner key differs', async () => {
-  const kinds = [{}, { ttl: 600 }, { owner: '{t}a' }, { owner: '{t}b' }];
-  await overHttp(['{t}a', '{t}b'].map((key) => ({ key, value: '' })));
+it('an import with onConflict=overwrite replaces an existing key even if only its TTL differs', async () => {
+  const kinds = [{}, { ttl: 600 }];
   for (const before of kinds)
     for (const after of kinds) {
       await overHttp([{ key: '{t}k', value: 'x', ...before }]);
@@ -312,15 +226,4 @@ it('an import with onConflict=overwrite replaces an existing key even if only it
       expect(await replace()).toMatchObject({ replaced: before === after ? 0 : 1 });
       expect(await replace()).toMatchObject({ unchanged: 1 });
     }
-});
-
-it('verifyExport reports a mismatch if a key depends on an owner key in the export file but not in the cluster', async () => {
-  const rows = [
-    { key: '{t}o', value: '' },
-    ...['{t}a', '{t}b'].map((key) => ({ key, value: '', owner: '{t}o' })),
-  ];
-  await overHttp([...rows, { key: '{t}b', value: '' }]);
-  expect(await verifyExport([fileOf(rows)], { partial: true, against: client() })).toMatchObject({
-    different: 1,
-  });
 });

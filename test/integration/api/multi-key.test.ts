@@ -301,7 +301,7 @@ describe('the export and import API', () => {
     );
     const bring = async (query: string) =>
       json('PUT', '/v1/import', await load(rows.join('\n'), `?partial=true&onConflict=${query}`));
-    const absent = { created: 2, unchanged: 1, ownerMissing: 0 };
+    const absent = { created: 2, unchanged: 1 };
     const skipped = { ...absent, replaced: 0, skipped: 1 };
     const writes = api.store.writes.length;
     const sampleKeys = { created: ['gone', 'ends'], replaced: [], skipped: ['other'] };
@@ -323,44 +323,6 @@ describe('the export and import API', () => {
     expect(await rejected('', '?dryRun=true')).toMatchObject({ code: 'malformed-query' });
     const deletion = await rejected('{"key":"same","deleted":true}', '?partial=true&onConflict=overwrite');
     expect(deletion.detail).toContain('cannot be combined with onConflict');
-  });
-
-  it('skips and counts rows whose owner key does not exist when onConflict=skip is set', async () => {
-    const rows = [
-      { key: '{w7}:job', value: '1', owner: '{w7}:alive' },
-      { key: '{w7}:alive', value: '1', ttl: 60 },
-      { key: '{w8}:job', value: '1', owner: '{w8}:alive' },
-    ];
-    const reply = await load(
-      rows.map((row) => JSON.stringify(row)).join('\n'),
-      '?partial=true&onConflict=skip',
-    );
-    expect(await json('PUT', '/v1/import', reply)).toMatchObject({ rows: 2, created: 2, ownerMissing: 1 });
-    const untied = await rejected('{"key":"a","value":"1","owner":"b"}', '?partial=true');
-    expect(untied.detail).toContain('same {tag}');
-  });
-
-  it('accepts a row that appears before its owner key in the file, but rejects a row whose owner key does not exist', async () => {
-    const rows = [
-      { key: '{w7}:job', value: '1', owner: '{w7}:alive' },
-      { key: '{w8}:job', value: '1', owner: '{w8}:alive' },
-      { key: '{w7}:alive', value: '1', ttl: 60 },
-    ];
-    const problem = await rejected(rows.map((row) => JSON.stringify(row)).join('\n'), '?partial=true');
-    expect(problem).toMatchObject({ status: 400, code: 'invalid-import' });
-    expect(problem.detail).toMatch(/owner of "\{w8\}:job" does not exist.*\(2 in total\)/);
-  });
-
-  it('keeps the last of two rows for the same key, even if the write of the first was deferred until its owner key was imported', async () => {
-    const rows = [
-      { key: '{w9}:job', value: 'first', owner: '{w9}:alive' },
-      { key: '{w9}:job', value: 'last' },
-      { key: '{w9}:alive', value: '1' },
-    ];
-    const body = rows.map((row) => JSON.stringify(row)).join('\n');
-    const response = await api.fetch('/v1/import?partial=true', { method: 'PUT', body });
-    expect(await response.json()).toEqual({ rows: 3 });
-    expect(await (await api.fetch('/v1/kv?key=%7Bw9%7D:job')).text()).toBe('last');
   });
 
   it('reports how many rows were already stored when a large streamed import reaches an invalid line', async () => {
@@ -393,15 +355,6 @@ describe('the retry of a batch that writes a key several times', () => {
       const { statuses, all } = await results(operations, { 'Idempotency-Key': 'no-op' });
       expect([statuses, all[3]?.value]).toEqual([[404, 412, 201, 200], 'last']);
     }
-  });
-
-  it('repeats the original 412 for a put whose owner key was missing, even if that key has since been created', async () => {
-    const operations = [{ ...put('{t}a', 'first'), owner: '{t}owner' }, put('{t}a', 'last')];
-    const headers = { 'Idempotency-Key': 'no-owner' };
-    expect((await results(operations, headers)).statuses).toEqual([412, 201]);
-    await results([put('{t}owner')]);
-    expect((await results(operations, headers)).statuses).toEqual([412, 201]);
-    expect((await results([{ op: 'get', key: '{t}a' }])).all[0]?.value).toBe('last');
   });
 
   it('applies the writes in their original order after the first request timed out', async () => {

@@ -101,7 +101,6 @@ class Subject {
       start: nothing,
       charge: nothing,
       delayMs: () => 0,
-      permits: () => false,
     };
     const gate = {
       isOpen: false,

@@ -30,7 +30,6 @@ describe('the schema of a request body', () => {
     ifNoneMatch: ['*'],
     ifAbsent: [true, false],
     ttl: [0, 0.5, 4e8, 'keep', '5', true, undefined],
-    owner: ['{t}b', 'untagged'],
     by: [1.5, 2 ** 53, undefined],
     min: [-1, '1'],
     delay: [0, -1],
@@ -116,7 +115,7 @@ describe('the schema of a parameter', () => {
   /** Each line is a valid request, and names the parameters to vary. */
   it.each<[string, string, string[], Record<string, string>?]>([
     ['GET', '/v1/kv?key=a', ['key', 'minVersion', 'version', 'wait', 'If-Match', 'If-None-Match']],
-    ['PUT', '/v1/kv?key=a', ['key', 'ttl', 'owner', 'Idempotency-Key']],
+    ['PUT', '/v1/kv?key=a', ['key', 'ttl', 'Idempotency-Key']],
     ['POST', '/v1/kv?key=n&increment=1', ['increment', 'min', 'max', 'ttl']],
     ['POST', '/v1/kv?key=a&renew=1', ['renew'], anyVersion],
     ['GET', '/v1/keys', ['prefix', 'start', 'end', 'after', 'limit', 'delimiter']],

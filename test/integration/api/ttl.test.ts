@@ -58,15 +58,13 @@ async function ttlOf(key: string): Promise<number | null> {
 }
 
 describe('a TTL renewal', () => {
-  it('fails for a permanent or dependent key, and changes nothing', async () => {
-    await put('{t}owner');
-    await put('{t}dependent', 'with={t}owner');
+  it('fails for a permanent key, and changes nothing', async () => {
+    await put('permanent');
     const before = new Map(api.store.rows);
-    for (const key of ['{t}owner', '{t}dependent'])
-      expect(await renew(key, 5)).toMatchObject({
-        status: 412,
-        detail: expect.stringContaining('no TTL or claim'),
-      });
+    expect(await renew('permanent', 5)).toMatchObject({
+      status: 412,
+      detail: expect.stringContaining('no TTL or claim'),
+    });
     expect(api.store.rows).toEqual(before);
   });
 
@@ -149,7 +147,6 @@ describe('a retried put with a TTL', () => {
 
 interface Options {
   ttl?: number | 'keep';
-  owner?: string;
   ifMatch?: string;
   ifNoneMatch?: string;
 }
@@ -184,38 +181,28 @@ describe.each(Object.entries(writers))('%s', (_name, write) => {
     expect(await ttlOf('a')).toBeNull();
   });
 
-  it('fails with 412 if ttl=keep is given for a missing key, or if the specified owner key does not exist', async () => {
-    expect([await write('{t}a', { ttl: 'keep' }), await write('{t}a', { owner: '{t}b' })]).toEqual([
-      412, 412,
-    ]);
+  it('fails with 412 if ttl=keep is given for a missing key', async () => {
+    expect(await write('{t}a', { ttl: 'keep' })).toBe(412);
     expect(api.store.rows.size).toBe(0);
   });
 
-  it.each<Options>([{}, { ttl: 60 }, { ttl: 'keep' }, { owner: '{t}owner' }])(
-    'evaluates conditions with %j',
-    async (expiry) => {
-      await put('{t}owner');
-      const current = async () => (await put('{t}a')).version ?? '';
-      const statuses = [
-        await write('{t}a', { ...expiry, ifMatch: await current() }),
-        await write('{t}a', { ...expiry, ifMatch: '1-1' }),
-        await write('{t}a', { ...expiry, ifNoneMatch: await current() }),
-        await write('{t}a', { ...expiry, ifNoneMatch: '1-1' }),
-      ];
-      expect(statuses).toEqual([200, 412, 412, 200]);
+  it.each<Options>([{}, { ttl: 60 }, { ttl: 'keep' }])('evaluates conditions with %j', async (expiry) => {
+    const current = async () => (await put('{t}a')).version ?? '';
+    const statuses = [
+      await write('{t}a', { ...expiry, ifMatch: await current() }),
+      await write('{t}a', { ...expiry, ifMatch: '1-1' }),
+      await write('{t}a', { ...expiry, ifNoneMatch: await current() }),
+      await write('{t}a', { ...expiry, ifNoneMatch: '1-1' }),
+    ];
+    expect(statuses).toEqual([200, 412, 412, 200]);
+  });
+
+  it.each<Options>([{ ttl: 0 }, { ttl: -1 }, { ttl: 1e9 }, { ttl: 'keep', ifNoneMatch: '*' }])(
+    'rejects %j',
+    async (options) => {
+      expect([await write('{t}a', options), api.store.writes]).toEqual([400, []]);
     },
   );
-
-  it.each<Options>([
-    { ttl: 0 },
-    { ttl: -1 },
-    { ttl: 1e9 },
-    { ttl: 5, owner: '{t}b' },
-    { owner: '{t}a' },
-    { ttl: 'keep', ifNoneMatch: '*' },
-  ])('rejects %j', async (options) => {
-    expect([await write('{t}a', options), api.store.writes]).toEqual([400, []]);
-  });
 
   it('propagates the traceparent header and is included in the write latency statistics', async () => {
     const traceparent = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
@@ -250,15 +237,6 @@ describe('a transaction', () => {
       rows: [],
       truncated: true,
     });
-  });
-
-  it('fails with 412 if it both writes a dependent key and deletes the owner of that key', async () => {
-    await put('{t}owner');
-    const writes = [
-      { op: 'put', key: '{t}a', value: '', owner: '{t}owner' },
-      { op: 'delete', key: '{t}owner' },
-    ];
-    expect([(await txn({ do: writes })).status, [...api.store.rows.keys()]]).toEqual([412, ['{t}owner']]);
   });
 
   it('counts a put with a TTL as two operations toward the limit of 1,000', async () => {

@@ -1,8 +1,5 @@
 /** Rate limits and audit records under concurrency, revocation and streamed imports. */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { encodeTransactionResult } from '../../../core/protocol/model/transaction.js';
-import { formatTransactionFailure } from '../../../node/rest/routes/transaction-response.js';
-import { classifyTransactionOutcome } from '../../../node/service/store-operations.js';
 import { admin, SecuredApi, serialize, until, type HttpRequest } from './secured-api.js';
 
 jest.setTimeout(60_000);
@@ -130,17 +127,4 @@ it('an import stops with 401 and stores no further rows if its token is revoked 
   connection.send('\n');
   expect(await connection.untilClosed()).toContain('401 Unauthorized');
   expect(secured.store.writes).toEqual([]);
-});
-
-it('the 412 response to a transaction that references a missing owner key reveals no stored values', () => {
-  const row = { key: Buffer.from('a'), version: { epoch: 3, seq: 1 }, contentType: '' };
-  const rows = [{ ...row, value: Buffer.from('canary') }];
-  const outcome = {
-    type: 'unchanged',
-    result: encodeTransactionResult({ outcome: 'noOwner', numbers: [], rows }),
-  } as const;
-  const evaluation = classifyTransactionOutcome(outcome);
-  const reply = evaluation.type === 'rejected' ? formatTransactionFailure(evaluation) : null;
-  expect(reply?.status).toBe(412);
-  expect(Buffer.from(reply?.body ?? '').toString()).not.toContain('canary');
 });

@@ -18,8 +18,8 @@ import { testKeys } from '../../support/cluster-keys.js';
 import { MemoryStore } from '../api/memory-store.js';
 import { RunningApi } from '../api/running-api.js';
 
-/** Verbs apply to the prefix `{t}a/`. `owner` is read permission for the prefix `{t}b/`. */
-const permissions = ['read', 'write', 'delete', 'owner', 'view'] as const;
+/** Verbs apply to the prefix `{t}a/`. `other` is read permission for the prefix `{t}b/`. */
+const permissions = ['read', 'write', 'delete', 'other', 'view'] as const;
 export type Permission = (typeof permissions)[number];
 
 export interface Caller {
@@ -46,7 +46,7 @@ const seed = [
   ['{t}a/text', 'canary-a-value', 'text/canary-a'],
   ['{t}a/number', '918273645', 'text/canary-a'],
   ['{t}a/q/canary-a-name', 'canary-a-job', 'text/canary-a'],
-  ['{t}b/owner', 'canary-b-value', 'text/canary-b'],
+  ['{t}b/other', 'canary-b-value', 'text/canary-b'],
   ['{t}a.canary-c', 'canary-c-value', 'text/canary-c'],
   ['{t}a0canary-c', 'canary-c-value', 'text/canary-c'],
 ] as const;
@@ -55,7 +55,7 @@ const seed = [
 export function findLeaks(response: string, granted: readonly Permission[] | null): string[] {
   const canaries = [
     ...(granted?.includes('read') === true ? [] : [/canary-a|9182736\d\d|\b3-[123]\b/]),
-    ...(granted?.includes('owner') === true ? [] : [/canary-b|\b3-4\b/]),
+    ...(granted?.includes('other') === true ? [] : [/canary-b|\b3-4\b/]),
     /canary-c|\b3-[56]\b/,
   ];
   return canaries.flatMap((canary) => canary.exec(response)?.[0] ?? []);
@@ -74,7 +74,7 @@ const everything = [{ keys: ['*'], verbs: ['read', 'write', 'delete', 'view'] as
 const grants = callers.flatMap(({ name, token, permissions: granted }) => {
   if (token === null || granted === null) return [];
   const rules = granted.map((one) =>
-    one === 'owner' ? { keys: ['{t}b/*'], verbs: ['read' as const] } : { keys: ['{t}a/*'], verbs: [one] },
+    one === 'other' ? { keys: ['{t}b/*'], verbs: ['read' as const] } : { keys: ['{t}a/*'], verbs: [one] },
   );
   return [grantOf(name, token, rules)];
 });

@@ -21,7 +21,7 @@ function requiring(requires: Entry['requires'], rows: Row[]): Entry[] {
 }
 
 const [text, number, absent, queue] = ['{t}a/text', '{t}a/number', '{t}a/absent', '{t}a/q/'];
-const [owner, noOwner] = ['{t}b/owner', '{t}b/absent'];
+const other = '{t}b/other';
 const kv = (key: string) => `/v1/kv?key=${key}`;
 const body = '5';
 const value = { value: body };
@@ -104,7 +104,7 @@ export const entries: readonly Entry[] = [
       txn(200, { do: [{ op: 'enqueue', key: queue, valueBase64: 'AA==', delay: 5 }] }),
       ...importing('', { key: text, ...value }),
       ...importing('', { key: text, ...value, ttl: 60 }),
-      ...importing('&missingOwner=report', { key: text, ...value, expiresAt: '2001-01-01T00:00:00Z' }),
+      ...importing('', { key: text, ...value, expiresAt: '2001-01-01T00:00:00Z' }),
     ],
   ),
   ...requiring(
@@ -166,21 +166,15 @@ export const entries: readonly Entry[] = [
   ),
   ...requiring(['read', 'write', 'delete'], [[`POST /v1/redrive?key=${queue}~dead/job~1-1`, 404]]),
   ...requiring(
-    ['write', 'owner'],
+    ['write', 'other'],
     [
-      [`PUT ${kv(text)}&owner=${owner}`, 200, { body }],
-      [`PUT ${kv(text)}&owner=${noOwner}`, 412, { body }],
-      batch({ op: 'put', key: text, ...value }, { op: 'get', key: owner }),
-      batch({ op: 'put', key: text, ...value, owner }),
-      txn(200, { do: [{ op: 'put', key: text, ...value, owner }] }),
-      txn(412, { do: [{ op: 'put', key: text, ...value, owner: noOwner }] }),
-      txn(200, { if: [{ key: owner, exists: true }], do: [{ op: 'put', key: text, ...value }] }),
-      txn(412, { if: [{ key: owner, absent: true }], do: [{ op: 'put', key: text, ...value }] }),
-      txn(200, { do: [{ op: 'put', key: text, ...value }], read: [owner] }),
-      ...importing('', { key: text, ...value, owner }),
+      batch({ op: 'put', key: text, ...value }, { op: 'get', key: other }),
+      txn(200, { if: [{ key: other, exists: true }], do: [{ op: 'put', key: text, ...value }] }),
+      txn(412, { if: [{ key: other, absent: true }], do: [{ op: 'put', key: text, ...value }] }),
+      txn(200, { do: [{ op: 'put', key: text, ...value }], read: [other] }),
     ],
   ),
-  ...requiring(['read', 'owner'], get(`/v1/watch?key=${text}&key=${owner}&values=true&wait=0`)),
+  ...requiring(['read', 'other'], get(`/v1/watch?key=${text}&key=${other}&values=true&wait=0`)),
   ...requiring('all', [
     ...get('/v1/keys', '/v1/keys?prefix={t}a', '/v1/keys?start={t}a/', '/v1/keys?end={t}a0'),
     ...get('/v1/export', '/v1/watch?prefix=&wait=0'),

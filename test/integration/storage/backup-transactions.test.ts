@@ -71,10 +71,8 @@ const intents = [
     put(to, '110'),
     put(`${to}/receipt`, 'paid'),
     put(expiryRecordKey(bytesOf(`${to}/receipt`)), formatExpiryRecord(inOneHour)),
-    put(`${to}/note`, 'thanks'),
-    put(expiryRecordKey(bytesOf(`${to}/note`)), formatExpiryRecord({ ...inOneHour, owner: to })),
     put(`${to}/jobs/1`, 'notify'),
-    put(jobClaimRecordKey(bytesOf(`${to}/jobs/1`)), formatExpiryRecord({ ...inOneHour, owner: '0' })),
+    put(jobClaimRecordKey(bytesOf(`${to}/jobs/1`)), formatExpiryRecord({ ...inOneHour, extra: '0' })),
   ]),
 ];
 const record = encodeCommitRecord([0, 1].map((partition) => ({ partition, token })));
@@ -89,7 +87,6 @@ const after = {
   [from]: { value: '89' },
   [to]: { value: '110' },
   [`${to}/receipt`]: { value: 'paid', ttl: expect.closeTo(3_600, 0) },
-  [`${to}/note`]: { value: 'thanks', owner: to },
   [`${to}/jobs/1`]: { value: 'notify', notBefore: expect.any(String) },
   [fee]: { value: '1' },
 };

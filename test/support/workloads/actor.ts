@@ -105,12 +105,11 @@ export class Actor {
 
   /** Writes a unique value and records the write. */
   put(key: string, options: PutOptions = {}): Promise<Write> {
-    const { ttl, ifMatch, ifAbsent, owner } = options;
+    const { ttl, ifMatch, ifAbsent } = options;
     const value = this.unique();
     const request: WriteRequest = { kind: 'put', key, value };
     if (typeof ttl === 'number') request.ttlMs = 1_000 * ttl;
     if (ttl === 'keep') request.keepsExpiry = true;
-    if (owner !== undefined) request.owner = owner;
     if (ifMatch !== undefined) request.condition = parseVersion(ifMatch);
     if (ifAbsent === true) request.condition = 'absent';
     return this.write(request, () => this.kv.put(key, value, options));

@@ -19,8 +19,7 @@ export async function exportAndImport(actor: Actor): Promise<void> {
   const prefix = random.pick(exported);
   if (random.chance(0.2)) return readExpiry(actor, prefix);
   const rows = await exportAndRecord(actor, prefix);
-  const independent = rows.filter((row) => row.owner === undefined);
-  if (independent.length > 0 && random.chance(0.3)) await importCopy(actor, independent);
+  if (rows.length > 0 && random.chance(0.3)) await importCopy(actor, rows);
 }
 
 async function exportAndRecord(actor: Actor, prefix: string): Promise<ExportRow[]> {

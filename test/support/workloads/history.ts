@@ -27,8 +27,6 @@ export interface Write extends Interval {
   keepsExpiry?: boolean;
   /** The delay of an appended job. */
   delayMs?: number;
-  /** The key with which this key is deleted. */
-  owner?: string;
   /** The version that the key must have, or that it must not exist. */
   condition?: Version | 'absent';
   /** `nothing` and `unknown` are the `applied` field of the error. `absent`: a delete found no key. */

@@ -15,10 +15,8 @@ interface ExpiryPage {
 export async function useSession(actor: Actor): Promise<void> {
   const { random, kv } = actor;
   const key = `${prefixes.sessions}{${actor.unique()}}`;
-  const dependents = [`${key}/1`, `${key}/2`, `${key}/3`].slice(0, random.pick([0, 0, 1, 3]));
   const ttl = random.pick([0.2, 0.5, 2]);
   if ((await actor.put(key, { ttl })).outcome !== 'applied') return;
-  await Promise.all(dependents.map((dependent) => actor.put(dependent, { owner: key })));
   do {
     // The key is deleted about 100 ms after its deadline, so a late call races with the deletion.
     await actor.sleep(1_000 * ttl * (random.chance(0.5) ? random.next() : 1) + random.between(0, 150));
@@ -29,7 +27,6 @@ export async function useSession(actor: Actor): Promise<void> {
     else if (choice < 0.85) await update(actor, key);
     else await readExpiry(actor, key);
   } while ((await actor.get(key)) !== undefined && !actor.signal.aborted);
-  for (const dependent of dependents) await actor.get(dependent);
 }
 
 /** Changes the value of a key if it exists. `update` must keep its TTL. */

@@ -15,7 +15,7 @@ export interface KeyWrite {
   version?: Version | undefined;
   /** The amount of an increment. */
   by?: number | undefined;
-  /** The key may disappear without a delete, because it has a TTL or an owner. */
+  /** The key may disappear without a delete, because it has a TTL. */
   expires?: boolean;
 }
 

@@ -12,7 +12,7 @@ import type { KeyRead, KeyWrite, TransactionRecord } from './transaction-history
 export type Condition = { key: string; version: string } | { key: string; absent: true };
 
 export type Operation =
-  | { op: 'put'; key: string; value: string; ttl?: number | 'keep'; owner?: string }
+  | { op: 'put'; key: string; value: string; ttl?: number | 'keep' }
   | { op: 'delete'; key: string }
   | { op: 'increment'; key: string; by: number }
   | { op: 'enqueue'; key: string; value: string };
@@ -101,18 +101,17 @@ function writeOf(operation: Operation): Omit<Write, 'start' | 'end' | 'outcome'>
   if (operation.op === 'delete') return { kind, key };
   if (operation.op === 'increment') return { kind, key, by: operation.by };
   if (operation.op === 'enqueue') return { kind, key, value: operation.value };
-  const { value, ttl, owner } = operation;
+  const { value, ttl } = operation;
   return {
     ...{ kind, key, value },
     ...(typeof ttl === 'number' ? { ttlMs: 1_000 * ttl } : { keepsExpiry: ttl === 'keep' }),
-    ...(owner === undefined ? {} : { owner }),
   };
 }
 
 /** Converts writes for the serializability checker, which ignores renewals and jobs. */
 export function keyWritesOf(writes: readonly Write[]): KeyWrite[] {
-  return writes.flatMap(({ kind, key, value, version, by = 1, count, ttlMs, keepsExpiry, owner }) => {
-    const expires = ttlMs !== undefined || keepsExpiry === true || owner !== undefined;
+  return writes.flatMap(({ kind, key, value, version, by = 1, count, ttlMs, keepsExpiry }) => {
+    const expires = ttlMs !== undefined || keepsExpiry === true;
     if (kind === 'increment') return { key, value: count?.toString(), version, by, expires };
     if (kind === 'put') return { key, value, version, expires };
     return kind === 'delete' ? { key, value: null } : [];
@@ -151,7 +150,7 @@ function recordConflict(
   history.transactions.push({ id, start, end: actor.now(), outcome: 'committed', reads, writes: [] });
   const isMet = ({ key, version }: ResponseRow) =>
     rows.some((row) => row.key === key && row.version === version);
-  const needsKey = operations.some((each) => each.op === 'put' && (each.ttl === 'keep' || 'owner' in each));
+  const needsKey = operations.some((each) => each.op === 'put' && each.ttl === 'keep');
   if (!needsKey && conditions.every(isMet))
     history.unexpectedErrors.push(`${id}: the rows of a 412 meet all conditions: ${JSON.stringify(rows)}`);
 }

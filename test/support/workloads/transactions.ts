@@ -18,8 +18,7 @@ export function useTransactions(actor: Actor): Promise<unknown> {
   if (choice < 0.65) return readAndUpdate(actor);
   if (choice < 0.78) return takeSnapshot(actor);
   if (choice < 0.9) return transferByIncrements(actor);
-  if (choice < 0.94) return transfer(actor, `${prefixes.accounts}untagged/`);
-  return raceForOwner(actor);
+  return transfer(actor, `${prefixes.accounts}untagged/`);
 }
 
 /** Makes a plain call on a key that transactions use. */
@@ -97,29 +96,4 @@ function transferByIncrements(actor: Actor): Promise<unknown> {
   return sendTransaction(actor, {
     do: accounts.map((key, index) => ({ op: 'increment', key, by: index === 0 ? amount : -amount })),
   });
-}
-
-/** Attaches a dependent key to a new owner while another transaction deletes that owner, or while it expires. */
-async function raceForOwner(actor: Actor): Promise<void> {
-  const { random } = actor;
-  const owner = `${prefixes.sessions}{${actor.unique()}}`;
-  const key = `${owner}/1`;
-  if ((await actor.put(owner, { ttl: random.pick(ttls) })).outcome !== 'applied') return;
-  const sendSoon = async (operation: Operation) => {
-    await actor.sleep(random.between(0, 20));
-    const other = {
-      op: 'put',
-      key: prefixes.shared + random.integer(1, 6).toString(),
-      value: actor.unique(),
-    } as const;
-    await sendTransaction(actor, { do: [operation, other] });
-  };
-  await Promise.all([
-    random.chance(0.5)
-      ? actor.put(key, { owner })
-      : sendSoon({ op: 'put', key, value: actor.unique(), owner }),
-    sendSoon({ op: 'delete', key: owner }),
-  ]);
-  await actor.get(owner);
-  await actor.get(key);
 }

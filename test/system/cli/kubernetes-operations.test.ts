@@ -197,7 +197,7 @@ describe('backup', () => {
 });
 
 describe('restore', () => {
-  const zeros = { created: 0, replaced: 0, unchanged: 0, skipped: 0, expired: 0, ownerMissing: 0 };
+  const zeros = { created: 0, replaced: 0, unchanged: 0, skipped: 0, expired: 0 };
 
   it('creates a KvorumRestore with the given options', async () => {
     const at = '2026-12-18T02:45Z';

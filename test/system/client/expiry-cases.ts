@@ -1,8 +1,11 @@
-/** Client cases for key expiration, dependent keys and version history. */
+/** Client cases for key expiration and version history. */
 import {
   batch,
   bytes,
   ConflictError,
+  count,
+  enqueue,
+  withLock,
   history,
   increment,
   inspect,
@@ -21,25 +24,27 @@ async function minutesLeft(kv: Parameters<typeof inspect>[0], key: string): Prom
 
 export const expiryCases: readonly ClientCase[] = [
   {
-    name: 'deletes dependent keys together with their owner',
+    name: 'rejects the owner option in every call, and writes nothing',
     async run(kv) {
-      const worker = kv.collection('{w7}:');
-      for (const end of ['deleted', 'over']) {
-        await worker.put('alive', end, end === 'over' ? { ttl: shortTtl } : {});
-        for (const job of ['a', 'b', 'c']) await worker.put(job, 'work', { owner: 'alive' });
-        await worker.put('b', 'more work', { ttl: 'keep' });
-        await worker.put('c', 'for ever');
-        if (end === 'deleted') await worker.delete('alive');
-        while ((await worker.get('alive')) !== undefined)
-          await new Promise((resolve) => setTimeout(resolve, 50));
-        equal([await worker.get('a'), await worker.get('b')], [undefined, undefined]);
-        equal((await worker.get('c'))?.value, 'for ever');
+      const options: object = { owner: '{t}session' };
+      const put = { op: 'put', key: '{t}a', value: '' } as const;
+      const calls: (() => Promise<unknown>)[] = [
+        () => kv.put('{t}a', '', options),
+        () => kv.update('{t}a', () => '', options),
+        () => undo(kv, '{t}a', options),
+        () => increment(kv, '{t}a', 1, options),
+        () => enqueue(kv, '{t}q/', '', options),
+        () => withLock(kv, '{t}a', () => undefined, options),
+        () => batch(kv, [put, { ...put, ...options }]),
+        () => transaction(kv, (t) => t.put('{t}a', '', options)),
+        () => transaction(kv, (t) => t.increment('{t}a', 1, options)),
+        () => transaction(kv, (t) => t.enqueue('{t}q/', '', options)),
+      ];
+      for (const call of calls) {
+        const { applied, message } = await throws(InvalidRequestError, call);
+        equal([applied, message.includes('a TTL, or use lease()')], ['nothing', true]);
       }
-      await throws(ConflictError, () => worker.put('a', 'work', { owner: 'alive' }));
-      equal(
-        (await throws(InvalidRequestError, () => kv.put('{w8}', '', { owner: '{w7}' }))).code,
-        'hash-tag-mismatch',
-      );
+      equal(await count(kv), 0);
     },
   },
   {
@@ -73,30 +78,6 @@ export const expiryCases: readonly ClientCase[] = [
       });
       for (const key of ['put', 'batch', 'update', 'txn', 'counter'])
         equal([key, await minutesLeft(kv, key)], [key, 10]);
-    },
-  },
-  {
-    name: 'attaches keys to an owner in updates, batches and transactions',
-    async run(all) {
-      const kv = all.collection('{owned}:');
-      await throws(ConflictError, () => kv.update('c', () => 'c', { owner: 'owner' }));
-      await transaction(kv, (t) => {
-        for (const key of ['a', 'b']) t.put(key, key, { owner: 'owner' });
-        t.put('owner', '', { ttl: 600 });
-      });
-      await kv.update('c', () => 'c', { owner: 'owner' });
-      await batch(kv, [{ op: 'put', key: 'd', value: '1', owner: 'owner' }]);
-      await kv.update('a', () => 'updated');
-      equal(await increment(kv, 'd'), 2);
-      await throws(InvalidRequestError, () =>
-        transaction(kv, async (t) => {
-          await t.get('d');
-          t.delete('owner');
-        }),
-      );
-      equal((await kv.get('d'))?.value, '2');
-      await kv.delete('owner');
-      for (const key of ['a', 'b', 'c', 'd']) equal(await kv.get(key), undefined);
     },
   },
   {

@@ -1,4 +1,4 @@
-/** A deletion whose first attempt may have deleted dependent keys, and whose retry fails its condition. */
+/** A deletion whose first attempt has an unknown outcome, and whose retry fails its condition. */
 import { describe, expect, it } from '@jest/globals';
 import {
   batch,
@@ -12,7 +12,7 @@ import {
 } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
 
-/** Returns a client whose first write is overtaken by a write of the owner, and ends with `504`. */
+/** Returns a client whose first write is overtaken by another write of the key, and ends with `504`. */
 async function interrupted() {
   const store = new MemoryStore();
   const direct = connect('http://store', { fetch: store.fetch });
@@ -29,11 +29,11 @@ async function interrupted() {
   return { kv: connect('http://store', { fetch }), direct, version };
 }
 
-it('a conditional delete reports an unknown outcome if its first attempt times out and its retry gets a conflict', async () => {
+it('a conditional delete reports that nothing was applied if its first attempt times out and its retry gets a conflict', async () => {
   const { kv, version } = await interrupted();
   const deletion = kv.delete('{s}', { ifMatch: version });
   await expect(deletion).rejects.toThrow(ConflictError);
-  await expect(deletion).rejects.toMatchObject({ applied: 'unknown', attempts: 2 });
+  await expect(deletion).rejects.toMatchObject({ applied: 'nothing', attempts: 2 });
 });
 
 it('a delete reports that nothing was applied if its first attempt fails the condition', async () => {
@@ -42,12 +42,13 @@ it('a delete reports that nothing was applied if its first attempt fails the con
   await expect(direct.delete('{s}', { ifMatch: version })).rejects.toMatchObject({ applied: 'nothing' });
 });
 
-it('a transaction that deletes a key throws UnknownOutcomeError if its commit times out and the retry gets a conflict', async () => {
+it('a transaction that deletes a key runs again if its commit times out and the retry gets a conflict', async () => {
   const { kv } = await interrupted();
   const cleanup = transaction(kv, async (t) => {
     if ((await t.get('{s}'))?.value === 'idle') t.delete('{s}');
   });
-  await expect(cleanup).rejects.toThrow(UnknownOutcomeError);
+  await cleanup;
+  expect((await kv.get('{s}'))?.value).toBe('active');
 });
 
 it('a transaction without deletes runs again if its commit times out and the retry gets a conflict', async () => {
@@ -97,6 +98,13 @@ describe('a batch that deletes an absent key', () => {
     expect(await runAfter(503, 429)).toMatchObject([{ type: 'absent' }, { type: 'done' }]);
   });
 
+  it('throws UnknownOutcomeError after a timeout if the deletion requires the key to exist', async () => {
+    const { kv } = await interrupted();
+    await expect(batch(kv, [{ op: 'delete', key: 'absent', ifMatch: '*' }])).rejects.toThrow(
+      UnknownOutcomeError,
+    );
+  });
+
   it('succeeds after a timeout if only a get finds no key', async () => {
     const { kv } = await interrupted();
     const results = await batch(kv, [
@@ -122,11 +130,9 @@ describe.each([
     conflict: { conflicts: 1 },
   },
 ])('$name', ({ remove, put, conflict }) => {
-  it('throws UnknownOutcomeError if a deletion times out and its retry gets a conflict', async () => {
+  it('reports a conflict if a deletion times out and its retry gets a conflict', async () => {
     const { kv, version } = await interrupted();
-    const deletion = remove(kv, version);
-    await expect(deletion).rejects.toThrow(UnknownOutcomeError);
-    await expect(deletion).rejects.toThrow('may have deleted dependent keys');
+    expect(await remove(kv, version)).toMatchObject(conflict);
   });
 
   it('reports a conflict for a retried put, and for a deletion without an earlier attempt', async () => {

@@ -13,7 +13,6 @@ import { RetryBudget } from '../../../client/src/transport/retry-budget.js';
 const write: CallState = {
   isWrite: true,
   hasVersionCondition: false,
-  isDelete: false,
   attempts: 0,
   uncertain: false,
 };

@@ -41,13 +41,12 @@ export const transactionCases: readonly ClientCase[] = [
       await transaction(kv, async (t) => {
         t.put('order', (await t.get('cart'))?.value ?? '', { ifAbsent: true });
         t.put('{ada}:hold', 'held', { ttl: 60 });
-        t.put('{ada}:note', 'owned', { owner: '{ada}:hold' });
         t.delete('cart');
         t.increment('orders', 2);
         t.enqueue('{mails}/', 'first');
         t.enqueue('{mails}/', 'second');
       });
-      equal(await valuesOf(kv, 'order', 'cart', 'orders', '{ada}:note'), ['apples', null, '2', 'owned']);
+      equal(await valuesOf(kv, 'order', 'cart', 'orders', '{ada}:hold'), ['apples', null, '2', 'held']);
       await renew(kv, '{ada}:hold', 60);
       equal(
         [(await claim(kv, '{mails}/'))?.value, (await claim(kv, '{mails}/'))?.value],
@@ -86,10 +85,6 @@ export const transactionCases: readonly ClientCase[] = [
         withOthers((t) => t.put('expired', '', { ttl: 'keep' })),
       );
       await throws(
-        ConflictError,
-        withOthers((t) => t.put('{a}:note', '', { owner: '{a}:missing' })),
-      );
-      await throws(
         OutOfBoundsError,
         withOthers((t) => t.increment('balance', -1, { min: 0 })),
       );
@@ -118,7 +113,6 @@ export const transactionCases: readonly ClientCase[] = [
       equal(await rejectionOf(kv, putAll(names(2), 'x'.repeat(600_000))), 'body-too-large');
       equal(await rejectionOf(kv, (t) => t.enqueue('untagged/', '')), 'malformed-body');
       equal(await rejectionOf(kv, (t) => t.increment('a', 0.5)), 'malformed-body');
-      equal(await rejectionOf(kv, (t) => t.put('{a}', '', { owner: '{b}' })), 'malformed-body');
     },
   },
   {
@@ -151,24 +145,6 @@ export const transactionCases: readonly ClientCase[] = [
       const ended = await transaction(kv, (t) => t);
       for (const write of [() => ended.put('late', ''), () => ended.enqueue('{jobs}/', '')])
         await throws(InvalidRequestError, () => Promise.resolve().then(write));
-    },
-  },
-  {
-    name: 'deletes an owner of dependent keys only in a transaction with one tag',
-    async run(kv) {
-      await kv.put('{s}:owner', 'owner');
-      await kv.put('{s}:dependent', 'dependent', { owner: '{s}:owner' });
-      equal(await rejectionOf(kv, (t) => t.delete('{s}:owner')), 'owner-has-dependents');
-      equal(await count(kv), 2);
-      await kv.put('{s}:former', '');
-      await kv.put('{s}:removed', '', { owner: '{s}:former' });
-      await kv.delete('{s}:removed');
-      equal(await rejectionOf(kv, (t) => t.delete('{s}:former')), 'owner-has-dependents');
-      await transaction(kv, (t) => {
-        t.delete('{s}:owner');
-        t.put('{s}:closed', '');
-      });
-      equal(await valuesOf(kv, '{s}:owner', '{s}:dependent', '{s}:closed'), [null, null, '']);
     },
   },
   {

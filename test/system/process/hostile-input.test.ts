@@ -85,7 +85,7 @@ it.each<[string, unknown]>([
   ['/v1/txn', { do: [{ op: 'increment', key: '{t}n', by: 1, min: 0, max: 1e15 }] }],
   ['/v1/txn', { do: [{ op: 'enqueue', key: '{t}q/', valueBase64: 'AA==' }] }],
   ['/v1/import?partial=true', { ...row, ttl: 500, deleted: false }],
-  ['/v1/import?partial=true&onConflict=overwrite', { key: '{t}b', valueBase64: 'AA==', owner: key }],
+  ['/v1/import?partial=true&onConflict=overwrite', { key: '{t}b', valueBase64: 'AA==' }],
   ['/v1/import', { end: true, rows: 0 }],
 ])('the API handles fuzzed request bodies for POST %s, based on %j', async (path, body) => {
   expect((await check('POST', path, JSON.stringify(body))).status).not.toBe(400);
@@ -118,7 +118,6 @@ it.each<[string, string, Fields?]>([
   ['GET', '/v1/kv?key={t}a&version=1-1'],
   ['GET', '/v1/kv?key={t}a&includeTtl=true'],
   ['PUT', '/v1/kv?key={t}a&ttl=500'],
-  ['PUT', '/v1/kv?key={t}c&owner={t}a'],
   ['POST', '/v1/kv?key={t}m&increment=1&min=0&max=9&ttl=500'],
   ['POST', '/v1/kv?key={t}q/&enqueue=true'],
   ['POST', '/v1/kv?key={t}q/1&release=1', { 'If-Match': '"1-1"' }],

@@ -59,13 +59,13 @@ describe('keys restored from a backup into a running cluster', () => {
   it('include delayed jobs with their remaining delay, and claimed jobs without their claims', () => {
     const partition = new Partition();
     const record = { at: logTime + 30_000, ttlMs: 60_000, version: { epoch: 7, seq: 3 } };
-    for (const [key, owner] of [
+    for (const [key, extra] of [
       ['{q}/claimed', '1 4 5 1000 9000'],
       ['{q}/delayed', '0'],
     ] as const)
       partition
         .put(bytes(key), bytes('x'))
-        .put(jobClaimRecordKey(bytes(key)), formatExpiryRecord({ ...record, owner }));
+        .put(jobClaimRecordKey(bytes(key)), formatExpiryRecord({ ...record, extra }));
     expect(returned(partition, '', 10_000).rows).toEqual([
       { key: '{q}/claimed', value: 'x' },
       { key: '{q}/delayed', value: 'x', notBefore: '1970-01-01T00:00:20.000Z' },
@@ -91,15 +91,5 @@ describe('keys restored from a backup into a running cluster', () => {
   it('get no TTL if the stored TTL belongs to an earlier version of the key', () => {
     const partition = new Partition().ending('a', { version: { epoch: 7, seq: 2 } });
     expect(returned(partition, '', 10_000).rows).toEqual([{ key: 'a', value: 'x' }]);
-  });
-
-  it('are ordered so that owner keys come before their dependent keys', () => {
-    const partition = new Partition()
-      .ending('{w7}:a', { owner: toKeyString(bytes('{w7}:é')) })
-      .put(bytes('{w7}:é'), bytes('x'));
-    expect(returned(partition, '{w7}').rows).toEqual([
-      { key: '{w7}:é', value: 'x' },
-      { key: '{w7}:a', value: 'x', owner: '{w7}:é' },
-    ]);
   });
 });

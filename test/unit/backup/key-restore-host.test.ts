@@ -67,7 +67,7 @@ it('a key restore writes absent keys and reports the number of keys per outcome'
   host.handleCommand('c', order);
   expect(await over).toMatchObject({
     ...{ state: 'done', id: '2026', instantMs: 5, partitions: 8, done: 8 },
-    counts: { created: 1, replaced: 0, equal: 0, kept: 1, ownerless: 0, ended: 3 },
+    counts: { created: 1, replaced: 0, equal: 0, kept: 1, ended: 3 },
     ...{ changed: [Buffer.from('b')], kept: [Buffer.from('a')] },
   });
   expect([store.rows.size, ends() > 0]).toEqual([2, true]);

@@ -28,11 +28,11 @@ describe('rewriting versions to a new epoch during a restore', () => {
   it('updates the key version that is recorded with each TTL and job claim', () => {
     const value = rewriteValueEpoch(expiryRecordKey(key), formatExpiryRecord(deadline), 80);
     expect(parseExpiryRecord(value)).toEqual({ ...deadline, version: { epoch: 80, seq: 9 } });
-    const owned = { ...deadline, owner: 'user-1 x' };
+    const claim = { ...deadline, extra: '1 4 5 1000 9000' };
     expect(
-      parseExpiryRecord(rewriteValueEpoch(expiryRecordKey(key), formatExpiryRecord(owned), 80)),
+      parseExpiryRecord(rewriteValueEpoch(expiryRecordKey(key), formatExpiryRecord(claim), 80)),
     ).toMatchObject({
-      owner: 'user-1 x',
+      extra: '1 4 5 1000 9000',
       version: { epoch: 80 },
     });
     expect(

@@ -185,16 +185,6 @@ describe('TTL checkers', () => {
     expect(check(5_000)).toEqual([]);
     expect(check(10_000)).toEqual(['TTL late']);
   });
-
-  it('reject a dependent key that outlives its owner', () => {
-    const history = { writes: [created, put(2, { key: 'd', owner: 'k' })] };
-    const ownerGone = read(12_000, null);
-    expect(rejectedBy({ ...history, reads: [read(11_995, 2, {}, 'd'), ownerGone] })).toEqual([]);
-    expect(rejectedBy({ ...history, reads: [ownerGone, read(12_100, 2, {}, 'd')] })).toEqual([
-      'dependent keys',
-    ]);
-    expect(rejectedBy({ ...history, finalState: new Map([['d', 'v2']]) })).toEqual(['dependent keys']);
-  });
 });
 
 describe('the checker of mutual exclusion for locks', () => {

@@ -265,11 +265,10 @@ describe('the dead-letter queue', () => {
     expect(leftMs(job)).toBe(inDeadLetters);
   });
 
-  it('does not receive a failed job whose lifetime is tied to another key', () => {
+  it('does not receive a failed job whose key is too long for a dead letter', () => {
     const queue = new Queue();
-    const job = `${name}own`;
-    queue.put('{jobs}:owner');
-    queue.transact([operation('put', job), operation('tie', job, { value: Buffer.from('{jobs}:owner') })]);
+    const job = name.padEnd(1_000, 'x');
+    queue.transact([operation('put', job), operation('expire', job, { by: 3_600_000 })]);
     expect(deadLetter(queue)).toBe('not dead-lettered');
     expect(parseExpiryRecord(written(queue, jobClaimRecordKey(Buffer.from(job)))).ttlMs).toBe(900_000);
     expect(storedKeys(queue)).toContain(job);

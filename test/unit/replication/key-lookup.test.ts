@@ -10,8 +10,6 @@ const plain = { contentType: '', value: new Uint8Array(0), by: 0, min: null, max
 
 it.each<[TransactionOperation['type'], number]>([
   ['end', 0],
-  ['endTied', 0],
-  ['close', 0],
   ['release', 100],
   ['increment', 100],
 ])('the key lookup for a %s operation keeps the version and %d bytes of the value', (type, bytes) => {

@@ -1,6 +1,5 @@
 /** Cross-partition transactions in combination with other features, limits and malformed input. */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { thresholds } from '../../../core/performance-thresholds.js';
 import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import { encodeTransaction, type TransactionOperation } from '../../../core/protocol/model/transaction.js';
 import type { TransactionCommitOrFailure } from '../../../node/service/store-operations.js';
@@ -93,7 +92,7 @@ describe('results', () => {
   });
 });
 
-describe('TTLs and dependent keys', () => {
+describe('TTLs', () => {
   it('expires keys in every partition, and keeps the TTL of an incremented key', () => {
     commit(put(a, '1'), op('expire', a, { by: 800 }), add(z, 1), op('limit', z, { by: 800 }));
     commit(add(a, 1), put(m, 'x'), put(z, '5'), op('keep', z));
@@ -111,110 +110,27 @@ describe('TTLs and dependent keys', () => {
     expect(last.type === 'applied' && last.numbers[0]).toBeLessThan(1_000);
   });
 
-  it('expires an owner whose dependent key transactions keep locked without a gap', () => {
-    const owner = keyIn(cluster.low, 'owner');
-    cluster.local(put(owner, 'x'), op('expire', owner, { by: 150 }));
-    cluster.local(put(a, '1000'), op('tie', a, { value: bytes(owner) }));
+  it('expires a continuously locked key while the lock on an expired key is stalled', () => {
+    const stalled = keyIn(cluster.low, 'stalled');
+    cluster.local(put(stalled, '1'), op('expire', stalled, { by: 500 }));
+    const resolves = cluster.hold('txnResolve');
+    cluster.transact({ operations: [add(stalled, 1), add(m, 1)] });
+    cluster.hold('txnResolve', cluster.low, present(cluster.seen('txnResolve')[0]).message.attempt);
+    resolves.drop();
+    cluster.pass(3_000);
+    cluster.local(put(a, '1000'), op('expire', a, { by: 150 }));
     const calls = Array.from({ length: 150 }, () =>
       cluster.transact({ operations: [add(a, 1), add(z, 1)] }, 3),
     );
     const last = cluster.finish(present(calls.at(-1)));
     expect(last.type === 'applied' && last.numbers[0]).toBeLessThan(1_000);
-    expect(cluster.values(owner)).toEqual(['missing']);
   });
-
-  it.each(['an expired key', 'the dependent key of an expired owner'])(
-    'expires a continuously locked key while the lock on %s is stalled',
-    (kind) => {
-      const [owner, dependent] = [keyIn(cluster.low, 'owner'), keyIn(cluster.low, 'dependent')];
-      cluster.local(put(owner, '1'), op('expire', owner, { by: 500 }));
-      cluster.local(put(dependent, '1'), op('tie', dependent, { value: bytes(owner) }));
-      const resolves = cluster.hold('txnResolve');
-      cluster.transact({ operations: [add(kind === 'an expired key' ? owner : dependent, 1), add(m, 1)] });
-      cluster.hold('txnResolve', cluster.low, present(cluster.seen('txnResolve')[0]).message.attempt);
-      resolves.drop();
-      cluster.pass(3_000);
-      cluster.local(put(a, '1000'), op('expire', a, { by: 150 }));
-      const calls = Array.from({ length: 150 }, () =>
-        cluster.transact({ operations: [add(a, 1), add(z, 1)] }, 3),
-      );
-      const last = cluster.finish(present(calls.at(-1)));
-      expect(last.type === 'applied' && last.numbers[0]).toBeLessThan(1_000);
-    },
-  );
 
   it('renews a key under a shared lock without waiting', () => {
     cluster.local(put(a, 'x'), op('expire', a, { by: 5_000 }));
     cluster.hold('txnVote');
     cluster.transact({ reads: [bytes(a)], operations: [put(z, 'x')] });
     expect(cluster.local(op('expire', a, { by: 9_000 })).result?.type).toBe('applied');
-  });
-
-  it.each([true, false])('deletes a new dependent key with its owner (the delete waits: %s)', (waits) => {
-    const owner = keyIn(cluster.low, 'owner');
-    cluster.write(owner, 'x');
-    const votes = cluster.hold('txnVote');
-    cluster.transact({ operations: [put(a, 'x'), put(z, 'x'), op('tie', a, { value: bytes(owner) })] });
-    const early = waits ? cluster.write(owner, null) : null;
-    votes.release();
-    cluster.pass(50);
-    expect(cluster.finish(early ?? cluster.write(owner, null)).type).toBe('applied');
-    expect(cluster.values(owner, a, z)).toEqual(['missing', 'missing', 'x']);
-  });
-
-  it('deletes a dependent key that is committed while the delete of its owner is paused for a backup', () => {
-    const owner = keyIn(cluster.low, 'owner');
-    cluster.write(owner, 'x');
-    cluster.pass(1_000);
-    const resolves = cluster.hold('txnResolve');
-    cluster.transact({ operations: [put(a, 'x'), put(z, 'x'), op('tie', a, { value: bytes(owner) })] });
-    const acks = cluster.hold('ack');
-    resolves.release();
-    const { process, worker } = cluster.primary(cluster.low);
-    process.enter(() => worker.controllerRequest('test', { type: 'mark', requestId: 1, step: 'hold' }));
-    const deletion = cluster.write(owner, null, 10);
-    acks.release();
-    expect(cluster.finish(deletion).type).toBe('applied');
-    expect(cluster.values(owner, a, z)).toEqual(['missing', 'missing', 'x']);
-  });
-
-  it('expires other keys while a dependent key of an expired owner is locked', () => {
-    const [owner, other] = [keyIn(cluster.low, 'owner'), keyIn(cluster.low, 'other')];
-    cluster.local(put(owner, 'x'), op('expire', owner, { by: 500 }));
-    cluster.local(put(a, '1'), op('tie', a, { value: bytes(owner) }));
-    cluster.local(put(other, 'x'), op('expire', other, { by: 1_000 }));
-    const resolves = cluster.hold('txnResolve');
-    cluster.transact({ operations: [add(a, 1), add(z, 1)] });
-    cluster.pass(1_500);
-    expect(cluster.values(owner, other)).toEqual(['x', 'missing']);
-    resolves.release();
-    cluster.pass(1_000);
-    expect(cluster.values(owner, a)).toEqual(['missing', 'missing']);
-  });
-
-  it('expires other keys while many batches of dependent keys have a stalled lock', () => {
-    const owners = Array.from({ length: 30 }, (_, index) => keyIn(cluster.low, `owner-${index}`));
-    for (const owner of owners) {
-      cluster.local(put(owner, 'x'));
-      const keys = Array.from({ length: thresholds.dependentKeysPerWrite }, (_, at) => `${owner}/${at}`);
-      cluster.local(...keys.flatMap((key) => [put(key, '1'), op('tie', key, { value: bytes(owner) })]));
-    }
-    cluster.local(...owners.flatMap((owner) => [put(owner, 'x'), op('expire', owner, { by: 500 })]));
-    cluster.local(put(a, 'x'), op('expire', a, { by: 1_000 }));
-    const resolves = cluster.hold('txnResolve');
-    cluster.transact({ operations: [...owners.map((owner) => add(`${owner}/0`, 1)), add(z, 1)] });
-    cluster.pass(15_000);
-    expect(cluster.values(a, ...owners)).toEqual(['missing', ...owners.map(() => 'x')]);
-    resolves.release();
-    cluster.pass(5_000);
-    expect(cluster.values(...owners)).toEqual(owners.map(() => 'missing'));
-  });
-
-  it('rejects the deletion of an owner that has dependent keys', () => {
-    const owner = keyIn(cluster.low, 'owner');
-    cluster.local(put(owner, 'x'), put(a, 'x'), op('tie', a, { value: bytes(owner) }));
-    expect(commit(op('delete', owner), put(z, 'x'))).toMatchObject({ cause: 'ownerHasDependents' });
-    expect(cluster.values(owner, a, z)).toEqual(['x', 'x', 'missing']);
   });
 });
 
@@ -379,7 +295,6 @@ describe('a prepare from a faulty peer', () => {
   it.each<[string, () => Partial<PeerMessageOf<'txnPrepare'>>]>([
     ['undecodable bytes', () => ({ part: bytes('garbage') })],
     ['a key of another partition', () => partOf(op('append', z))],
-    ['an owner in another partition', () => partOf(put(a, 'x'), op('tie', a, { value: bytes(z) }))],
     ['an internal key', () => partOf(put(`\0i${a}`, 'x'))],
     ['a key that is written twice', () => partOf(put(a, 'x'), put(a, 'y'))],
     [

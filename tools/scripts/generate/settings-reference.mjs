@@ -82,7 +82,7 @@ export function limitsReference(root, crds) {
   };
   const rows = [
     ['Key size', ...configurable('maxKeyBytes', size)],
-    ['Size of an expiring key, including its owner', size(expiringKeyBytesMax), ''],
+    ['Size of an expiring key', size(expiringKeyBytesMax), ''],
     ['Value size', ...configurable('maxValueBytes', size)],
     ['Batch', `${count(batchItemsMax)} operations, ${size(batchBytesMax)}`, ''],
     ['Transaction', `${count(transactionItemsMax)} items each in \`if\`, \`do\` and \`read\``, ''],

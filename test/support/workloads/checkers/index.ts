@@ -4,7 +4,7 @@ import type { History } from '../history.js';
 import { checkAttempts, checkClaims, checkNoLostJob } from './jobs.js';
 import { checkExclusion } from './locks.js';
 import { checkTransactions } from './transactions.js';
-import { checkBoundedLateness, checkDependentKeys, checkNeverDropped, checkNeverEarly } from './ttl.js';
+import { checkBoundedLateness, checkNeverDropped, checkNeverEarly } from './ttl.js';
 import { checkFinalViews, checkWatchCompleteness, checkWatchFreshness, checkWatchOrder } from './watch.js';
 import { checkApplied, checkBalances, checkCounters, checkRangeDeletes, checkRegisters } from './writes.js';
 
@@ -18,7 +18,6 @@ const checkers: Record<string, (history: History, now: number) => Finding> = {
   'TTL early': checkNeverEarly,
   'TTL dropped': checkNeverDropped,
   'TTL late': checkBoundedLateness,
-  'dependent keys': checkDependentKeys,
   'lock exclusion': checkExclusion,
   'lost job': checkNoLostJob,
   'job claims': checkClaims,

@@ -28,7 +28,7 @@ export function checkNeverEarly(history: History): Finding {
     const writes = row === null ? (writesByKey.get(key) ?? []) : [];
     const [created] = writes;
     if (created?.kind !== 'put' || created.outcome !== 'applied') continue;
-    if (created.owner !== undefined || created.keepsExpiry === true) continue;
+    if (created.keepsExpiry === true) continue;
     if (!writes.every((write) => write === created || write.kind === 'renew' || write.keepsExpiry === true))
       continue;
     // A watch event has no start: it reports a deletion, which follows the only creation of the key.
@@ -68,20 +68,6 @@ export function checkBoundedLateness(history: History): Finding {
     // The newest write is the most likely to justify the read.
     if (timed.findLast((write) => excessMs(write) <= 0) !== undefined) continue;
     return `the expiry of ${key} is ${Math.round(Math.min(...timed.map(excessMs)))} ms later than allowed`;
-  }
-  return undefined;
-}
-
-/** Checks that no dependent key is read after its owner, which is created only once, was seen to be gone. */
-export function checkDependentKeys(history: History): Finding {
-  const reads = groupByKey(history.reads);
-  for (const { key, owner, start } of history.writes) {
-    if (owner === undefined) continue;
-    const absences = (reads.get(owner) ?? []).filter((read) => read.row === null && read.start > start);
-    const goneAt = Math.min(...absences.map(({ end }) => end));
-    const outlived = history.finalState?.has(key) === true && !history.finalState.has(owner);
-    if (outlived || reads.get(key)?.some((read) => read.row !== null && read.start > goneAt) === true)
-      return `${key} outlived its owner ${owner}`;
   }
   return undefined;
 }

@@ -21,7 +21,7 @@ export function checkApplied(history: History): Finding {
   for (const { value, code, applied, sentAt } of history.rejections) {
     const write = writes.get(value);
     if (write?.kind !== 'put') continue;
-    if (write.condition === undefined && write.owner === undefined && write.keepsExpiry !== true)
+    if (write.condition === undefined && write.keepsExpiry !== true)
       return `the server rejected the unconditional put of ${value} with ${code} ("applied": "${applied}")`;
     // A later observation proves nothing: a delayed attempt can find a condition true that its retry found false.
     if (applied === 'nothing' && (seenAt.get(value) ?? Infinity) < sentAt)

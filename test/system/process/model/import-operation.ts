@@ -7,7 +7,6 @@ import {
   contentOf,
   deleteFields,
   meetsCondition,
-  ownersFirst,
   putFields,
   requiresAbsence,
   validateWrite,
@@ -48,8 +47,7 @@ function importRow(
   const secondsLeft = secondsUntil(row.expiresAt);
   if (secondsLeft <= 0) return 'expired';
   const write = { ...row, op: row.deleted ? 'delete' : 'put' };
-  if (row.expiresAt !== undefined && row.owner === undefined)
-    write.ttl = Math.min(Number(row.ttl ?? Infinity), secondsLeft);
+  if (row.expiresAt !== undefined) write.ttl = Math.min(Number(row.ttl ?? Infinity), secondsLeft);
   if (secondsUntil(row.notBefore) > 0) write.delay = secondsUntil(row.notBefore);
   const current = store.get(row.key);
   const success = current === undefined ? 'created' : 'replaced';
@@ -57,40 +55,31 @@ function importRow(
     if (current && JSON.stringify(contentOf(current.content)) === JSON.stringify(contentOf(row)))
       return 'unchanged';
     if (current && query.onConflict === 'skip') return 'skipped';
-    if (query.dryRun === 'true') return success;
-    return applyWrite(store, write).status === 412 ? 'ownerMissing' : success;
+    if (query.dryRun !== 'true') applyWrite(store, write);
+    return success;
   }
   const rowKey = idempotencyKey && `${idempotencyKey} ${line} ${JSON.stringify(row)}`;
   const { status } = applyOnce(store, { scope: row.key, idempotencyKey: rowKey, identity: '' }, () =>
     meetsCondition(row, current) ? applyWrite(store, write) : { status: 412 },
   );
-  if (status !== 412) return success;
-  return row.owner !== undefined && meetsCondition(row, current) ? 'ownerMissing' : 'conflicts';
+  return status === 412 ? 'conflicts' : success;
 }
 
 export const importOperation: Operation = {
-  parameters: ['partial', 'onConflict', 'dryRun', 'missingOwner'],
+  parameters: ['partial', 'onConflict', 'dryRun'],
   validate,
   apply(request, store) {
     const { rows = [], query } = request;
-    const lineOf = (row: Row) => rows.indexOf(row) + 1;
-    const results = ownersFirst(rows).map((row) => ({
-      row,
-      name: importRow(row, lineOf(row), request, store),
-    }));
+    const results = rows.map((row, index) => ({ row, name: importRow(row, index + 1, request, store) }));
     const rowsWith = (name: string) => results.filter((result) => result.name === name).map(({ row }) => row);
     const counts = (...names: string[]) =>
       Object.fromEntries(names.map((name) => [name, rowsWith(name).length]));
     const stored = query.dryRun === 'true' ? 0 : rowsWith('created').length + rowsWith('replaced').length;
-    const toleratesOwnerless = countDefined(query.onConflict, query.missingOwner) > 0;
-    if (!toleratesOwnerless && rowsWith('ownerMissing').some((row) => row.expiresAt === undefined))
-      return { status: 400, applied: stored === 0 ? undefined : 'unknown' };
     return {
       status: 200,
       rows: stored,
-      ...counts('expired', 'conflicts', 'ownerMissing'),
+      ...counts('expired', 'conflicts'),
       ...(query.onConflict === undefined ? {} : counts('created', 'replaced', 'unchanged', 'skipped')),
-      ownerMissingLines: query.missingOwner === undefined ? undefined : rowsWith('ownerMissing').map(lineOf),
     };
   },
 };

@@ -21,7 +21,6 @@ import {
   deleteFields,
   matches,
   meetsCondition,
-  ownersFirst,
   putFields,
   requiresAbsence,
   rowOf,
@@ -64,7 +63,7 @@ function toRow({ operation, query, content, ifMatch, ifNoneMatch }: Request): Ro
   const number = (text?: string) => (text === undefined ? undefined : Number(text));
   const { key, ttl = query.renew, increment, min, max, delay } = query;
   const numbers = { by: number(increment), min: number(min), max: number(max), delay: number(delay) };
-  const expiry = { ttl: ttl === 'keep' ? ttl : number(ttl), owner: query.owner };
+  const expiry = { ttl: ttl === 'keep' ? ttl : number(ttl) };
   return { op: operation, key, ...content, ifMatch, ifNoneMatch, ...numbers, ...expiry } as Row;
 }
 
@@ -154,21 +153,14 @@ function applyTransaction({ transaction = {} }: Request, store: ReferenceStore):
   const versions = new Map([...placementsOf(transaction)].map((placement) => [placement, new Version()]));
   const versionOf = ({ key }: Row) => versions.get(placementOf(key));
   const isTagged = versions.size === 1;
-  const observed = [...conditions, ...writes.filter(({ op, ttl }) => op === 'increment' || ttl === 'keep')];
-  const owners = [...observed.map(({ key }) => key), ...reads].map((key) => store.get(key)?.owner);
-  const deletes = writes.filter(({ op }) => op === 'delete');
-  // A tagged transaction can delete an owner unless it observes the dependent keys. No other transaction can.
-  const isBlocked = deletes.some(({ key }) => (isTagged ? owners.includes(key) : store.isOwner(key)));
-  if (!isBlocked) for (const { key } of deletes) store.deleteDependents(key);
-  const ordered = ownersFirst([...writes.filter((row) => !deletes.includes(row)), ...deletes]);
-  const outcomes = ordered.map((row): Outcome => {
+  const outcomes = writes.map((row): Outcome => {
     const rows = row.ttl === 'keep' ? [rowOf(store, row.key)] : undefined;
     return { rows, ...applyWrite(store, row, versionOf(row)), op: row.op };
   });
   const failure = outcomes.find(({ status }) => status > 404);
-  if (failure !== undefined || isBlocked) {
+  if (failure !== undefined) {
     rollback();
-    return { status: failure?.status ?? (isTagged ? 400 : 409), rows: failure?.rows };
+    return { status: failure.status, rows: failure.rows };
   }
   const collect = (op: string, field: string) => {
     const values = outcomes.filter((outcome) => outcome.op === op).map((outcome) => outcome[field]);
@@ -205,8 +197,8 @@ const transaction: Operation = {
 export const keyOperations = {
   get,
   head: get,
-  put: singleWrite(['ttl', 'owner', 'wait'], (row, { query }) => [
-    query.wait !== undefined && !(requiresAbsence(row) && countDefined(row.ttl, row.owner) > 0) && 400,
+  put: singleWrite(['ttl', 'wait'], (row, { query }) => [
+    query.wait !== undefined && !(requiresAbsence(row) && row.ttl !== undefined) && 400,
   ]),
   delete: singleWrite([], () => []),
   increment: singleWrite(['increment', 'min', 'max', 'ttl'], () => []),

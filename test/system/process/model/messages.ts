@@ -6,7 +6,6 @@ export interface Row extends Content {
   key: string;
   op?: string;
   ttl?: number | 'keep';
-  owner?: string;
   ifMatch?: string;
   ifNoneMatch?: string;
   ifAbsent?: boolean;

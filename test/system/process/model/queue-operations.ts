@@ -21,17 +21,11 @@ function move(store: ReferenceStore, from: string, to: string, { content, ttl }:
   return { status: 200, key: to, version };
 }
 
-function isMovable(store: ReferenceStore, key: string, job: Entry): boolean {
-  return job.owner === undefined && !store.isOwner(key);
-}
-
 /** Ends a claim or a delay. The job becomes available after `seconds`, unless its attempts are used up. */
 function endHold(store: ReferenceStore, key: string, job: Entry, seconds: number): Outcome {
   const { attempts = 0, hold: { policy } = {} } = job;
   if (policy === undefined || policy.maxAttempts === 0 || attempts < policy.maxAttempts)
     return rewrite(store, key, job, { hold: seconds === 0 ? undefined : { seconds } });
-  if (!isMovable(store, key, job))
-    return rewrite(store, key, job, { hold: { seconds: policy.maxRetryAfter } });
   const name = `${key.slice(policy.queue.length)}~${store.generateName()}`;
   return { ...move(store, key, policy.queue + deadLetterInfix + name, job), deadLettered: true };
 }
@@ -93,7 +87,7 @@ const redrive: Operation = {
       const job = store.get(key);
       if (job === undefined) return { status: 404 };
       const original = key.slice(0, key.lastIndexOf('~')).replace(deadLetterInfix, '');
-      const isPossible = store.get(original) === undefined && isMovable(store, key, job);
+      const isPossible = store.get(original) === undefined;
       return isPossible ? move(store, key, original, job) : { status: 412 };
     });
   },

@@ -11,15 +11,7 @@ import {
   type Request,
   type Violations,
 } from './messages.js';
-import {
-  anyValue,
-  bytesOf,
-  compareBytes,
-  Version,
-  type Change,
-  type Entry,
-  type ReferenceStore,
-} from './reference-store.js';
+import { bytesOf, compareBytes, type Change, type Entry, type ReferenceStore } from './reference-store.js';
 
 const rangeParameters = ['prefix', 'start', 'end'];
 
@@ -90,10 +82,7 @@ const deleteRange: Operation = {
   apply(request, store) {
     const keys = entriesIn(request, store).map(([key]) => key);
     if (request.query.dryRun === 'true') return { status: 200, count: keys.length };
-    // A dependent key is deleted either directly or with its owner, and only the latter counts as an expiry.
-    for (const key of keys)
-      if (store.get(key)?.owner !== undefined) store.delete(key, new Version(), anyValue);
-    for (const key of keys) if (store.get(key) !== undefined) store.delete(key);
+    for (const key of keys) store.delete(key);
     return { status: 200, deleted: keys.length, complete: true };
   },
 };
@@ -121,15 +110,14 @@ const exportKeys: Operation = {
   parameters: [...rangeParameters, 'omitExpiring', 'limit', 'after'],
   validate: validateRange,
   apply(request, store) {
-    const rows = entriesIn(request, store).map(([key, { content, version, ttl, owner, hold }]) => {
-      const expires = (owner === undefined ? ttl : store.get(owner)?.ttl) !== undefined;
-      const expiresAt = expires ? expect.any(String) : undefined;
+    const rows = entriesIn(request, store).map(([key, { content, version, ttl, hold }]) => {
+      const expiresAt = ttl === undefined ? undefined : expect.any(String);
       const isDelayedJob = hold !== undefined && hold.policy === undefined && tagOf(key) !== undefined;
       const notBefore = isDelayedJob ? expect.any(String) : undefined;
-      return { key, ...content, version, ttl: remainderOf(ttl), owner, expiresAt, notBefore };
+      return { key, ...content, version, ttl: remainderOf(ttl), expiresAt, notBefore };
     });
     const omitsExpiring = request.query.omitExpiring === 'true';
-    const keys = rows.filter((row) => !omitsExpiring || countDefined(row.ttl, row.owner) === 0);
+    const keys = rows.filter((row) => !omitsExpiring || row.ttl === undefined);
     return { status: 200, keys, omitted: rows.length - keys.length };
   },
 };

@@ -20,20 +20,11 @@ export class Version {
   }
 }
 
-/** A Jest asymmetric matcher for a field that is unspecified. */
-export const anyValue = { asymmetricMatch: () => true };
-
 /** A value and its content type, in the form that JSON bodies use. */
 export interface Content {
   value?: string | undefined;
   valueBase64?: string | undefined;
   contentType?: string | undefined;
-}
-
-export interface Expiry {
-  /** In seconds. */
-  ttl?: number | undefined;
-  owner?: string | undefined;
 }
 
 /** Makes a job unavailable: a claim if it has a retry policy, otherwise a delay. */
@@ -42,7 +33,9 @@ export interface Hold {
   policy?: { queue: string; maxAttempts: number; retryAfter: number; maxRetryAfter: number };
 }
 
-export interface Entry extends Expiry {
+export interface Entry {
+  /** In seconds. */
+  ttl?: number | undefined;
   content: Content;
   version: Version;
   /** The number of times that the key was delivered as a job. */
@@ -56,8 +49,8 @@ export interface Change {
   /** Undefined for a deletion. */
   content?: Content;
   created?: true | undefined;
-  expired?: true | typeof anyValue | undefined;
-  /** Whether this version had a TTL or an owner. */
+  expired?: true | undefined;
+  /** Whether this version had a TTL. */
   isExpiring?: boolean;
 }
 
@@ -72,7 +65,6 @@ export function bytesOf({ value = '', valueBase64 }: Content): Buffer {
 export class ReferenceStore {
   changes: Change[] = [];
   private entries = new Map<string, Entry>();
-  private owners = new Set<string>();
   private generatedNames = 0;
 
   get(key: string): Entry | undefined {
@@ -88,14 +80,9 @@ export class ReferenceStore {
     return this.changes.filter((change) => change.key === key);
   }
 
-  /** Returns whether a key has had dependent keys since it was created. */
-  isOwner(key: string): boolean {
-    return this.owners.has(key);
-  }
-
   set(key: string, entry: Entry): void {
-    const { content, version, ttl, owner } = entry;
-    const isExpiring = (ttl ?? owner) !== undefined;
+    const { content, version, ttl } = entry;
+    const isExpiring = ttl !== undefined;
     this.changes.push({
       key,
       version,
@@ -104,19 +91,12 @@ export class ReferenceStore {
       created: this.entries.has(key) ? undefined : true,
     });
     this.entries.set(key, entry);
-    if (entry.owner !== undefined) this.owners.add(entry.owner);
   }
 
-  /** Deletes a key that exists, and before it its dependent keys. */
+  /** Deletes a key that exists. */
   delete(key: string, version = new Version(), expired?: Change['expired']): void {
-    this.deleteDependents(key);
     this.changes.push({ key, version, expired });
     this.entries.delete(key);
-    this.owners.delete(key);
-  }
-
-  deleteDependents(owner: string): void {
-    for (const [key, entry] of this.list()) if (entry.owner === owner) this.delete(key, new Version(), true);
   }
 
   /** Returns the alias of the next name that the server generates; see `Session`. */
@@ -130,7 +110,6 @@ export class ReferenceStore {
     const { generatedNames } = this;
     const saved = {
       entries: new Map(this.entries),
-      owners: new Set(this.owners),
       changes: [...this.changes],
       generatedNames,
     };

@@ -145,7 +145,7 @@ class Sequence implements SequenceContext {
     expect(sorted.filter(isOutOfOrder)).toEqual([]);
   }
 
-  /** Compares all keys, with their versions, TTLs and owners. */
+  /** Compares all keys, with their versions and TTLs. */
   private async checkState(worker: number): Promise<void> {
     const request = { operation: 'export', query: { prefix: this.prefix } } as const;
     const outcome = this.session.withAliases(await this.session.send(request, worker));

@@ -127,9 +127,7 @@ async function readOutcome({ operation }: Request, response: Response): Promise<
     return { ...outcome, rows: body.rows, applied };
   }
   if (outcome.version !== undefined) expect(body.version).toBe(outcome.version);
-  const defaults = { export: { omitted: 0 }, import: { expired: 0, conflicts: 0, ownerMissing: 0 } }[
-    operation as string
-  ];
+  const defaults = { export: { omitted: 0 }, import: { expired: 0, conflicts: 0 } }[operation as string];
   return { ...outcome, ...defaults, ...body };
 }
 

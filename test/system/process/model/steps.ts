@@ -38,8 +38,6 @@ const jobKeys = ['<first job>', '<claimed job>', '<dead job>', `${queue}named`];
 const taggedKey = weighted([3, oneOf(...taggedKeys)], [1, oneOf(...jobKeys)]);
 const anyKey = weighted([1, oneOf(...untaggedKeys)], [3, taggedKey]);
 const queueName = weighted([19, oneOf(queue)], [1, oneOf('@untagged/')]);
-const owner = (percent: number) =>
-  maybe(percent, '@{t}o', '@{t}o', '@{t}o', ...taggedKeys, '<first job>', '@a');
 
 const longSeconds = [1_000, 2_000.5, 5_000];
 const seconds = [...longSeconds, shortSeconds];
@@ -82,9 +80,9 @@ function row(op: string, key: Arbitrary<string>, fields: Fields, ...more: Arbitr
 }
 
 const putRow = (key: Arbitrary<string>, ttls: number[]) =>
-  row('put', key, { ...rowConditions, ttl: maybe(30, ...ttls, 'keep'), owner: owner(10) }, content);
+  row('put', key, { ...rowConditions, ttl: maybe(30, ...ttls, 'keep') }, content);
 
-/** A batch orders operations per key only, so it gets one tagged key: those can depend on each other. */
+/** A batch uses few keys, so that several of its operations affect the same one. */
 const batchRows = taggedKey.chain((tagged) => {
   const key = oneOf(tagged, tagged, ...untaggedKeys);
   const operation = weighted(
@@ -119,13 +117,12 @@ const transaction = weighted(
   [1, transactionOn(weighted([1, oneOf(...untaggedKeys)], [1, taggedKey]))],
 );
 
-/** An import orders rows per key only, so its rows neither delete owners nor form chains of dependent keys. */
 const importRow = weighted<object>(
   [
     5,
     merged(
       record({
-        key: oneOf(...untaggedKeys, '@{t}o', `${queue}named`),
+        key: oneOf(...untaggedKeys, ...taggedKeys, `${queue}named`),
         ...rowConditions,
         ttl: maybe(30, ...longSeconds, 'keep'),
         expiresAt: maybe(25, '<past>', '<future>'),
@@ -134,10 +131,6 @@ const importRow = weighted<object>(
       }),
       content,
     ),
-  ],
-  [
-    2,
-    merged(record({ key: oneOf('@{t}p', '@{t}/d'), owner: oneOf('@{t}o'), ttl: maybe(4, 1_000) }), content),
   ],
   [
     1,
@@ -206,24 +199,22 @@ const retryPolicy = {
   maxRetryAfter: oneOf(1_000, 5_000),
 };
 
-/** These set up owners and dependent keys more often than independent options would. */
-const ownerPut = request('put', { key: oneOf('@{t}o'), ttl: maybe(50, ...seconds) }, { content });
-const dependentPut = request('put', { key: taggedKey, owner: oneOf('@{t}o') }, { content });
+/** Creates keys more often than independent options would. */
+const validPut = request('put', { key: taggedKey, ttl: maybe(50, ...seconds) }, { content });
 
 /** Sets up a dead letter: the only permitted attempt of the job expires. */
 const lastClaim = request('claim', { prefix: oneOf(queue), ttl: oneOf(shortSeconds), maxAttempts: oneOf(1) });
 
 const anyRequest = weighted(
   [3, lastClaim],
-  [4, ownerPut],
-  [6, dependentPut],
+  [8, validPut],
   [6, request('get', readQuery, headerConditions)],
   [1, request('head', readQuery, headerConditions)],
   [
     16,
     request(
       'put',
-      { key: anyKey, ttl: maybe(40, ...seconds, ...longSeconds, 'keep', 'keep', 0), owner: owner(20), wait },
+      { key: anyKey, ttl: maybe(40, ...seconds, ...longSeconds, 'keep', 'keep', 0), wait },
       { content, ...headerConditions, ...idempotent('key') },
     ),
   ],
@@ -299,7 +290,6 @@ const anyRequest = weighted(
         partial: flag(30),
         onConflict: maybe(45, 'skip', 'overwrite'),
         dryRun: flag(15),
-        missingOwner: maybe(25, 'report'),
       },
       {
         rows: importRows,

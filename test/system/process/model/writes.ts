@@ -6,7 +6,7 @@ import { Version, type Content, type Entry, type Hold, type ReferenceStore } fro
 export const conditionFields = ['ifMatch', 'ifNoneMatch', 'ifAbsent'];
 export const contentFields = ['value', 'valueBase64', 'contentType'];
 export const deleteFields = ['ifMatch', 'ifNoneMatch'];
-export const putFields = [...contentFields, ...conditionFields, 'ttl', 'owner'];
+export const putFields = [...contentFields, ...conditionFields, 'ttl'];
 
 /** The outcome of a retry whose lock or claim has ended. The first attempt was applied. */
 export const ttlExpired = { status: 409, applied: 'unknown' };
@@ -30,23 +30,15 @@ export function meetsCondition(row: Row, entry: Entry | undefined): boolean {
   return row.ifNoneMatch === undefined || !matches(row.ifNoneMatch, entry);
 }
 
-/** Moves dependent keys to the end, because a request may write an owner at any position. */
-export function ownersFirst(rows: Row[]): Row[] {
-  return [...rows].sort((a, b) => countDefined(a.owner) - countDefined(b.owner));
-}
-
 /** Validates the options of a write of any kind. */
 export function validateWrite(row: Row): Violations {
-  const { op, key, ttl, owner, ifMatch, ifNoneMatch, ifAbsent } = row;
-  const isPlain = (op === 'put' || op === 'delete') && countDefined(ttl, owner) === 0;
+  const { op, key, ttl, ifMatch, ifNoneMatch, ifAbsent } = row;
+  const isPlain = (op === 'put' || op === 'delete') && ttl === undefined;
   return [
     countDefined(ifMatch, ifNoneMatch, ifAbsent) > 1 && 400,
     !isPlain && ifMatch?.includes(',') === true && 400,
-    countDefined(ttl, owner) > 1 && 400,
     ttl === 'keep' && (op !== 'put' || requiresAbsence(row)) && 400,
     ttl === 0 && 400,
-    owner === key && 400,
-    owner !== undefined && (tagOf(key) === undefined || tagOf(key) !== tagOf(owner)) && 409,
     op === 'enqueue' && tagOf(key) === undefined && 400,
   ];
 }
@@ -68,22 +60,16 @@ export function applyWrite(store: ReferenceStore, row: Row, version = new Versio
 }
 
 function put(store: ReferenceStore, row: Row, version: Version): Outcome {
-  const { key, owner } = row;
+  const { key } = row;
   const current = store.get(key);
   if (row.ttl === 'keep' && current === undefined) return { status: 412 };
-  // Dependent keys cannot be chained.
-  if (owner !== undefined && (!canOwn(store.get(owner)) || store.isOwner(key))) return { status: 412 };
-  const expiry = row.ttl === 'keep' ? { ttl: current?.ttl, owner: current?.owner } : { ttl: row.ttl, owner };
-  store.set(key, { content: contentOf(row), version, hold: holdOf(row), ...expiry });
-  return { status: current === undefined ? 201 : 200, version, expiresIn: remainderOf(expiry.ttl) };
+  const ttl = row.ttl === 'keep' ? current?.ttl : row.ttl;
+  store.set(key, { content: contentOf(row), version, hold: holdOf(row), ttl });
+  return { status: current === undefined ? 201 : 200, version, expiresIn: remainderOf(ttl) };
 }
 
 function holdOf({ delay: seconds = 0 }: Row): Hold | undefined {
   return seconds === 0 ? undefined : { seconds };
-}
-
-function canOwn(entry: Entry | undefined): boolean {
-  return entry !== undefined && entry.owner === undefined;
 }
 
 function increment(store: ReferenceStore, row: Row, version: Version): Outcome {
@@ -94,7 +80,7 @@ function increment(store: ReferenceStore, row: Row, version: Version): Outcome {
   if (!(sum >= min && sum <= max)) return { status: 409, rows: [rowOf(store, key)] };
   const ttl = current === undefined ? (row.ttl as number | undefined) : current.ttl;
   const content = { value: String(sum), contentType: current?.content.contentType };
-  store.set(key, { content, version, ttl, owner: current?.owner });
+  store.set(key, { content, version, ttl });
   return { status: 200, value: sum, version };
 }
 
@@ -111,9 +97,9 @@ function renew(entry: Entry | undefined, seconds: number): Outcome {
 
 /** Applies a write that stands alone: a single-key request, or an operation of a batch. */
 export function applySingleWrite(store: ReferenceStore, row: Row, idempotencyKey?: string): Outcome {
-  const { op, key, ttl, owner, ifMatch, by, min, max, delay } = row;
+  const { op, key, ttl, ifMatch, by, min, max, delay } = row;
   const ifNoneMatch = requiresAbsence(row) ? '*' : row.ifNoneMatch;
-  const identity = [op, contentOf(row), ttl, owner, ifMatch, ifNoneMatch, by, min, max, delay];
+  const identity = [op, contentOf(row), ttl, ifMatch, ifNoneMatch, by, min, max, delay];
   const replay = (first: Outcome): Outcome => {
     if (op !== 'put') return first;
     if (ttl === 'keep') return { ...first, expiresIn: undefined };
