@@ -4,15 +4,13 @@
 import { spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { freePorts } from '../system/process/free-ports.js';
+import { until } from './until.js';
 
 export interface VersityGateway {
   endpoint: string;
   stop(): Promise<void>;
 }
-
-const withinMs = 30_000;
 
 /** Starts the server with its data in `directory`, and creates the bucket. */
 export async function startVersityGateway(
@@ -34,13 +32,14 @@ export async function startVersityGateway(
   for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (printed += String(text)));
   const ended = new Promise<void>((resolve) => child.once('close', () => resolve()));
   const endpoint = `http://127.0.0.1:${port}`;
-  const deadline = performance.now() + withinMs;
-  while (!(await responses(endpoint))) {
-    if (child.exitCode !== null || performance.now() > deadline) {
-      child.kill('SIGKILL');
-      throw new Error(`versitygw does not answer: ${printed}`);
-    }
-    await pause(50);
+  try {
+    await until(
+      () => `a response from versitygw: ${printed}`,
+      () => fetch(endpoint),
+    );
+  } catch (error) {
+    child.kill('SIGKILL');
+    throw error;
   }
   return {
     endpoint,
@@ -49,12 +48,4 @@ export async function startVersityGateway(
       await ended;
     },
   };
-}
-
-/** Returns whether the server responds to an unauthenticated request, with any status. */
-function responses(endpoint: string): Promise<boolean> {
-  return fetch(endpoint).then(
-    () => true,
-    () => false,
-  );
 }

@@ -13,6 +13,7 @@ import { hashToken, generateToken } from '../../../platform/access/static-token.
 import { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { validateResponse, kvPath, parseProblem } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
+import { until } from '../../support/until.js';
 
 const [shop, reader, outsider] = [generateToken(), generateToken(), generateToken()];
 const bearer = (token: string) => ({ Authorization: `Bearer ${token}` });
@@ -152,9 +153,6 @@ it('a worker that has not loaded its access policy yet rejects requests with 503
 
 describe('permission revocation', () => {
   const revoke = () => gate.adopt(compileAccessFilePolicy(grants.filter(({ name }) => name === 'readers')));
-  const until = async (condition: () => boolean) => {
-    while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5));
-  };
 
   const watching = async () => {
     await until(() => api.store.watches.length > 0);

@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { validateResponse, parseProblem } from './openapi-validator.js';
 import type { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
+import { until } from '../../support/until.js';
 
 let api: RunningApi;
 beforeAll(async () => {
@@ -58,7 +59,7 @@ describe('a blocking read (GET with the `wait` parameter)', () => {
 
   it('fails instead of returning a stale response when the worker has lost its quorum', async () => {
     const replies = [api.fetch('/v1/kv/never?wait=60'), api.fetch('/v1/kv/never?wait=1')];
-    while (api.store.watches.length < 2) await new Promise((resolve) => setTimeout(resolve, 2));
+    await until(() => api.store.watches.length >= 2);
     api.store.rejection = 'noQuorum';
     await replies[1];
     for (const { sink } of api.store.watches) sink.ended();

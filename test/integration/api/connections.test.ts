@@ -151,7 +151,7 @@ describe('concurrent HTTP connections', () => {
     const slow = api.connect();
     slow.send(put('/v1/kv/slow', 'x'.repeat(150_000)).slice(0, -10));
     const isArriving = async () => (await api.put('b', 'y'.repeat(100_000))).status === 429;
-    while (!(await isArriving())) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => isArriving());
     const rejected = await api.put('b', 'y'.repeat(100_000));
     expect(rejected.headers.get('Retry-After')).toBe('1');
     expect(await rejected.json()).toMatchObject({ code: 'overloaded', applied: 'nothing' });
@@ -190,7 +190,7 @@ describe('concurrent HTTP connections', () => {
       await until(() => serverSocket.closed);
     }
     const arrives = async () => (await api.put('b', 'y'.repeat(100_000))).ok;
-    while (!(await arrives())) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => arrives());
     expect(api.store.rows.has('gone')).toBe(false);
   });
 });
@@ -219,7 +219,7 @@ describe('the HTTP server at its connection limit', () => {
     api.store.held = [];
     const busy = Array.from({ length: connectionsMax }, () => api.connect());
     for (const connection of busy) connection.send(put('/v1/kv/a', 'one'));
-    while (api.store.held.length < connectionsMax) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => (api.store.held?.length ?? 0) >= connectionsMax);
     expect((await api.fetch('/v1/kv/a')).status).toBe(429);
     expect((await api.fetch('/livez')).status).toBe(200);
     for (const { socket } of busy) socket.destroy();
@@ -282,12 +282,12 @@ describe('HTTP clients that are slow or idle', () => {
       connection.socket.pause();
       connection.send(get('/v1/kv/bigger'));
     }
-    while (api.store.reads.length < stuck.length) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => api.store.reads.length >= stuck.length);
     expect((await api.fetch('/v1/kv/bigger')).status).toBe(429);
     expect((await api.fetch('/v1/kv/small')).status).toBe(200);
     for (const { socket } of stuck) socket.destroy();
     const isServed = async () => (await api.fetch('/v1/kv/bigger')).status === 200;
-    while (!(await isServed())) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => isServed());
   });
 
   it('receive a response that exceeds the response buffer if the buffer is empty', async () => {

@@ -5,6 +5,7 @@ import { Change } from '../../../node/cluster/watch/change.js';
 import { validateResponse, kvPath, parseProblem } from './openapi-validator.js';
 import type { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
+import { until } from '../../support/until.js';
 
 interface Job {
   status: number;
@@ -285,7 +286,7 @@ describe('a long poll that waits to claim a job from a queue', () => {
   it('delivers exactly one newly enqueued job to each waiting client', async () => {
     const replies = [claim(waiting), claim(waiting)];
     const { sink } = await watching();
-    while (api.store.writes.length < 2) await new Promise((resolve) => setTimeout(resolve, 2));
+    await until(() => api.store.writes.length >= 2);
     const jobs = [await keyOf(await enqueue('a')), await keyOf(await enqueue('b'))];
     const writesBefore = api.store.writes.length;
     sink.changes([appended(true)]);

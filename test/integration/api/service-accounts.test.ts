@@ -6,6 +6,7 @@ import type { CompiledPolicy } from '../../../platform/access/compiled-policy.js
 import type { RateLimits } from '../../../platform/access/rate-limits.js';
 import { FakeTokenIssuer } from '../../support/token-issuer.js';
 import { RunningApi } from './running-api.js';
+import { until } from '../../support/until.js';
 
 const teams: AccessGrant = {
   name: 'teams',
@@ -98,7 +99,7 @@ async function watching(token: string): Promise<Response> {
   const requested = api.fetch('/v1/watch?prefix=shop/', {
     headers: { ...bearer(token), Connection: 'close' },
   });
-  while (api.store.watches.length === 0) await new Promise((resolve) => setTimeout(resolve, 5));
+  await until(() => api.store.watches.length > 0);
   api.store.watches[0]?.sink.live();
   return requested;
 }

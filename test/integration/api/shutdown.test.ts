@@ -1,8 +1,8 @@
 /** Graceful shutdown: every client gets a complete response, a refused connection or a transfer error. */
 import { once } from 'node:events';
-import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { RunningApi, type RawConnection } from './running-api.js';
+import { until } from '../../support/until.js';
 
 let api: RunningApi;
 
@@ -12,10 +12,6 @@ beforeEach(async () => {
 afterEach(() => api.stop());
 
 const put = 'PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\nx';
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await nextIteration();
-}
 
 describe('graceful shutdown', () => {
   it('serves connections that are still in the accept queue', async () => {

@@ -16,6 +16,7 @@ import { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
 import { ServerCertificate } from '../../../platform/tls/server-certificate.js';
 import { CertificateDirectory } from '../../support/certificates.js';
 import { RawConnection, RunningApi } from './running-api.js';
+import { until } from '../../support/until.js';
 
 const certificates = new CertificateDirectory();
 const { ca } = certificates;
@@ -121,7 +122,7 @@ describe('clients of a worker with TLS', () => {
   it('have their plaintext watches closed when TLS becomes required, while their TLS watches stay open', async () => {
     const { api, tls } = await started('optional');
     const waitForHandshakes = async (count: number) => {
-      while (api.store.watches.length < count) await new Promise((resolve) => setTimeout(resolve, 2));
+      await until(() => api.store.watches.length >= count);
       api.store.watches[count - 1]?.sink.live();
     };
     const plain = api.fetch('/v1/watch?prefix=a');

@@ -7,6 +7,7 @@ import { formatCursor, parseCursor } from '../../../node/cluster/watch/cursor.js
 import { validateResponse, parseProblem } from './openapi-validator.js';
 import type { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
+import { until } from '../../support/until.js';
 
 let api: RunningApi;
 beforeAll(async () => {
@@ -21,7 +22,7 @@ beforeEach(() => {
 type Watching = MemoryStore['watches'][number];
 
 async function waitForWatch(count = 1): Promise<Watching> {
-  while (api.store.watches.length < count) await new Promise((resolve) => setTimeout(resolve, 2));
+  await until(() => api.store.watches.length >= count);
   const watching = api.store.watches[count - 1];
   if (watching === undefined) throw new Error('no watch is registered');
   return watching;
@@ -101,7 +102,7 @@ describe('a watch stream', () => {
   it('stops the watch when the client disconnects', async () => {
     const [events, watching] = await open('key=a');
     await events.close();
-    while (!watching.isStopped) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => watching.isStopped);
   });
 
   it('with initial=true sends the current values first, and then skips changes that those values already reflect', async () => {
@@ -114,7 +115,7 @@ describe('a watch stream', () => {
       'first b',
       'first c',
     ]);
-    while (watching.resumed === 0) await new Promise((resolve) => setTimeout(resolve, 2));
+    await until(() => watching.resumed > 0);
     const shown = api.store.rows.get('a')?.version.seq ?? 0;
     watching.sink.changes([change('put', 'a', shown, 'first a'), change('put', 'a', shown + 9, 'second')]);
     watching.sink.live();
@@ -186,7 +187,7 @@ describe('a watch stream', () => {
     const watching = await waitForWatch();
     expect(watching.resumed).toBe(0);
     connection.socket.resume();
-    while (watching.resumed === 0) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => watching.resumed > 0);
     connection.socket.destroy();
   });
 

@@ -1,6 +1,7 @@
 /** Rate limits and audit records under concurrency, revocation and streamed imports. */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { admin, SecuredApi, serialize, until, type HttpRequest } from './secured-api.js';
+import { admin, SecuredApi, serialize, type HttpRequest } from './secured-api.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(60_000);
 

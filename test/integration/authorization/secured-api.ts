@@ -1,7 +1,6 @@
 /** A worker's API with access control, canary data, and one token for each set of permissions. */
 import { once } from 'node:events';
 import { Agent, request, type IncomingMessage } from 'node:http';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { AccessVerb } from '../../../core/access/permissions.js';
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/model/expiry.js';
@@ -218,13 +217,4 @@ export function serialize({ method, target, headers = {}, body = '' }: HttpReque
   };
   const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`);
   return `${method} ${target} HTTP/1.1\r\n${lines.join('')}\r\n${body}`;
-}
-
-/** Resolves when a condition is met. Rejects after 20 seconds. */
-export async function until(condition: () => boolean): Promise<void> {
-  const deadline = performance.now() + 20_000;
-  while (!condition()) {
-    if (performance.now() > deadline) throw new Error(`timed out waiting for ${String(condition)}`);
-    await nextTurn();
-  }
 }

@@ -7,8 +7,9 @@ import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { openApiDocument } from '../../../node/rest/openapi/openapi.js';
 import { createStatusApp, type StatusAppOptions } from '../../../node/rest/routes/status-routes.js';
 import { methods, pathOf, routesWithoutEntry } from './express-routes.js';
-import { admin, callers, findLeaks, SecuredApi, serialize, until, type Caller } from './secured-api.js';
+import { admin, callers, findLeaks, SecuredApi, serialize, type Caller } from './secured-api.js';
 import { entries, type Entry } from './worker-entries.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(120_000);
 

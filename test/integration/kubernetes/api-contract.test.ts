@@ -22,19 +22,11 @@ import type { RingLoadOutcome, RingRevision, RingUpdateOutcome } from '../../../
 import { buildRing } from '../../support/ring-builder.js';
 import { buildCluster } from '../../support/cluster-builder.js';
 import { targets, type Target } from './api-targets.js';
+import { until } from '../../support/until.js';
 
 // A generous timeout, so that a busy host does not fail the tests.
 jest.setTimeout(120_000);
 
-const waitMs = 60_000;
-
-async function eventually(holds: () => boolean): Promise<void> {
-  const end = Date.now() + waitMs;
-  while (!holds()) {
-    if (Date.now() > end) throw new Error('it did not come about');
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}
 
 function versionOf(reply: ApiResponse): string {
   return reply.type === 'unanswered' ? '' : ((reply.body as ApiObject).metadata?.resourceVersion ?? '');
@@ -208,16 +200,16 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
       failed: () => undefined,
     });
     watch.start();
-    await eventually(() => watch.synced);
+    await until(() => watch.synced);
     const labels = { watched: 'yes' };
     await send('POST', maps(), configMap('seen', { a: '1' }, { labels }));
     await send('POST', maps(), configMap('unseen', { a: '1' }));
-    await eventually(() => seen.get('seen') === '1');
+    await until(() => seen.get('seen') === '1');
     await send('PUT', mapPath('seen'), configMap('seen', { a: '2' }, { labels }));
-    await eventually(() => seen.get('seen') === '2');
+    await until(() => seen.get('seen') === '2');
     expect([...seen.keys()]).toEqual(['seen']);
     await send('DELETE', mapPath('seen'));
-    await eventually(() => seen.size === 0);
+    await until(() => seen.size === 0);
     watch.stop();
   });
 
@@ -230,7 +222,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
       event: ({ type, object }) => reported.push(`${type} ${(object as { code?: number }).code ?? ''}`),
       ended: (code) => (status = code),
     });
-    await eventually(() => reported.length > 0 || status > 0);
+    await until(() => reported.length > 0 || status > 0);
     end();
     expect(reported[0] === 'ERROR 410' || status === 410).toBe(true);
   });
@@ -289,10 +281,10 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
         }),
     );
     for (const election of elections) election.start();
-    await eventually(() => reported.length > 0 && followers.size > 0);
+    await until(() => reported.length > 0 && followers.size > 0);
     expect(reported).toHaveLength(1);
     await elections.find((election) => election.isActive)?.stop();
-    await eventually(() => reported.length > 1);
+    await until(() => reported.length > 1);
     const lease = await send('GET', objectPath('leases', target.namespace, 'kv-operator'));
     expect(lease.type === 'done' && (lease.body as Lease).spec?.holderIdentity).toBe(reported[1]);
     for (const election of elections) await election.stop();

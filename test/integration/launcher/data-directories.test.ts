@@ -1,11 +1,12 @@
 /**
  * Tests copied and swapped data directories: no data is lost, and only the owning worker uses a directory.
  */
-import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { freePorts } from '../../system/process/free-ports.js';
-import { LauncherProcess, createTempDirectory, until } from './launcher-process.js';
+import { ProcessCluster } from '../../system/process/cluster.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(240_000);
 
@@ -13,36 +14,35 @@ const workers = ['worker-1', 'worker-2', 'worker-3'];
 const small = ['--workers', '3', '--partitions', '8'];
 const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`);
 let directory = '';
-const started: LauncherProcess[] = [];
+const started: ProcessCluster[] = [];
 
 beforeEach(() => {
-  directory = createTempDirectory();
+  directory = mkdtempSync(path.join(tmpdir(), 'kvorum-launcher-'));
 });
 afterEach(async () => {
-  for (const launcher of started.splice(0)) await launcher.end();
+  for (const launcher of started.splice(0)) await launcher.killAll();
   rmSync(directory, { recursive: true, force: true });
 });
 
-async function start(name: string): Promise<LauncherProcess> {
-  const launcher = new LauncherProcess(await freePorts(30), path.join(directory, name), small);
+async function start(name: string): Promise<ProcessCluster> {
+  const launcher = await ProcessCluster.spawn(path.join(directory, name), small);
   started.push(launcher);
   return launcher;
 }
 
-async function stop(launcher: LauncherProcess): Promise<void> {
-  launcher.signal('SIGINT');
-  expect(await launcher.exited).toBe(0);
+async function stop(launcher: ProcessCluster): Promise<void> {
+  expect(await launcher.interrupt('SIGINT')).toBe(0);
 }
 
-async function writeAll(launcher: LauncherProcess, value: string): Promise<void> {
+async function writeAll(launcher: ProcessCluster, value: string): Promise<void> {
   for (const key of keys) {
-    const reply = await fetch(`${launcher.url(1)}/v1/kv/${key}`, { method: 'PUT', body: value });
+    const reply = await fetch(`${launcher.workerUrl(0)}/v1/kv/${key}`, { method: 'PUT', body: value });
     expect([200, 201]).toContain(reply.status);
   }
 }
 
-async function readAll(launcher: LauncherProcess): Promise<string[]> {
-  const reply = async (key: string) => (await fetch(`${launcher.url(2)}/v1/kv/${key}`)).text();
+async function readAll(launcher: ProcessCluster): Promise<string[]> {
+  const reply = async (key: string) => (await fetch(`${launcher.workerUrl(1)}/v1/kv/${key}`)).text();
   return Promise.all(keys.map(reply));
 }
 
@@ -59,13 +59,12 @@ function rotate(data: string, by: 1 | -1): void {
  * Copies the data directory of a running cluster. Its processes are paused meanwhile, because they would
  * rename temporary files and modify databases during the copy.
  */
-async function copyWhilePaused(launcher: LauncherProcess, target: string): Promise<void> {
-  const pids = await launcher.pids();
+async function copyWhilePaused(launcher: ProcessCluster, target: string): Promise<void> {
+  expect(launcher.processes.signal('SIGSTOP')).toBe(true);
   try {
-    for (const pid of pids) process.kill(pid, 'SIGSTOP');
     cpSync(launcher.directory, target, { recursive: true });
   } finally {
-    for (const pid of pids) process.kill(pid, 'SIGCONT');
+    launcher.processes.signal('SIGCONT');
   }
 }
 
@@ -79,7 +78,7 @@ describe('a data directory', () => {
   it('is rejected by any worker other than the one that it belongs to, but the directories of all workers can be copied to start a separate cluster', async () => {
     const data = path.join(directory, 'kv');
     const first = await start('kv');
-    await first.untilFullyReplicated();
+    await first.settled();
     await writeAll(first, 'precious');
     await stop(first);
     rotate(data, 1);
@@ -92,21 +91,21 @@ describe('a data directory', () => {
     await stop(mixedUp);
     rotate(data, -1);
     const original = await start('kv');
-    await original.untilFullyReplicated();
+    await original.settled();
     expect(await readAll(original)).toEqual(keys.map(() => 'precious'));
     expect(quarantinedFiles(data)).toEqual([]);
 
     // The copy is made while the original cluster runs, and must not affect it.
     await copyWhilePaused(original, path.join(directory, 'copy'));
     const copy = await start('copy');
-    await copy.untilFullyReplicated();
+    await copy.settled();
     await writeAll(copy, 'copy');
-    const pids = await original.pids();
+    const pids = await original.serverPids();
     await writeAll(original, 'original again');
     expect(await readAll(copy)).toEqual(keys.map(() => 'copy'));
     expect(await readAll(original)).toEqual(keys.map(() => 'original again'));
-    await original.untilFullyReplicated();
-    expect(await original.pids()).toEqual(pids);
+    await original.settled();
+    expect(await original.serverPids()).toEqual(pids);
     expect(quarantinedFiles(data)).toEqual([]);
   });
 });

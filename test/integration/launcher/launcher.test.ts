@@ -3,42 +3,47 @@
  * directory.
  */
 import { spawnSync } from 'node:child_process';
-import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { freePorts } from '../../system/process/free-ports.js';
-import { isRunning, LauncherProcess, createTempDirectory, until } from './launcher-process.js';
+import { isAlive, ProcessCluster } from '../../system/process/cluster.js';
 import { testKeyText } from '../../support/cluster-keys.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(180_000);
 
 let directory = '';
-const started: LauncherProcess[] = [];
+const started: ProcessCluster[] = [];
 
 beforeEach(() => {
-  directory = createTempDirectory();
+  directory = mkdtempSync(path.join(tmpdir(), 'kvorum-launcher-'));
 });
 afterEach(async () => {
-  for (const launcher of started.splice(0)) await launcher.end();
+  for (const launcher of started.splice(0)) await launcher.killAll();
   rmSync(directory, { recursive: true, force: true });
 });
 
 const small = ['--workers', '3', '--partitions', '8'];
 
 async function start(options: string[] = small, environment: Record<string, string> = {}) {
-  const launcher = new LauncherProcess(await freePorts(30), directory, options, environment);
+  const launcher = await ProcessCluster.spawn(directory, options, environment);
   started.push(launcher);
   return launcher;
 }
 
-async function put(launcher: LauncherProcess, worker: number, key: string, value: string): Promise<void> {
-  const response = await fetch(`${launcher.url(worker)}/v1/kv/${key}`, { method: 'PUT', body: value });
+async function put(launcher: ProcessCluster, worker: number, key: string, value: string): Promise<void> {
+  const response = await fetch(`${launcher.workerUrl(worker - 1)}/v1/kv/${key}`, {
+    method: 'PUT',
+    body: value,
+  });
   expect([200, 201]).toContain(response.status);
 }
 
-async function get(launcher: LauncherProcess, worker: number, key: string): Promise<string> {
-  const response = await fetch(`${launcher.url(worker)}/v1/kv/${key}`);
+async function get(launcher: ProcessCluster, worker: number, key: string): Promise<string> {
+  const response = await fetch(`${launcher.workerUrl(worker - 1)}/v1/kv/${key}`);
   expect(response.status).toBe(200);
   return response.text();
 }
@@ -46,17 +51,16 @@ async function get(launcher: LauncherProcess, worker: number, key: string): Prom
 describe('the local cluster launcher', () => {
   it('keeps the data of a cluster across a restart, and rejects options that conflict with the existing data', async () => {
     const first = await start();
-    const status = await first.untilFullyReplicated();
+    const status = await first.settled();
     expect(status.workers.map(({ id }) => id)).toEqual(['worker-1', 'worker-2', 'worker-3']);
     await until('the welcome', () => first.output.includes('/v1/kv/greeting'));
     const page = /Status page: (\S+)/.exec(first.output)?.[1] ?? '';
     expect(await (await fetch(page)).text()).toContain('<title>Kvorum</title>');
     for (let key = 0; key < 20; key += 1) await put(first, 1 + (key % 3), `key-${key}`, `value ${key}`);
-    const pids = await first.pids();
+    const pids = await first.serverPids();
     expect(pids).toHaveLength(4);
-    first.signal('SIGINT');
-    expect(await first.exited).toBe(0);
-    expect(pids.filter(isRunning)).toEqual([]);
+    expect(await first.interrupt('SIGINT')).toBe(0);
+    expect(pids.filter(isAlive)).toEqual([]);
     const stops = first.output.split('\n').filter((line) => line.endsWith('pid - stopped'));
     expect(stops.map((line) => line.split(' ')[0])).toEqual([
       'controller',
@@ -67,69 +71,64 @@ describe('the local cluster launcher', () => {
     );
 
     const second = await start(['--workers', '3'], { KVORUM_RESTART_DELAY: '1s' });
-    await second.untilFullyReplicated();
-    expect((await second.status())?.partitions.total).toBe(8);
+    await second.settled();
+    expect((await second.status()).partitions.total).toBe(8);
     for (let key = 0; key < 20; key += 1) {
       expect(await get(second, 1 + ((key + 1) % 3), `key-${key}`)).toBe(`value ${key}`);
     }
 
     // First the data directory is in use, then the options do not match its cluster.
     const third = await start();
-    expect(await third.exited).toBe(2);
+    expect(await third.processes.exited).toBe(2);
     expect(third.errors).toContain('is in use by another launcher (process ');
-    second.signal('SIGTERM');
-    expect(await second.exited).toBe(0);
+    expect(await second.interrupt('SIGTERM')).toBe(0);
     const other = await start(['--workers', '3', '--partitions', '16']);
-    expect(await other.exited).toBe(2);
+    expect(await other.processes.exited).toBe(2);
     expect(other.errors).toContain('contains a cluster with 8 partitions, which cannot be changed to 16');
     const fewer = await start(['--workers', '2']);
-    expect(await fewer.exited).toBe(2);
+    expect(await fewer.processes.exited).toBe(2);
     expect(fewer.errors).toContain('but --workers is 2');
   });
 
   it('restarts killed processes, and leaves no orphans when it is killed itself', async () => {
     const launcher = await start([...small, '--restart-delay', '200ms']);
-    const before = await launcher.untilFullyReplicated();
+    const before = await launcher.settled();
     await put(launcher, 1, 'kept', 'value');
-    const victims = [before.workers[1]?.pid ?? 0, before.controller?.pid ?? 0];
+    const victims = [before.workers[1]?.pid ?? 0, before.controller.pid];
     for (const pid of victims) process.kill(pid, 'SIGKILL');
     await until('new processes', async () => {
-      const pids = await launcher.pids();
+      const pids = await launcher.serverPids();
       return pids.length === 4 && !pids.some((pid) => victims.includes(pid));
     });
-    await launcher.untilFullyReplicated();
+    await launcher.settled();
     expect(await get(launcher, 2, 'kept')).toBe('value');
     expect(launcher.output).toContain('killed by SIGKILL; restarting');
-    const pids = await launcher.pids();
-    launcher.signal('SIGKILL');
-    await until('the end of the children', () => !pids.some(isRunning));
+    const pids = await launcher.serverPids();
+    await launcher.interrupt('SIGKILL');
+    await until('the end of the children', () => !pids.some(isAlive));
   });
 
   it('does not restart a killed worker with --no-restart, and the cluster stays available', async () => {
     const launcher = await start([...small, '--no-restart']);
-    const before = await launcher.untilFullyReplicated();
+    const before = await launcher.settled();
     const victim = before.workers[2]?.pid ?? 0;
     process.kill(victim, 'SIGKILL');
     await until('the line', () => /worker-3 .*killed by SIGKILL\n/.test(launcher.output));
     await until('a write', async () => {
       const request = { method: 'PUT', body: 'x' };
-      return (await fetch(`${launcher.url(1)}/v1/kv/after`, request)).status < 300;
+      return (await fetch(`${launcher.workerUrl(0)}/v1/kv/after`, request)).status < 300;
     });
     expect(await get(launcher, 2, 'after')).toBe('x');
   });
 
   it('reports which port is in use', async () => {
-    const launcher = new LauncherProcess(await freePorts(30), directory, small);
-    started.push(launcher);
-    launcher.signal('SIGKILL');
-    await launcher.exited;
+    const port = await freePorts(4);
     const taken = createServer();
-    await new Promise<void>((resolve) => taken.listen(launcher.port + 22, '127.0.0.1', resolve));
-    const again = new LauncherProcess(launcher.port, directory, small);
-    started.push(again);
-    expect(await again.exited).toBe(2);
+    await new Promise<void>((resolve) => taken.listen(port + 2, '127.0.0.1', resolve));
+    const again = await start([...small, '--peer-port', String(port)]);
+    expect(await again.processes.exited).toBe(2);
     expect(again.errors).toContain(
-      `127.0.0.1:${launcher.port + 22} is in use by another process (needed for worker-2 peer connections)`,
+      `127.0.0.1:${port + 2} is in use by another process (needed for worker-2 peer connections)`,
     );
     await new Promise((resolve) => taken.close(resolve));
   });

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import type { StoredEvent } from '../../../operator/events/event-log.js';
 import { EventFile } from '../../../operator/local/event-file.js';
+import { until } from '../../support/until.js';
 
 let directory: string;
 beforeEach(() => {
@@ -19,9 +20,7 @@ it('the event file persists the latest cluster events for the next controller', 
   expect(events.read()).toEqual([]);
   events.write([event('first')]);
   events.write([event('first'), event('second')]);
-  const deadline = Date.now() + 60_000;
-  while (new EventFile(file).read().length < 2 && Date.now() < deadline)
-    await new Promise((resolve) => setTimeout(resolve, 20));
+  await until(() => new EventFile(file).read().length >= 2);
   expect(new EventFile(file).read().map(({ text }) => text)).toEqual(['first', 'second']);
 });
 

@@ -15,6 +15,7 @@ import { createStatusServer } from '../../../operator/status-server.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(120_000);
 
@@ -69,14 +70,6 @@ class Viewer {
         this.messages.push({ id, event, data: JSON.parse(data) as unknown });
       }
     }
-  }
-}
-
-async function until(what: string, isTrue: () => boolean): Promise<void> {
-  const deadline = Date.now() + 60_000;
-  while (!isTrue()) {
-    if (Date.now() > deadline) throw new Error(`waited too long for ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
   }
 }
 

@@ -21,9 +21,9 @@ import {
   logger,
   members,
   startWorker,
-  until,
 } from '../peers/peer-fixture.js';
 import { testKeys } from '../../support/cluster-keys.js';
+import { until } from '../../support/until.js';
 
 afterEach(closeAll);
 

@@ -13,17 +13,8 @@ import { ClusterKeyError, type ClusterKeys } from '../../../platform/stream/clus
 import { FileBackedClusterKeys } from '../../../platform/stream/key-file.js';
 import { probeStream } from '../../../platform/stream/stream-probe.js';
 import type { ProbeOutcome } from '../../../core/control/control-event.js';
-import {
-  closeAll,
-  dial,
-  dialPlaintext,
-  framed,
-  helloOf,
-  host,
-  join,
-  startWorker,
-  until,
-} from './peer-fixture.js';
+import { closeAll, dial, dialPlaintext, framed, helloOf, host, join, startWorker } from './peer-fixture.js';
+import { until } from '../../support/until.js';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-keys-'));
 const [one, two] = ['11'.repeat(32), '22'.repeat(32)];

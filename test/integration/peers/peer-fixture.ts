@@ -36,14 +36,6 @@ export function closeAll(): void {
   for (const close of closers.splice(0)) close();
 }
 
-export async function until(what: string, isTrue: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + 15_000;
-  while (!(await isTrue())) {
-    if (Date.now() > deadline) throw new Error(`waited too long for: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}
-
 export class RecordingInbox implements WorkerNetworkHandlers {
   readonly connected: PeerBootRecord[] = [];
   readonly disconnected: string[] = [];

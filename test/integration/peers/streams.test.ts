@@ -17,9 +17,9 @@ import {
   join,
   members,
   startWorker,
-  until,
   type StartedWorker,
 } from './peer-fixture.js';
+import { until } from '../../support/until.js';
 
 afterEach(closeAll);
 

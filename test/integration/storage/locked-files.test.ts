@@ -16,6 +16,7 @@ import {
   submit,
   submitDone,
 } from './temp-directory.js';
+import { until } from '../../support/until.js';
 
 let directory: string;
 const others: ChildProcess[] = [];
@@ -78,7 +79,7 @@ describe('a local store whose database files are locked by another process', () 
     const child = await inAnotherProcess('table.db', 'BEGIN IMMEDIATE');
     let outcome = '';
     const applied = apply(store, 1, entries(5, 1, 3)).then((found) => (outcome = found));
-    while (locked.length === 0) await new Promise((resolve) => setTimeout(resolve, 20));
+    await until(() => locked.length > 0);
     expect([outcome, locked[0]?.file]).toEqual(['', 'table.db']);
     await end(child);
     expect(await applied).toBe('applied');

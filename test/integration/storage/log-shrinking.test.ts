@@ -1,7 +1,6 @@
 /** Tests that the log file returns unused space to the disk. */
 import { statSync } from 'node:fs';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
@@ -23,6 +22,7 @@ import {
   submit,
   submitDone,
 } from './temp-directory.js';
+import { until } from '../../support/until.js';
 
 const mebibyte = 1024 * 1024;
 const trim = (partition: number, throughSeq: number) => ({ type: 'trim', partition, throughSeq }) as const;
@@ -144,7 +144,7 @@ describe('the log file of a local store', () => {
     for (let attempt = 0; attempt < 2; attempt += 1)
       expect(await submit(store, [append(2, 5, [entryOfSize(31, 200)])])).toEqual([{ status: 'locked' }]);
     other.close();
-    while (statSync(file).size > mebibyte) await sleep(20);
+    await until(() => statSync(file).size <= mebibyte);
     expect(await bytesIn(store)).toEqual(keptBytes);
     await store.close();
   });

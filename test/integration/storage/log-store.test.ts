@@ -14,6 +14,7 @@ import {
   submitDone,
 } from './temp-directory.js';
 import { commitStrategies } from './commit-strategies.js';
+import { until } from '../../support/until.js';
 
 describe.each(commitStrategies)('log adapter, committing %s', (where, commitStrategy) => {
   let directory: string;
@@ -196,7 +197,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     let responses = 0;
     const receive = () => (responses += 1);
     store.log.submit([append(1, 5, entries(5, 4, 4))], receive);
-    while (failures.length === 0) await new Promise((done) => setTimeout(done, 5));
+    await until(() => failures.length > 0);
     store.log.submit([append(1, 5, entries(5, 5, 5))], receive);
     await new Promise((done) => setTimeout(done, 50));
     expect(failures).toMatchObject([{ name: 'StorageError', message: expect.stringContaining('broken') }]);

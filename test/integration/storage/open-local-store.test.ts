@@ -15,6 +15,7 @@ import {
   removeTempDirectory,
   submitDone,
 } from './temp-directory.js';
+import { until } from '../../support/until.js';
 
 function valueOf(store: LocalStore, partition: number, key: string): string | null {
   const row = store.table.get(partition, bytesOf(key));
@@ -277,7 +278,7 @@ describe('openStore', () => {
     const other = new Database(path.join(directory, 'table.db'));
     other.prepare("UPDATE rows SET value = x'00' WHERE seq = 4").run();
     other.close();
-    while (found.length === 0) await new Promise((done) => setTimeout(done, 20));
+    await until(() => found.length > 0);
     expect(found[0]).toBe(1);
     expect(store.table.get(1, bytesOf('key-4'))).toBe('corrupt');
     expect(store.table.get(1, bytesOf('key-5'))).toMatchObject({ version: { epoch: 5, seq: 5 } });
@@ -295,7 +296,7 @@ describe('openStore', () => {
     corruptEntry(other, 3, 1);
     other.close();
     void read(store, 1, 1);
-    while (failures.length === 0) await new Promise((done) => setTimeout(done, 20));
+    await until(() => failures.length > 0);
     expect(failures[0]).toMatchObject({
       name: 'StorageError',
       message: expect.stringContaining('corrupt'),

@@ -7,6 +7,7 @@ import type { Browser, Page } from 'playwright-core';
 import { ProcessCluster } from '../process/cluster.js';
 import { launchChromium, WatchedPage } from './chromium.js';
 import { describeWith } from '../../support/conditional-tests.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
 
@@ -198,7 +199,7 @@ describeWith('chromium')('the data browser', () => {
     const select = async (name: string) => {
       const file = { name, mimeType: 'text/plain', buffer: Buffer.from(name) };
       await page.getByLabel('Upload file').setInputFiles(file);
-      while (!(await page.evaluate<boolean>(`'${name}' in reads`))) await page.waitForTimeout(20);
+      await until(() => page.evaluate<boolean>(`'${name}' in reads`));
     };
     await select('unreadable');
     expect(await button(page, action).isDisabled()).toBe(true);

@@ -11,9 +11,9 @@ import { buffer, text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { enqueue, claim, connect, withLock } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
-import { eventually } from '../process/cluster.js';
 import { program } from './command.js';
 import { itWith } from '../../support/conditional-tests.js';
+import { until } from '../../support/until.js';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-processes-'));
 const store = new MemoryStore();
@@ -76,7 +76,7 @@ const cli = (...args: string[]) => start(process.execPath, [program, ...args]);
 
 /** Waits for the process ID of a `loop` script. It must not block, because this process also serves the CLI. */
 function pidOf(name: string): Promise<number> {
-  return eventually(
+  return until(
     () => `${name} has started (standard error: ${errorOutput})`,
     async () => {
       const line = await readFile(path.join(directory, `${name}.pid`), 'utf8');

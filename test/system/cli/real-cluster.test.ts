@@ -8,10 +8,11 @@ import { bytes, claim, connect, deleteKeys, type Collection } from '@kvorum/clie
 import { encodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
 import { exportedRows } from '../client/exported-rows.js';
-import { eventually, ProcessCluster } from '../process/cluster.js';
+import { ProcessCluster } from '../process/cluster.js';
 import { LogArchiveHarness } from '../../integration/storage/log-archive-harness.js';
 import { kvorum, program, type CommandResult, type CommandOptions } from './command.js';
 import { FakeKubernetes } from './fake-kubernetes.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(240_000);
 
@@ -147,7 +148,7 @@ describe('the kvorum CLI with a real cluster', () => {
     expect(await codeOf('lock', 'job', '--', 'sh', '-c', script)).toBe(7);
     expect(await codeOf('lock', 'job', '--', 'no-such-command')).toBe(2);
     const lockHolder = codeOf('lock', 'job', '--ttl', '2s', '--', 'sleep', '60');
-    await eventually('it is held', () => store.get('job'));
+    await until('it is held', () => store.get('job'));
     expect(await codeOf('lock', 'job', '--timeout', '1s', '--', 'true')).toBe(1);
     await store.delete('job');
     expect(await lockHolder).toBe(5);
@@ -206,9 +207,9 @@ describe('the kvorum CLI with a real cluster', () => {
       started: (started) => (child = started),
     });
     const changes = (count: number) =>
-      eventually(`${count} changes`, () => {
+      until(`${count} changes`, () => {
         const lines = readFileSync(log, 'utf8').trim().split('\n');
-        return Promise.resolve(lines.length === count ? lines : undefined);
+        return lines.length === count ? lines : undefined;
       });
     await changes(1);
     expect(readFileSync(path.join(kept, 'a'), 'utf8')).toBe('1');
@@ -374,9 +375,9 @@ describe('the kvorum CLI with a real cluster', () => {
       },
     });
     const lines = (count: number) =>
-      eventually(`${count} changes`, () => {
+      until(`${count} changes`, () => {
         const found = text.split('\n').slice(0, -1);
-        return Promise.resolve(found.length >= count ? found : undefined);
+        return found.length >= count ? found : undefined;
       });
     try {
       expect(await lines(1)).toEqual(['{"type":"synced"}']);
@@ -410,14 +411,14 @@ describe('the kvorum CLI with a real cluster', () => {
     expect(await runJson('explain', 'key')).toMatchObject({ code: 0, findings: [] });
     process.kill(await cluster.pidOf('worker-3'), 'SIGKILL');
     const log = [{ nextStep: 'tail -n 20 kvorum-data/logs/worker-3.log' }];
-    await eventually('the data loss is reported', async () => {
+    await until('the data loss is reported', async () => {
       const [status, explained] = await Promise.all([runJson('status'), runJson('explain', 'key')]);
-      return status.findings.length > 0 && explained.findings.length > 0 ? true : undefined;
+      return status.findings.length > 0 && explained.findings.length > 0;
     });
     expect(await runJson('status')).toMatchObject({ code: 0, findings: log });
     expect(await runJson('explain', 'key')).toMatchObject({ code: 0, findings: log });
     process.kill(await cluster.pidOf('worker-2'), 'SIGKILL');
-    await eventually('keys cannot be used', async () => ((await codeOf('status')) === 1 ? true : undefined));
+    await until('keys cannot be used', async () => (await codeOf('status')) === 1);
     expect(await codeOf('explain', 'key')).toBe(1);
     expect(await codeOf('get', 'key', '--timeout', '1s')).toBe(3);
   });

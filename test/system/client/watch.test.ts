@@ -17,6 +17,7 @@ import {
   type Lock,
 } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
+import { until } from '../../support/until.js';
 
 const writes = 300;
 
@@ -136,7 +137,7 @@ describe('a watch in the client library', () => {
         if (events.at(-1) === String(writes)) return;
       }
     })();
-    while (events.length === 0) await new Promise((resolve) => setTimeout(resolve, 1));
+    await until(() => events.length > 0);
     for (let turn = 1; turn < writes; turn += 1) {
       await increment(kv, 'number');
       if (turn % 10 === 0) await new Promise((resolve) => setTimeout(resolve, 1));
@@ -182,9 +183,6 @@ describe('`mirror` (an in-memory copy of keys that a watch keeps up to date)', (
       const reply = await deliver();
       return isRefused ? rejection(403, 'origin-not-allowed') : reply;
     });
-    const until = async (isSo: () => boolean) => {
-      while (!isSo()) await new Promise((resolve) => setTimeout(resolve, 5));
-    };
     await kv.put('a', '1');
     const ending = new AbortController();
     const mirrored = await mirror(far, { signal: ending.signal });
@@ -227,7 +225,7 @@ describe('a stored value that the client cannot decode', () => {
     expect(state()).toEqual([{ b: true }, ['a'], undefined]);
     await kv.put('flags/b', 'False');
     await flags.put('a', false);
-    while (!mirrored.has('a')) await new Promise((resolve) => setTimeout(resolve, 1));
+    await until(() => mirrored.has('a'));
     expect(state()).toEqual([{ a: false }, ['b'], undefined]);
     stopping.abort();
   });

@@ -8,8 +8,8 @@ import { afterAll, beforeAll, beforeEach, expect, it } from '@jest/globals';
 import { RunningApi } from '../../integration/api/running-api.js';
 import { itWith } from '../../support/conditional-tests.js';
 import { kvorum } from '../cli/command.js';
-import { eventually } from '../process/cluster.js';
 import { freePorts } from '../process/free-ports.js';
+import { until } from '../../support/until.js';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-dumps-'));
 const api = new RunningApi();
@@ -48,7 +48,7 @@ function send(method: string, url: string, body: string | Buffer): Promise<boole
       ({ ok }) => ok || undefined,
       () => undefined,
     );
-  return eventually(() => `a response from ${url}`, attempt);
+  return until(() => `a response from ${url}`, attempt);
 }
 
 itWith('etcd', 'etcdctl')('imports an etcd dump, and reports leases and invalid keys', async () => {

@@ -7,7 +7,8 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { readRepositoryFile } from '../../support/code-blocks.js';
 import { describeWith } from '../../support/conditional-tests.js';
-import { eventually, ProcessCluster } from '../process/cluster.js';
+import { ProcessCluster } from '../process/cluster.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
 
@@ -43,8 +44,8 @@ describeWith('opentofu')('OpenTofu', () => {
   /** Starts an apply, and returns a function that lets it finish once it holds the lock. */
   async function startApply(run: string) {
     const result = tofu('apply', '-auto-approve', `-var=run=${run}`);
-    const hasStarted = () => Promise.resolve(existsSync(path.join(cwd, `started-${run}`)) || undefined);
-    await eventually(() => 'the provisioner', hasStarted);
+    const hasStarted = () => existsSync(path.join(cwd, `started-${run}`));
+    await until(() => 'the provisioner', hasStarted);
     return () => {
       writeFileSync(path.join(cwd, `resume-${run}`), '');
       return result;
@@ -54,7 +55,6 @@ describeWith('opentofu')('OpenTofu', () => {
   beforeAll(async () => {
     cwd = mkdtempSync(path.join(tmpdir(), 'kvorum-tofu-'));
     cluster = await ProcessCluster.start(['--partitions', '4', '--no-restart']);
-    await cluster.fullyReplicated();
     ({ primary } = await cluster.explain(encodeURIComponent(lockKey)));
     url = cluster.workerUrl(primary === 'worker-1' ? 1 : 0);
     const backend = /```hcl\n(.*?)```/s.exec(readRepositoryFile('docs/how-to/terraform.md'))?.[1] ?? '';

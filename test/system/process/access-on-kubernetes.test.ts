@@ -6,8 +6,8 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { FakeTokenIssuer } from '../../support/token-issuer.js';
-import { eventually } from './cluster.js';
 import { ClusterWithApi } from './cluster-with-api.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(600_000);
 const workers = [1, 2, 3];
@@ -34,8 +34,8 @@ const statuses = (target: string, token: string | null, init: RequestInit = {}) 
   Promise.all(workers.map(async (worker) => (await cluster.request(worker, target, token, init)).status));
 
 async function everywhere(status: number, target = '/v1/kv/shop%2F1'): Promise<void> {
-  await eventually(`${status} from all workers`, async () => {
-    return (await statuses(target, pod, put)).every((found) => found === status) || undefined;
+  await until(`${status} from all workers`, async () => {
+    return (await statuses(target, pod, put)).every((found) => found === status);
   });
 }
 
@@ -52,8 +52,8 @@ it('every worker grants a pod the permissions of a KvorumAccess object until the
   expect(await statuses('/v1/kv/shop%2F1', null)).toEqual([401, 401, 401]);
   expect(await statuses('/readyz', null)).toEqual([200, 200, 200]);
   allow();
-  await eventually('all workers to let it in', async () => {
-    return (await statuses('/v1/kv/shop%2F1', pod, put)).every((status) => status < 300) || undefined;
+  await until('all workers to let it in', async () => {
+    return (await statuses('/v1/kv/shop%2F1', pod, put)).every((status) => status < 300);
   });
   const watching = await cluster.request(2, '/v1/watch?prefix=shop/', pod);
   expect(watching.status).toBe(200);
@@ -74,9 +74,9 @@ it('a KvorumRestore restores keys regardless of the access policy', async () => 
   cluster.startRestores(directory);
   const spec = { cluster: 'kv', prefix: 'shop/', onConflict: 'overwrite' };
   cluster.create('kvorumrestores', 'KvorumRestore', 'mistake', spec);
-  const restored = await eventually('the keys', () => {
+  const restored = await until('the keys', () => {
     const status = cluster.api.find('apis/kvorum.dev/v1alpha1/kvorumrestores', 'mistake')?.status;
-    return Promise.resolve((status as { phase?: string } | undefined)?.phase === 'Done' ? status : undefined);
+    return (status as { phase?: string } | undefined)?.phase === 'Done' ? status : undefined;
   });
   expect(restored).toMatchObject({ replaced: 1, created: 0, progress: '8/8' });
   allow();
@@ -87,10 +87,10 @@ it('a KvorumRestore restores keys regardless of the access policy', async () => 
 
 it('workers keep enforcing the access policy without the API server and operator, even if one worker’s copy is corrupt', async () => {
   allow();
-  await eventually('the status', () => {
+  await until('the status', () => {
     const found = cluster.api.find('apis/kvorum.dev/v1alpha1/kvorumaccesses', 'shop');
     const status = found?.status as { enforcedBy?: string } | undefined;
-    return Promise.resolve(status?.enforcedBy === '3/3' || undefined);
+    return status?.enforcedBy === '3/3';
   });
   await cluster.stopOperator();
   const file = path.join(cluster.processes.of('worker-3'), 'access.json');
@@ -99,9 +99,9 @@ it('workers keep enforcing the access policy without the API server and operator
     await cluster.processes.kill('worker-3');
     writeFileSync(file, damage);
     cluster.startWorker(3);
-    await eventually('the worker to know it again', async () => {
+    await until('the worker to know it again', async () => {
       const { status } = await cluster.request(3, '/v1/kv/shop%2F1?consistency=eventual', pod);
-      return status === 200 || undefined;
+      return status === 200;
     });
     expect((await cluster.request(3, '/v1/kv/blog%2F1', pod)).status).toBe(403);
   }

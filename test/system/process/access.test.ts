@@ -8,7 +8,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(600_000);
 const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-access-'));
@@ -59,10 +60,10 @@ it('every worker authenticates a token and limits it to its permitted keys', asy
   for (const worker of [0, 1, 2]) expect((await request(worker, '/v1/kv/shop%2F1', shop)).status).toBe(200);
   // Requests between workers, and from the controller to workers, use internal credentials.
   for (const worker of [0, 1, 2])
-    await eventually('the view of the primary', async () => {
+    await until('the view of the primary', async () => {
       const reply = await request(worker, '/v1/explain/shop%2F1', shop);
       const { reportedBy, primary } = (await reply.json()) as Record<string, unknown>;
-      return reportedBy === primary || undefined;
+      return reportedBy === primary;
     });
   expect((await fetch(`${cluster.controller}/v1/status`)).status).toBe(200);
 });
@@ -88,7 +89,7 @@ it('a backup can be started only with a token that may read all keys', async () 
   const views = ['/v1/status', '/v1/restart-safety', '/v1/ring', '/v1/backups', '/metrics'];
   for (const url of [...views.map((view) => cluster.controller + view), `${cluster.workerUrl(0)}/metrics`])
     // The server may have closed an idle connection while the command was running.
-    expect(await eventually(url, async () => (await fetch(url)).text())).not.toContain('canary');
+    expect(await until(url, async () => (await fetch(url)).text())).not.toContain('canary');
 });
 
 it('the CLI refuses to send a token to a remote controller over HTTP when the cluster uses HTTPS', () => {
@@ -103,14 +104,14 @@ it('a worker keeps the previous access policy when the policy file is invalid, a
   const watching = await request(1, '/v1/watch?prefix=shop/', shop);
   expect(watching.status).toBe(200);
   writeFileSync(file, `${grant('admin', admin, '*')}---\nkind: [`);
-  await eventually('a word of the damage', () => {
+  await until('a word of the damage', () => {
     const log = readFileSync(path.join(cluster.directory, 'logs/worker-1.log'), 'utf8');
-    return Promise.resolve(log.includes('access policy rejected') || undefined);
+    return log.includes('access policy rejected');
   });
   expect((await request(0, '/v1/kv/shop%2F1', shop)).status).toBe(200);
   writeFileSync(file, grant('admin', admin, '*'));
   expect(await watching.text()).toContain('event: synced');
-  await eventually('the right to be gone everywhere', allAnswer(shop, 401));
+  await until('the right to be gone everywhere', allAnswer(shop, 401));
 });
 
 it('a rejected access policy is reported in the status and the metrics until it is corrected', async () => {
@@ -121,10 +122,10 @@ it('a rejected access policy is reported in the status and the metrics until it 
   const ownView = async () => (await request(0, '/v1/status', admin)).json();
   const metrics = async () => (await request(0, '/metrics', null)).text();
   writeFileSync(file, whole);
-  await eventually('the original policy', allAnswer(shop, 200));
-  await eventually('earlier reports to clear', () => reported([]));
+  await until('the original policy', allAnswer(shop, 200));
+  await until('earlier reports to clear', () => reported([]));
   writeFileSync(file, whole.replace(/view\]\}\]\n$/, 'peek]}]\n'));
-  await eventually('three reports', () => reported(['access_policy', 'access_policy', 'access_policy']));
+  await until('three reports', () => reported(['access_policy', 'access_policy', 'access_policy']));
   expect(JSON.stringify(await cluster.status())).not.toContain('peek');
   expect(await ownView()).toMatchObject({
     rejectedConfiguration: [
@@ -136,37 +137,37 @@ it('a rejected access policy is reported in the status and the metrics until it 
   expect(command(admin, 'status', '--controller', cluster.controller).stdout).toContain(
     'access policy rejected by worker-1, worker-2, worker-3\n',
   );
-  await eventually('the warning of the launcher', () =>
-    Promise.resolve(cluster.output.includes('Warning: access policy rejected') || undefined),
+  await until('the warning of the launcher', () =>
+    cluster.output.includes('Warning: access policy rejected'),
   );
   writeFileSync(file, whole);
-  await eventually('the reports to clear', () => reported([]));
+  await until('the reports to clear', () => reported([]));
   expect(await ownView()).not.toHaveProperty('rejectedConfiguration');
   expect(await metrics()).toContain('kvorum_configuration_rejected{kind="access_policy"} 0');
 });
 
 it('all tokens are rejected while the access policy file is missing', async () => {
   rmSync(file);
-  await eventually('the revocation', allAnswer(admin, 401));
+  await until('the revocation', allAnswer(admin, 401));
   expect((await request(0, '/v1/kv/shop%2F1', shop)).status).toBe(401);
   writeFileSync(file, whole);
-  await eventually('the token to work again', allAnswer(admin, 200));
+  await until('the token to work again', allAnswer(admin, 200));
 });
 
 it('a worker that starts with an invalid access policy file rejects all requests', async () => {
   writeFileSync(file, 'kind: [');
   process.kill(await cluster.pidOf('worker-1'), 'SIGKILL');
-  await eventually('the worker to be back', async () => {
+  await until('the worker to be back', async () => {
     const { status } = await fetch(`${cluster.workerUrl(0)}/livez`);
-    return status === 200 || undefined;
+    return status === 200;
   });
   expect((await fetch(`${cluster.workerUrl(0)}/readyz`)).status).toBe(503);
   const rejected = await request(0, '/v1/kv/shop%2F1', admin);
   expect(await rejected.json()).toMatchObject({ status: 503, code: 'policy-not-loaded' });
   expect((await request(1, '/v1/kv/shop%2F1', admin)).status).toBe(200);
   writeFileSync(file, whole);
-  await eventually('the worker to let people in', async () => {
-    return (await request(0, '/v1/kv/shop%2F1', admin)).status === 200 || undefined;
+  await until('the worker to let people in', async () => {
+    return (await request(0, '/v1/kv/shop%2F1', admin)).status === 200;
   });
   expect((await fetch(`${cluster.workerUrl(0)}/readyz`)).status).toBe(200);
 });

@@ -23,10 +23,10 @@ import { LocalStoreRestorer } from '../../../node/backup/restore/store-restorer.
 import { decryptStream, ageEncrypt } from '../../../platform/age-encryption.js';
 import { decryptionKeyVariable } from '../../../platform/configuration/backup-decryption-key-setting.js';
 import { historyOf, messageOf, restore, restorePrefix, suggestion, verify, work } from './archive-readers.js';
-import { eventually } from './cluster.js';
 import * as recorded from './recorded-archive.js';
 import type { FileKind, RecordedArchive } from './recorded-archive.js';
 import { testKeyPair } from '../../support/age-key-pair.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
 
@@ -278,12 +278,10 @@ describe('a worker that restores from a backup', () => {
     const restorer = restorerIn(fs.mkdtempSync(path.join(work, 'worker-')));
     const load = async (request: Partial<RecoveryTarget>) => {
       const desired = formatRestoreSpec({ target: { folder: directory }, store: '', backup: '', ...request });
-      const found = await eventually('a point', () =>
-        Promise.resolve(restorer.advance(desired, null).found ?? undefined),
-      );
+      const found = await until('a point', () => restorer.advance(desired, null).found);
       const take = () => restorer.advance(desired, { folder: found.folder, epoch: 9, partitions: [0, 1] });
       const isOver = () => take().failed !== '' || take().made?.storeId !== '';
-      await eventually('the end of the load', () => Promise.resolve(isOver() || undefined));
+      await until('the end of the load', () => isOver());
       return take;
     };
     const take = await load({});
@@ -300,14 +298,12 @@ describe('a worker that restores from a backup', () => {
     const restorer = restorerIn(fs.mkdtempSync(path.join(work, 'worker-')));
     const take = () =>
       restorer.advance(formatRestoreSpec({ target: { folder: directory }, store: '', backup: '' }), null);
-    const failed = await eventually('a failure', () =>
-      Promise.resolve(take().failed === '' ? undefined : take().failed),
-    );
+    const failed = await until('a failure', () => (take().failed === '' ? undefined : take().failed));
     expect(isPermanentRestoreFailure(failed)).toBe(false);
     fs.rmSync(directory);
     fs.cpSync(archives.plaintext.folder, directory, { recursive: true });
     now += 3_600_000;
-    await eventually('the backup', () => Promise.resolve(take().found ?? undefined));
+    await until('the backup', () => take().found);
     restorer.close();
   });
 });
@@ -355,9 +351,7 @@ describe('command line', () => {
         ((fs.statSync(path.join(temporary, name), { throwIfNoEntry: false })?.mode ?? 0) & 0o077) !== 0,
     );
     child.kill('SIGINT');
-    await eventually('the cleanup', () =>
-      Promise.resolve(recorded.filesIn(temporary).length === 0 || undefined),
-    ).finally(() => writer.close());
+    await until('the cleanup', () => recorded.filesIn(temporary).length === 0).finally(() => writer.close());
     expect([names.some((name) => name.endsWith('.sqlite')), exposed, (await ended).code]).toEqual([
       true,
       [],

@@ -22,8 +22,8 @@ import {
 import type { Dependency } from '../../support/optional-dependencies.js';
 import { describeWith, itWith } from '../../support/conditional-tests.js';
 import { S3Server } from '../../support/s3-server.js';
-import { eventually } from './cluster.js';
 import { DocumentedHost, type Contents, type HostCluster, type HostProfile } from './documented-host.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(600_000);
 
@@ -134,7 +134,7 @@ async function queryNewBackup(lines: string[], on = host): Promise<string> {
     const rows = await queryEach(on.files(new RegExp(`${backupName}/p\\d`)), lines, on);
     return rows === '' ? undefined : rows;
   };
-  return eventually('the row in a partition file', attempt, 120_000);
+  return until('the row in a partition file', attempt, 120_000);
 }
 
 /** Creates a key pair, and a cluster with data that encrypts its backups. */

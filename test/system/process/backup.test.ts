@@ -3,7 +3,6 @@ import { spawn } from 'node:child_process';
 import { mkdtemp, readdir, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { BackupReader } from '../../../backup/read/backup-reader.js';
@@ -12,6 +11,7 @@ import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { loadEncryptionKeys, withBackupEncryption } from '../../../backup/targets/encrypted-target.js';
 import { toImportRows } from '../../../backup/read/import-rows.js';
 import { ProcessCluster } from './cluster.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
 
@@ -86,7 +86,7 @@ async function rowsIn(place: string): Promise<Map<number, string>> {
 it('a backup captures a consistent point in time, with all earlier writes and no later ones', async () => {
   const writer = new Writer();
   const writing = writer.run();
-  while (writer.written < 200) await new Promise((resolve) => setTimeout(resolve, 20));
+  await until(() => writer.written >= 200);
   const before = writer.written;
   const place = path.join(directory, 'one');
   const created = await kvorum('backup', '--to', place, '--controller', cluster.controller);
@@ -157,11 +157,9 @@ it('restoring a key from a backup does not revive it if its TTL has run out sinc
     const { headers } = await fetch(`${url}?includeTtl=true`, { method: 'HEAD' });
     return Number(headers.get('kvorum-expires-in') ?? 0);
   };
-  const until = async (seconds: number) => {
-    while ((await secondsLeft()) > seconds) await pause(100);
-  };
+  const untilTtl = (seconds: number) => until(async () => (await secondsLeft()) <= seconds);
   expect((await fetch(`${url}?ttl=8`, { method: 'PUT', body: 'ada' })).ok).toBe(true);
-  await until(6);
+  await untilTtl(6);
   const place = path.join(directory, 'idle');
   const before = await secondsLeft();
   expect((await kvorum('backup', '--to', place, '--controller', cluster.controller)).code).toBe(0);
@@ -185,7 +183,7 @@ it('restoring a key from a backup does not revive it if its TTL has run out sinc
   await reader.close();
   expect(ttl).toBeLessThanOrEqual(before + 0.001);
 
-  await until(0);
+  await untilTtl(0);
   const source = ['--from', place, '--backup-identity', keyFile, '--endpoint', cluster.workerUrl(0)];
   // The command exits with 1 if the backup does not contain the key.
   const code = ttl > 0 || expired > 0 ? 0 : 1;

@@ -21,9 +21,9 @@ import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
 import { EndOfTickScheduler } from '../../../platform/time/end-of-tick.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
 import { serveFakeApi, type FakeHttpServer } from '../../support/fake-api/http-server.js';
-import { eventually } from './cluster.js';
 import { ManualCluster } from './manual-cluster.js';
 import { testKeys } from '../../support/cluster-keys.js';
+import { until } from '../../support/until.js';
 
 const namespace = 'default';
 const name = 'kv';
@@ -127,14 +127,10 @@ export class ClusterWithApi {
     });
     this.operator = { host, access, watches };
     watches.start();
-    await eventually('the KvorumCluster', () => Promise.resolve(watches.clusters.get(name)));
+    await until('the KvorumCluster', () => watches.clusters.get(name));
     const cluster = parseKvorumCluster(watches.clusters.get(name) ?? {}, null, { deploymentId: home });
     host.ensure(cluster, this.expected());
-    await eventually('a ring', () =>
-      Promise.resolve(
-        host.controller?.ring()?.partitions.every(({ epoch }) => epoch > 0) === true || undefined,
-      ),
-    );
+    await until('a ring', () => host.controller?.ring()?.partitions.every(({ epoch }) => epoch > 0) === true);
   }
 
   private expected() {
@@ -155,9 +151,7 @@ export class ClusterWithApi {
     const started = backups?.start({ target: { folder: directory }, timeoutMs: 60_000, keepUntilMs: 0 });
     if (started === undefined || 'refused' in started)
       throw new Error(started?.refused ?? 'there is no operator');
-    await eventually('a good backup', () =>
-      Promise.resolve(backups?.progress(started.id)?.phase === 'Completed' || undefined),
-    );
+    await until('a good backup', () => backups?.progress(started.id)?.phase === 'Completed');
   }
 
   /** Starts reconciling KvorumRestore objects. */

@@ -2,40 +2,21 @@
  * Runs a real cluster for a test: the launcher, a controller and workers as separate processes, with their
  * own directory and ports. Stopping it kills all processes and deletes the directory.
  */
-import { spawn, type ChildProcess } from 'node:child_process';
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import assert from 'node:assert';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { httpUrl } from '../../../core/address.js';
-import { freePorts } from './free-ports.js';
+import { arePortsFree, freePorts } from './free-ports.js';
 import type { SmallDisks } from './small-disks.js';
-
-export interface WorkerStatus {
-  id: string;
-  url: string;
-  storeId: string;
-  bootCount: number;
-  /** Process ID of the worker, or null if the controller is not connected to it. */
-  pid: number | null;
-  state: string;
-  primaries: number;
-  diskFull: boolean;
-}
-
-export interface ClusterState {
-  ringVersion: number;
-  message: string;
-  workers: WorkerStatus[];
-  partitions: {
-    total: number;
-    fullyReplicated: number;
-    underReplicated: number;
-    withoutQuorum: number;
-    lowReplicationFactor: number;
-    moving: number;
-  };
-  rejectedConfiguration?: { worker: string; kind: string }[];
-}
+import {
+  fetchClusterState,
+  waitUntilSettled,
+  type ClusterState,
+  type WorkerStatus,
+} from './cluster-state.js';
+import { ProcessGroup } from './process-group.js';
+import { until } from '../../support/until.js';
 
 export interface Placement {
   partition: number;
@@ -63,38 +44,17 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/**
- * Polls until `attempt` returns a defined value. On timeout, throws with the last error as the cause.
- * A failed assertion in `attempt` only causes a retry, so assert invariants outside of it.
- */
-export async function eventually<T>(
-  what: string | (() => string),
-  attempt: () => Promise<T | undefined>,
-  withinMs = 60_000,
-): Promise<T> {
-  const deadline = Date.now() + withinMs;
-  let last: unknown;
-  while (Date.now() < deadline) {
-    try {
-      const found = await attempt();
-      if (found !== undefined) return found;
-    } catch (error) {
-      last = error;
-    }
-    await sleep(100);
-  }
-  const text = typeof what === 'string' ? what : what();
-  throw new Error(`${text}: not within ${withinMs} ms`, { cause: last });
-}
-
 function connectedPid({ id, pid }: WorkerStatus): number {
   if (pid === null) throw new Error(`${id} is not connected`);
   return pid;
 }
 
 export class ProcessCluster {
-  private launcherProcess: ChildProcess | null = null;
+  private group: ProcessGroup | null = null;
+  /** The end of the launcher's standard output and standard error. */
   output = '';
+  /** The launcher's standard error. */
+  errors = '';
 
   private constructor(
     readonly directory: string,
@@ -104,7 +64,7 @@ export class ProcessCluster {
     private readonly environment: Record<string, string>,
   ) {}
 
-  /** Starts a cluster. `fill` can populate the data directory first, for example from an earlier run. */
+  /** Starts a cluster and waits until it has settled. `fill` can populate the data directory first. */
   static async start(
     options: string[] = [],
     disks: SmallDisks | null = null,
@@ -113,10 +73,32 @@ export class ProcessCluster {
   ): Promise<ProcessCluster> {
     const port = await freePorts(portsUsed);
     const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-process-'));
-    await fill(directory);
     const cluster = new ProcessCluster(directory, port, options, disks, environment);
-    await cluster.launch();
+    try {
+      await fill(directory);
+      await cluster.launch();
+    } catch (error) {
+      await cluster.stop();
+      throw error;
+    }
     return cluster;
+  }
+
+  /** Starts the launcher in the given data directory, without waiting for the cluster. */
+  static async spawn(
+    directory: string,
+    options: string[],
+    environment: Record<string, string> = {},
+  ): Promise<ProcessCluster> {
+    const cluster = new ProcessCluster(directory, await freePorts(portsUsed), options, null, environment);
+    await cluster.spawnLauncher(options);
+    return cluster;
+  }
+
+  /** The process group of the launcher, which includes the controller and the workers. */
+  get processes(): ProcessGroup {
+    assert(this.group !== null, 'the cluster is not running');
+    return this.group;
   }
 
   get controller(): string {
@@ -132,45 +114,39 @@ export class ProcessCluster {
     return at < 0 ? '127.0.0.1' : (this.options[at + 1] ?? '');
   }
 
-  /** Starts the launcher. Resolves when `isReady` does, and rejects if the launcher exits first. */
-  async launch(
-    options: readonly string[] = this.options,
-    isReady: () => Promise<unknown> = () => this.fullyReplicated(),
-  ): Promise<void> {
+  /** Starts the launcher, and waits until the cluster has settled. */
+  async launch(options: readonly string[] = this.options): Promise<void> {
+    await this.spawnLauncher(options);
+    await this.settled();
+  }
+
+  /** Starts the launcher, after killing any processes that remain from its previous run. */
+  async spawnLauncher(options: readonly string[]): Promise<void> {
+    await this.killAll();
     const settings = ['--port', String(this.port), '--data-dir', this.directory, ...options];
     const command = [process.execPath, launcher, ...settings];
-    const [program = '', ...args] = this.disks?.wrap(this.directory, command) ?? command;
     const env = { ...process.env, ...this.environment };
-    const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'pipe'], env });
-    this.disks?.startedAs(child.pid ?? 0);
-    const note = (chunk: Buffer) => {
-      this.output = (this.output + chunk.toString()).slice(-20_000);
-    };
-    child.stdout.on('data', note);
-    child.stderr.on('data', note);
-    this.launcherProcess = child;
-    const ended = new Promise<never>((_, reject) => {
-      child.once('exit', (code) => reject(new Error(`the launcher ended with code ${code}\n${this.output}`)));
-    });
-    await Promise.race([isReady(), ended]);
+    this.group = new ProcessGroup(this.disks?.wrap(this.directory, command) ?? command, env);
+    this.disks?.startedAs(this.group.pid);
+    const { stdout, stderr } = this.group.leader;
+    for (const stream of [stdout, stderr])
+      stream.on('data', (chunk) => (this.output = (this.output + String(chunk)).slice(-20_000)));
+    stderr.on('data', (chunk) => (this.errors += String(chunk)));
   }
 
-  async status(): Promise<ClusterState> {
-    const reply = await fetch(`${this.controller}/v1/status`, { signal: AbortSignal.timeout(2_000) });
-    if (!reply.ok) throw new Error(`status ${reply.status}`);
-    return (await reply.json()) as ClusterState;
+  status(): Promise<ClusterState> {
+    return fetchClusterState(this.controller);
   }
 
-  fullyReplicated(withinMs = 240_000): Promise<ClusterState> {
-    return eventually(
-      () => `fully replicated\n${this.output}`,
-      async () => {
-        const status = await this.status();
-        const { total, fullyReplicated } = status.partitions;
-        return total > 0 && fullyReplicated === total ? status : undefined;
-      },
-      withinMs,
-    );
+  /**
+   * Waits until the cluster is fully replicated and no replica or primary remains to be moved.
+   *
+   * @param down - The workers that are expected to stay down.
+   * @throws Error if the launcher exits.
+   */
+  settled(down: readonly string[] = []): Promise<ClusterState> {
+    const check = () => assert(!this.processes.hasExited, `the launcher has exited\n${this.output}`);
+    return waitUntilSettled(this.controller, { down, check, log: () => this.output });
   }
 
   /** Returns the worker's process ID. @throws Error if the controller is not connected to it. */
@@ -187,9 +163,7 @@ export class ProcessCluster {
 
   /** Waits until the worker is connected with a process ID other than `ended`. */
   async waitForRestart(worker: string, ended: number): Promise<void> {
-    await eventually(`${worker} is back`, async () =>
-      (await this.pidOf(worker)) !== ended ? true : undefined,
-    );
+    await until(`${worker} is back`, async () => (await this.pidOf(worker)) !== ended);
   }
 
   /** Returns a key's placement, from the first worker other than `avoid` that responds. */
@@ -197,7 +171,7 @@ export class ProcessCluster {
     const { workers } = await this.status();
     for (const worker of workers.filter(({ id }) => id !== avoid)) {
       try {
-        const reply = await fetch(`${worker.url}/v1/explain/${key}`, { signal: AbortSignal.timeout(2_000) });
+        const reply = await fetch(`${worker.url}/v1/explain/${key}`, { signal: AbortSignal.timeout(10_000) });
         if (!reply.ok) continue;
         const response = (await reply.json()) as Omit<Placement, 'primary'> & {
           primary: string | { id: string };
@@ -211,60 +185,34 @@ export class ProcessCluster {
     throw new Error('no worker explains the key');
   }
 
-  /** Returns the process IDs of the launcher and all of its descendants. */
-  async processes(): Promise<number[]> {
-    const launched = this.launcherProcess?.pid ?? 0;
-    return [launched, ...(await childrenOf(launched))];
-  }
-
-  /** Kills all processes with SIGKILL and waits until they are gone. */
-  async killAll(): Promise<void> {
-    const pids = await this.processes();
-    for (const pid of pids) if (pid > 0 && isAlive(pid)) process.kill(pid, 'SIGKILL');
-    await eventually('all processes gone', () => Promise.resolve(pids.some(isRunning) ? undefined : true));
-  }
-
   async controllerPid(): Promise<number> {
-    for (const pid of await childrenOf(this.launcherProcess?.pid ?? 0)) {
-      if ((await commandLine(pid)).includes('operator/main.js')) return pid;
-    }
-    throw new Error('no controller process');
+    return (await this.status()).controller.pid;
+  }
+
+  /** Returns the process IDs of the controller and all workers. @throws Error if a worker is not connected. */
+  async serverPids(): Promise<number[]> {
+    const { controller, workers } = await this.status();
+    return [controller.pid, ...workers.map(connectedPid)];
+  }
+
+  /** Kills all processes with SIGKILL and waits until they have exited. */
+  async killAll(): Promise<void> {
+    const { group } = this;
+    if (group === null) return;
+    this.group = null;
+    await group.kill();
+    // In a container without an init process, killed orphans stay in the group as zombies.
+    await until('all processes to exit', () => !group.signal(0) || arePortsFree(this.port, portsUsed));
   }
 
   async stop(): Promise<void> {
-    await this.killAll().catch(() => undefined);
-    await rm(this.directory, { recursive: true, force: true });
+    await this.killAll();
+    await rm(this.directory, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  /** Sends SIGINT to the launcher, as Ctrl-C does, and returns its exit code. */
-  async interrupt(): Promise<number | null> {
-    const child = this.launcherProcess;
-    if (child === null) throw new Error('not started');
-    const ended = new Promise<number | null>((resolve) => child.once('exit', resolve));
-    child.kill('SIGINT');
-    return ended;
+  /** Sends a signal to the launcher only, and returns its exit code. */
+  interrupt(signal: NodeJS.Signals = 'SIGINT'): Promise<number | null> {
+    this.processes.leader.kill(signal);
+    return this.processes.exited;
   }
-}
-
-async function commandLine(pid: number): Promise<string> {
-  return (await readFile(`/proc/${pid}/cmdline`, 'utf8')).replaceAll('\0', ' ');
-}
-
-function isRunning(pid: number): boolean {
-  return pid > 0 && isAlive(pid);
-}
-
-async function childrenOf(pid: number): Promise<number[]> {
-  const children: number[] = [];
-  for (const name of await readdir('/proc')) {
-    if (!/^\d+$/.test(name)) continue;
-    try {
-      const text = await readFile(`/proc/${name}/stat`, 'utf8');
-      const parent = Number(text.slice(text.lastIndexOf(')') + 2).split(' ')[1]);
-      if (parent === pid) children.push(Number(name), ...(await childrenOf(Number(name))));
-    } catch {
-      // The process has exited in the meantime.
-    }
-  }
-  return children;
 }

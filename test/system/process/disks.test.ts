@@ -4,8 +4,9 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { checkVersions } from '../../simulation/checkers/version-witness.js';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
 import { Recorder } from './recorder.js';
+import { until } from '../../support/until.js';
 
 const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`);
 const rounds = Number(process.env.KVORUM_TEST_KILL_ROUNDS ?? 2);
@@ -55,7 +56,7 @@ async function readAll(): Promise<void> {
 describe('a multi-process cluster', () => {
   it("returns the primary's view of a key's placement from any worker", async () => {
     for (const url of urls) {
-      const seen = await eventually('the view of the primary', async () => {
+      const seen = await until('the view of the primary', async () => {
         const view = (await (await fetch(`${url}/v1/explain/key-0`)).json()) as {
           primary: string;
           reportedBy: string;
@@ -82,7 +83,7 @@ describe('a multi-process cluster', () => {
     process.kill(pid, 'SIGKILL');
     await rm(directoryOf(primary), { recursive: true });
     await running.waitForRestart(primary, pid);
-    await running.fullyReplicated();
+    await running.settled();
     await readAll();
   });
 
@@ -94,18 +95,18 @@ describe('a multi-process cluster', () => {
     process.kill(first, 'SIGKILL');
     await cp(directory, copy, { recursive: true });
     await running.waitForRestart(primary, first);
-    await running.fullyReplicated();
+    await running.settled();
     await write();
     const second = await running.pidOf(primary);
     process.kill(second, 'SIGKILL');
     await rm(directory, { recursive: true });
     await cp(copy, directory, { recursive: true });
     await rm(copy, { recursive: true });
-    await eventually('the stale files are quarantined', () =>
-      Promise.resolve(readdirSync(directory).some((name) => name.includes('disowned')) ? true : undefined),
+    await until('the stale files are quarantined', () =>
+      readdirSync(directory).some((name) => name.includes('disowned')),
     );
     await running.waitForRestart(primary, second);
-    await running.fullyReplicated();
+    await running.settled();
     await readAll();
     const { workers } = await running.status();
     expect(workers.find(({ id }) => id === primary)).toMatchObject({ bootCount: 1 });

@@ -10,9 +10,9 @@ import { fetchWithCa } from '../../../cli/connection/custom-ca-fetch.js';
 import { parseRestorePointFileName } from '../../../core/backup/target-layout.js';
 import { fetchClusterStatus } from '../../../cli/local/status-client.js';
 import { readRepositoryFile, repositoryRoot } from '../../support/code-blocks.js';
-import { eventually } from './cluster.js';
 import { freePorts } from './free-ports.js';
 import { runInShell, type ShellResult } from './interactive-shell.js';
+import { until } from '../../support/until.js';
 
 export interface HostProfile {
   /** Options of both `npm start` and `npm run restore`. Options in a typed command override them. */
@@ -54,7 +54,7 @@ export class HostCluster {
       const reply = await this.send(method, target, body, headers);
       return [429, 503].includes(reply.status) ? undefined : reply;
     };
-    const reply = await eventually(what, attempt, waitMs);
+    const reply = await until(what, attempt, waitMs);
     if (reply.status >= 300) throw new Error(`${what}: ${reply.status} ${reply.bytes.toString()}`);
     return reply;
   }
@@ -142,7 +142,7 @@ export class DocumentedHost {
       launcher.child.exitCode !== null ||
       (await fetchClusterStatus(`http://127.0.0.1:${port}`))?.isAvailable === true;
     try {
-      await eventually(command, async () => (await isOver()) || undefined, waitMs);
+      await until(command, async () => await isOver(), waitMs);
     } catch (error) {
       launcher.child.kill('SIGKILL');
       throw error;
@@ -164,11 +164,11 @@ export class DocumentedHost {
 
   /** Waits until a backup exists and all acknowledged writes are in the log archive. */
   async archived(names = () => this.files(/./)): Promise<void> {
-    const until = (what: string, isTrue: (name: string) => boolean) =>
-      eventually(what, () => Promise.resolve(names().some(isTrue) || undefined), waitMs);
-    await until('a backup', (name) => name.endsWith('/manifest.json'));
+    const untilFile = (what: string, isTrue: (name: string) => boolean) =>
+      until(what, () => names().some(isTrue), waitMs);
+    await untilFile('a backup', (name) => name.endsWith('/manifest.json'));
     const nowMs = Date.now();
-    await until(
+    await untilFile(
       'a restore point',
       (name) => Date.parse(parseRestorePointFileName(name)?.isoTime ?? '') > nowMs,
     );

@@ -9,9 +9,10 @@ import { parse } from 'yaml';
 import { readRepositoryFile, shellBlocks } from '../../support/code-blocks.js';
 import { itWith } from '../../support/conditional-tests.js';
 import { program as kvorum } from '../cli/command.js';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
 import { freePorts } from './free-ports.js';
 import { runInShell } from './interactive-shell.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
 
@@ -56,8 +57,8 @@ class Program {
   }
 
   async waitForOutput(text: string): Promise<void> {
-    const found = () => Promise.resolve(this.output.includes(text) || undefined);
-    await eventually(() => `${text} in:\n${this.output}`, found);
+    const found = () => this.output.includes(text);
+    await until(() => `${text} in:\n${this.output}`, found);
   }
 }
 
@@ -80,7 +81,7 @@ async function servers(name: string, environment: Record<string, string> = {}): 
 }
 
 async function killPrimaryOf(key: string): Promise<void> {
-  await cluster.fullyReplicated();
+  await cluster.settled();
   const { primary } = await cluster.explain(encodeURIComponent(key));
   process.kill(await cluster.pidOf(primary), 'SIGKILL');
 }
@@ -121,7 +122,7 @@ itWith('bash', 'curl')(
       .map((block) => block.commands.replaceAll('localhost:3000', server));
     const cwd = mkdtempSync(path.join(tmpdir(), 'kvorum-tutorial-'));
     try {
-      await cluster.fullyReplicated();
+      await cluster.settled();
       const terminal = { shell: 'bash', cwd, port: cluster.port, environment: {} } as const;
       const { stdout } = await runInShell(terminal, commands.join('')).ended;
       expect(stdout).toMatch(/welcome\nada\n.*"expiresIn".*ada\n/s);
@@ -134,8 +135,7 @@ itWith('bash', 'curl')(
 it('example feature-flags: a change reaches all servers, and flags stay readable during a failover', async () => {
   const places = await servers('feature-flags');
   const shown = () => Promise.all(places.map((place) => textOf(`${place}/ada`)));
-  const becomes = (text: string) =>
-    eventually(text, async () => (await shown()).every((found) => found === text) || undefined);
+  const becomes = (text: string) => until(text, async () => (await shown()).every((found) => found === text));
   expect(await shown()).toEqual(['light\n', 'light\n']);
   const flags = connect(urls).collection('flags/');
   await flags.put('dark-mode', '100');
@@ -160,9 +160,9 @@ it('example leader-election: there is one leader at a time, and another takes ov
   const copies = [1, 2, 3].map(() => example('leader-election'));
   const reports = () => copies.flatMap((copy) => copy.lines('report').map(Number));
   const untilReport = (number: number) =>
-    eventually(
+    until(
       () => `report ${number} of ${copies.map(({ output }) => output).join('---\n')}`,
-      () => Promise.resolve(Math.max(0, ...reports()) >= number || undefined),
+      () => Math.max(0, ...reports()) >= number,
     );
   const leader = () => {
     const last = String(Math.max(...reports()));
@@ -188,18 +188,18 @@ it('example job-queue: no job is lost when a worker and a consumer are killed', 
   const [first, second] = [example('job-queue'), example('job-queue')];
   const appending = example('job-queue', ...mails);
   await killPrimaryOf('{mails}/');
-  await eventually(
+  await until(
     () => `the first sends:\n${first.output}`,
-    () => Promise.resolve(first.lines('sent').length > 0 || undefined),
+    () => first.lines('sent').length > 0,
   );
   first.end('SIGKILL');
   expect(await appending.ended).toBe(0);
   // The killed consumer may have sent a mail without completing its job. That job stays in the queue until its
   // claim expires, so the output alone does not show that the queue is empty.
   const kv = connect(urls);
-  await eventually(
+  await until(
     () => `an empty queue; the remaining consumer printed:\n${second.output}`,
-    async () => (await count(kv, { prefix: '{mails}/' })) === 0 || undefined,
+    async () => (await count(kv, { prefix: '{mails}/' })) === 0,
   );
   second.end('SIGTERM');
   expect(await second.ended).toBe(0);
@@ -226,9 +226,9 @@ it('example config-reload: the files of a pod stay in sync with the keys', async
     await configs.put('greeting', 'hello');
     const watching = new Program([process.execPath, kvorum, ...args]);
     const whole = sidecar?.startupProbe?.exec.command.at(-1) ?? '';
-    await eventually(
+    await until(
       () => `all files:\n${watching.output}`,
-      () => Promise.resolve(existsSync(whole) || undefined),
+      () => existsSync(whole),
     );
     const reading = new Program(spec.containers[0]?.command ?? []);
     await reading.waitForOutput('hello\n');

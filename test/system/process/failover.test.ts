@@ -3,10 +3,10 @@
  * linearizable.
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
-import { maxLoadPerWorker } from '../../../core/ring/placement.js';
-import { eventually, ProcessCluster, sleep } from './cluster.js';
+import { ProcessCluster, sleep } from './cluster.js';
 import { Recorder } from './recorder.js';
 import { underLoad } from './under-load.js';
+import { until } from '../../support/until.js';
 
 const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`);
 const controllerAwaySeconds = Number(process.env.KVORUM_TEST_CONTROLLER_AWAY_SECONDS ?? 4);
@@ -47,26 +47,17 @@ describe('a multi-process cluster', () => {
       await running.waitForRestart(primary, pid);
     });
     expect(failures).toEqual([]);
-    await running.fullyReplicated();
+    await running.settled();
   });
 
   it(`fails no request while the controller is down for ${controllerAwaySeconds} s`, async () => {
-    // Primaries may still be moving back to a restarted worker, and a handover stalls without a controller.
-    await eventually('evenly distributed primaries', async () => {
-      const before = await running.status();
-      await sleep(1_000);
-      const { workers, partitions, ringVersion } = await running.status();
-      const maxPrimaries = maxLoadPerWorker(partitions.total, workers.length);
-      const isBalanced = workers.every(({ primaries }) => primaries <= maxPrimaries);
-      return (isBalanced && partitions.moving === 0 && ringVersion === before.ringVersion) || undefined;
-    });
     const pid = await running.controllerPid();
     const failures = await failuresDuring(urls, async () => {
       process.kill(pid, 'SIGKILL');
       await sleep(controllerAwaySeconds * 1_000);
     });
     expect(failures).toEqual([]);
-    await running.fullyReplicated();
+    await running.settled();
   });
 
   it('loses no write and serves no stale read when a primary is paused and resumed', async () => {
@@ -78,7 +69,7 @@ describe('a multi-process cluster', () => {
       process.kill(pid, 'SIGCONT');
       await sleep(2_000);
     });
-    await running.fullyReplicated();
+    await running.settled();
   });
 
   it('fails over and returns to full replication after a primary is killed', async () => {
@@ -91,17 +82,11 @@ describe('a multi-process cluster', () => {
     await failuresDuring(await urlsWithout(primary), async () => {
       process.kill(pid, 'SIGKILL');
       const before = applied().length;
-      await eventually('writes to the key resume', () =>
-        Promise.resolve(applied().length > before + 3 || undefined),
-      );
+      await until('writes to the key resume', () => applied().length > before + 3);
     });
     const after = await running.explain('key-0', primary);
     expect(after.primary).not.toBe(primary);
-    await eventually('three replicas of every key without the worker', async () => {
-      const placement = await running.explain('key-0', primary);
-      const { total, fullyReplicated } = (await running.status()).partitions;
-      const gone = placement.voters.every(({ id }) => id !== primary);
-      return (gone && total === fullyReplicated) || undefined;
-    });
+    const { workers } = await running.settled([primary]);
+    expect(workers.find(({ id }) => id === primary)?.replicas ?? 0).toBe(0);
   });
 });

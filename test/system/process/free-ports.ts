@@ -16,10 +16,13 @@ export async function freePorts(count: number): Promise<number> {
   const start = firstPort + (Number(process.env.JEST_WORKER_ID ?? 0) % ranges) * rangeSize;
   for (;;) {
     const first = start + Math.floor(Math.random() * (rangeSize - count));
-    const ports = Array.from({ length: count }, (_, index) => first + index);
-    const free = await Promise.all(ports.map(isFree));
-    if (free.every(Boolean)) return first;
+    if (await arePortsFree(first, count)) return first;
   }
+}
+
+export async function arePortsFree(first: number, count: number): Promise<boolean> {
+  const free = await Promise.all(Array.from({ length: count }, (_, index) => isFree(first + index)));
+  return free.every(Boolean);
 }
 
 function isFree(port: number): Promise<boolean> {

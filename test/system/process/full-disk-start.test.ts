@@ -1,8 +1,9 @@
 /** Tests that a worker restarts and serves its data when its disk is completely full. */
 import { afterEach, expect, jest } from '@jest/globals';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
 import { SmallDisks } from './small-disks.js';
 import { itWith } from '../../support/conditional-tests.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
 const workers = ['worker-1', 'worker-2', 'worker-3'];
@@ -26,24 +27,22 @@ itWith('small disks')('a cluster starts even if its disks are full', async () =>
     });
     expect(status).toBe(201);
   }
-  await eventually('every reserve', () =>
-    Promise.resolve(workers.every((worker) => disks.files(worker).has('reserve')) || undefined),
-  );
+  await until('every reserve', () => workers.every((worker) => disks.files(worker).has('reserve')));
   const ended = await Promise.all(workers.map((worker) => running.pidOf(worker)));
   for (const worker of workers) disks.fill(worker);
   for (const pid of ended) process.kill(pid, 'SIGKILL');
-  await eventually('all workers again', async () => {
+  await until('all workers again', async () => {
     const found = (await running.status()).workers;
     const areNew = found.every(({ pid, state }) => pid !== null && !ended.includes(pid) && state === 'ready');
-    return areNew || undefined;
+    return areNew;
   });
   for (const [index, key] of keys.entries()) {
     const { status } = await fetch(`${running.workerUrl(index % 3)}${key}`);
     expect(status).toBe(200);
   }
   for (const worker of workers) disks.freeSpace(worker);
-  await eventually('writes', async () => {
+  await until('writes', async () => {
     const { status } = await fetch(`${running.workerUrl(1)}/v1/kv/after`, { method: 'PUT', body: 'x' });
-    return status === 201 || status === 200 || undefined;
+    return status === 201 || status === 200;
   });
 });

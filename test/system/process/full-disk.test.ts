@@ -6,10 +6,11 @@ import { afterEach, expect, it, jest } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { defaultVacuumDelayMs } from '../../../node/storage/open-local-store.js';
 import { checkVersions } from '../../simulation/checkers/version-witness.js';
-import { eventually, ProcessCluster, sleep } from './cluster.js';
+import { ProcessCluster, sleep } from './cluster.js';
 import { Recorder } from './recorder.js';
 import { SmallDisks } from './small-disks.js';
 import { describeWith } from '../../support/conditional-tests.js';
+import { until } from '../../support/until.js';
 
 const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`);
 const workers = ['worker-1', 'worker-2', 'worker-3'];
@@ -62,11 +63,11 @@ async function putStatuses({ recorder, urls }: Fixture): Promise<number[]> {
 /** Writes all keys repeatedly until every write of a round returns one of the `desired` statuses. */
 async function everyPutReturns(fixture: Fixture, what: string, desired: number[]): Promise<void> {
   let seen: number[] = [];
-  await eventually(
+  await until(
     () => `${what}: ${seen.join(' ')}`,
     async () => {
       seen = await putStatuses(fixture);
-      return seen.every((status) => desired.includes(status)) || undefined;
+      return seen.every((status) => desired.includes(status));
     },
   );
 }
@@ -94,21 +95,21 @@ describeWith('small disks')('workers with full disks', () => {
     let handedOverAt = Infinity;
     await underLoad(fixture, async () => {
       disks.fill(primary);
-      await eventually('the worker gives its primaries away', async () => {
+      await until('the worker gives its primaries away', async () => {
         const full = (await running.status()).workers.find(({ id }) => id === primary);
-        return (full?.diskFull === true && full.primaries === 0) || undefined;
+        return full?.diskFull === true && full.primaries === 0;
       });
       handedOverAt = performance.now();
       await sleep(2_000);
       disks.freeSpace(primary);
-      await eventually('the worker has free space again', async () => {
+      await until('the worker has free space again', async () => {
         const full = (await running.status()).workers.find(({ id }) => id === primary);
-        return full?.diskFull === false || undefined;
+        return full?.diskFull === false;
       });
     });
     // Requests that were already in flight may fail later with an unknown outcome.
     expect(recorder.failures.filter(({ invokedAt }) => invokedAt > handedOverAt)).toEqual([]);
-    await running.fullyReplicated();
+    await running.settled();
     await readEverything(fixture);
     expect(await running.pids()).toEqual(before);
   });
@@ -128,7 +129,7 @@ describeWith('small disks')('workers with full disks', () => {
       for (const worker of workers) disks.freeSpace(worker);
       await everyPutReturns(fixture, 'every write is taken again', [200]);
     });
-    await running.fullyReplicated();
+    await running.settled();
     await readEverything(fixture);
     expect(recorder.failures.filter(({ what }) => what === 'PUT 507').length).toBeGreaterThan(keys.length);
     expect(await running.pids()).toEqual(before);
@@ -147,7 +148,7 @@ describeWith('small disks')('workers with full disks', () => {
         await everyPutReturns(fixture, 'every write is taken again', [200]);
       }
     });
-    await running.fullyReplicated();
+    await running.settled();
     await readEverything(fixture);
     expect(await running.pids()).toEqual(before);
   });
@@ -172,7 +173,7 @@ describeWith('small disks')('workers with full disks', () => {
     } finally {
       process.kill(stopped, 'SIGCONT');
     }
-    await running.fullyReplicated();
+    await running.settled();
     await everyPutReturns(fixture, 'writes resume', [200]);
     for (const key of kept.slice(0, 10)) await deleted(fixture, key);
     for (const key of kept.slice(10))
@@ -203,14 +204,14 @@ async function fillByWriting({ recorder, urls }: Fixture): Promise<string[]> {
 async function deleted({ urls }: Fixture, key: string): Promise<void> {
   let status = 0;
   let mayBeDeleted = false;
-  await eventually(
+  await until(
     () => `${key} is deleted: ${status}`,
     async () => {
       const reply = await fetch(`${urls[0]}/v1/kv/${key}`, { method: 'DELETE' });
       status = reply.status;
       // An attempt with an unknown outcome may have deleted the key, in which case every retry returns 404.
       mayBeDeleted ||= status === 504;
-      return status === 204 || (status === 404 && mayBeDeleted) || undefined;
+      return status === 204 || (status === 404 && mayBeDeleted);
     },
   );
 }

@@ -1,7 +1,8 @@
 /** Tests a cluster that listens only on IPv6. */
 import { afterEach, expect, jest } from '@jest/globals';
 import { itWith } from '../../support/conditional-tests.js';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(120_000);
 let cluster: ProcessCluster | null = null;
@@ -21,5 +22,5 @@ itWith('ipv6')('a cluster starts on an IPv6 address and serves requests on every
   const url = `${cluster.workerUrl(1)}/v1/kv/greeting`;
   // The URL must be quoted, because a shell treats brackets as a glob pattern.
   const line = `curl -i '${url}'`;
-  await eventually(line, () => Promise.resolve(cluster?.output.includes(line) === true ? true : undefined));
+  await until(line, () => cluster?.output.includes(line) === true);
 });

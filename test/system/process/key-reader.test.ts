@@ -6,7 +6,7 @@ import type { BackupKeyReadRequest } from '../../../backup/read/backup-key-batch
 import { BackupKeyReader } from '../../../node/backup/restore/backup-key-reader.js';
 import { createTempDirectory, removeTempDirectory } from '../../integration/storage/temp-directory.js';
 import { unpackFixture, type FixtureRecord } from '../../support/release-fixtures.js';
-import { eventually } from './cluster.js';
+import { until } from '../../support/until.js';
 
 let target: string;
 let workDirectory: string;
@@ -27,9 +27,7 @@ afterEach(async () => {
 });
 
 function workDirectoryEmptied(): Promise<boolean> {
-  return eventually('the cleanup', () =>
-    Promise.resolve(readdirSync(workDirectory).length === 0 || undefined),
-  );
+  return until('the cleanup', () => readdirSync(workDirectory).length === 0);
 }
 
 it('the backup reader process returns the keys of every partition', async () => {

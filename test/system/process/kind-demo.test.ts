@@ -2,8 +2,9 @@
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { itWith } from '../../support/conditional-tests.js';
 import { loadScript } from '../../support/scripts.js';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
 import { RunningPrometheus } from './prometheus.js';
+import { until } from '../../support/until.js';
 
 const { runDemo } = loadScript('kind/demo.mjs') as { runDemo: (demo: object) => Promise<void> };
 const workers = 4;
@@ -22,7 +23,7 @@ const common = () => ({
   urls: [0, 1, 2].map((index) => cluster.workerUrl(index)),
   labels: { namespace: 'local', cluster: 'kvorum', worker },
   ratePerSecond: 40,
-  waitForRecovery: () => cluster.fullyReplicated(),
+  waitForRecovery: () => cluster.settled(),
 });
 
 itWith('prometheus')(
@@ -32,10 +33,7 @@ itWith('prometheus')(
     const pid = await cluster.pidOf(worker);
     const lines: string[] = [];
     try {
-      await eventually(
-        'all targets are up',
-        async () => (await prometheus.query('up == 1')).length > workers || undefined,
-      );
+      await until('all targets are up', async () => (await prometheus.query('up == 1')).length > workers);
       await runDemo({
         ...common(),
         prometheusUrl: prometheus.url,

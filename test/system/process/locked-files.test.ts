@@ -6,9 +6,10 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, expect, it, jest } from '@jest/globals';
 import Database from 'better-sqlite3';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
 import { Recorder } from './recorder.js';
 import { underLoad } from './under-load.js';
+import { until } from '../../support/until.js';
 
 const keys = Array.from({ length: 32 }, (_, index) => `key-${index}`);
 jest.setTimeout(300_000);
@@ -31,11 +32,11 @@ it('a worker transfers leadership of its partitions while its database files are
       (file) => new Database(path.join(running.directory, 'worker-1', file)),
     );
     for (const shell of shells) shell.exec('BEGIN IMMEDIATE');
-    await eventually('others lead all of it', async () => (await primariesOfFirst()) === 0 || undefined);
+    await until('others lead all of it', async () => (await primariesOfFirst()) === 0);
     const puts = keys.map((key) => recorder.put(urls[0] ?? '', key));
     expect((await Promise.all(puts)).every(({ status }) => status === 200 || status === 201)).toBe(true);
     for (const shell of shells) shell.close();
-    await eventually('it leads again', async () => (await primariesOfFirst()) > 0 || undefined);
+    await until('it leads again', async () => (await primariesOfFirst()) > 0);
   });
   expect(await running.pids()).toEqual(pids);
   const log = readFileSync(path.join(running.directory, 'logs', 'worker-1.log'), 'utf8');

@@ -3,9 +3,10 @@
  * does not claim to tolerate a worker failure until it does.
  */
 import { afterEach, expect, it, jest } from '@jest/globals';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
 import { Recorder } from './recorder.js';
 import { underLoad } from './under-load.js';
+import { until } from '../../support/until.js';
 
 const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`);
 const promise = /No data is lost:\n\n {2}kill -9 (\d+)/;
@@ -25,9 +26,7 @@ it('a cluster grows from one replica to three under load, and reports its fault 
   expect(partitions.lowReplicationFactor).toBe(partitions.total);
   const recorder = new Recorder(partitions.total);
   for (const key of keys) await recorder.put(running.workerUrl(0), key);
-  await eventually('the welcome', () =>
-    Promise.resolve(running.output.includes('Three replicas require at least three workers.') || undefined),
-  );
+  await until('the welcome', () => running.output.includes('Three replicas require at least three workers.'));
   expect(running.output).not.toMatch(promise);
   expect(await running.interrupt()).toBe(0);
 
@@ -35,21 +34,22 @@ it('a cluster grows from one replica to three under load, and reports its fault 
   const isUsable = async () => {
     const { workers, partitions: now } = await running.status();
     const isServed = now.total > 0 && now.withoutQuorum === 0;
-    return (isServed && workers.every(({ state }) => state === 'ready')) || undefined;
+    return isServed && workers.every(({ state }) => state === 'ready');
   };
   // Omits `--workers`, so the launcher's default applies.
-  await running.launch([], () => eventually('a cluster that can be used', isUsable));
+  await running.spawnLauncher([]);
+  await until('an available cluster', isUsable);
   const urls = [0, 1, 2, 3].map((index) => running.workerUrl(index));
   let wasAnnouncedEarly = false;
   await underLoad({ recorder, urls, keys }, async () => {
-    await eventually(
+    await until(
       () => `three copies of everything\n${running.output}`,
       async () => {
         // Read the output first, because replication may complete right after the status is read.
         const isAnnounced = promise.test(running.output);
         const { lowReplicationFactor, fullyReplicated, total } = (await running.status()).partitions;
         wasAnnouncedEarly ||= isAnnounced && lowReplicationFactor !== 0;
-        return (lowReplicationFactor === 0 && fullyReplicated === total) || undefined;
+        return lowReplicationFactor === 0 && fullyReplicated === total;
       },
       240_000,
     );
@@ -57,9 +57,7 @@ it('a cluster grows from one replica to three under load, and reports its fault 
   expect(wasAnnouncedEarly).toBe(false);
   expect(recorder.failures).toEqual([]);
 
-  const [, pid] = await eventually('the promise', () =>
-    Promise.resolve(promise.exec(running.output) ?? undefined),
-  );
+  const [, pid] = await until('the promise', () => promise.exec(running.output));
   process.kill(Number(pid), 'SIGKILL');
   const survivor = running.workerUrl(1);
   for (const key of keys) expect((await recorder.get(survivor, key)).type).toBe('found');

@@ -3,8 +3,9 @@
  * stores or block writes are rejected, without data loss or restarts.
  */
 import { afterEach, expect, it, jest } from '@jest/globals';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
 import { attack, keyFileOf } from './peer-attacker.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
 let cluster: ProcessCluster | null = null;
@@ -36,10 +37,10 @@ it('a worker rejects destructive messages from a non-member that has the cluster
       const reply = await fetch(running.workerUrl(1) + key);
       return reply.status === 200 ? reply.text() : undefined;
     };
-    expect(await eventually('a value', read)).toBe('value');
+    expect(await until('a value', read)).toBe('value');
     expect(await put(1, key, 'another')).toBe(200);
   }
-  const after = await running.fullyReplicated();
+  const after = await running.settled();
   const others = ({ workers }: typeof after) => workers.slice(1).map(({ pid, storeId }) => [pid, storeId]);
   expect(others(after)).toEqual(others(before));
 });

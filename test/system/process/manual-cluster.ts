@@ -6,9 +6,10 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { cpSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { eventually, type ClusterState } from './cluster.js';
+import { fetchClusterState, waitUntilSettled, type ClusterState } from './cluster-state.js';
 import { freePorts } from './free-ports.js';
 import { testKeyText } from '../../support/cluster-keys.js';
+import { until } from '../../support/until.js';
 
 export const currentBuild = path.resolve(import.meta.dirname, '../../..');
 const peerDistance = 10;
@@ -109,9 +110,7 @@ export class ManualCluster {
   async ended(name: string): Promise<void> {
     const child = this.running.get(name);
     if (child === undefined) return;
-    await eventually(`${name} has ended`, () =>
-      Promise.resolve(child.exitCode ?? child.signalCode ?? undefined),
-    );
+    await until(`${name} has ended`, () => child.exitCode ?? child.signalCode);
   }
 
   /** Copies the data directory of a running process, which is paused during the copy. */
@@ -127,17 +126,20 @@ export class ManualCluster {
     cpSync(this.of(from), this.of(name), { recursive: true });
   }
 
-  async status(): Promise<ClusterState> {
-    const reply = await fetch(`http://127.0.0.1:${this.port}/v1/status`, {
-      signal: AbortSignal.timeout(2_000),
-    });
-    return (await reply.json()) as ClusterState;
+  status(): Promise<ClusterState> {
+    return fetchClusterState(`http://127.0.0.1:${this.port}`);
+  }
+
+  /** Waits until the cluster is fully replicated and no replica or primary remains to be moved. */
+  settled(): Promise<ClusterState> {
+    const log = () => this.logOf('controller').slice(-4_000);
+    return waitUntilSettled(`http://127.0.0.1:${this.port}`, { log });
   }
 
   async until(what: string, isTrue: (state: ClusterState) => boolean): Promise<void> {
-    await eventually(
+    await until(
       () => `${what}\n${this.logOf('controller').slice(-4_000)}`,
-      async () => (isTrue(await this.status()) ? true : undefined),
+      async (observe) => isTrue(observe(await this.status())),
       120_000,
     );
   }
@@ -147,7 +149,7 @@ export class ManualCluster {
    */
   async request(worker: number, key: string, value?: string): Promise<[number, string]> {
     const url = `http://127.0.0.1:${this.port + worker}/v1/kv/${key}`;
-    return eventually(`an answer from worker-${worker}`, async () => {
+    return until(`an answer from worker-${worker}`, async (): Promise<[number, string]> => {
       const reply = await fetch(url, value === undefined ? {} : { method: 'PUT', body: value });
       return [reply.status, await reply.text()];
     });

@@ -5,8 +5,9 @@ import { controllerMetricDeclarations } from '../../../operator/metrics/controll
 import { labelCombinations } from '../../../platform/metrics/metrics.js';
 import type { MetricDeclaration } from '../../../platform/metrics/metric-declarations.js';
 import { runtimeMetricNames } from '../../../platform/metrics/process-metrics.js';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
 import { itWith } from '../../support/conditional-tests.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
 const partitions = 16;
@@ -123,10 +124,9 @@ describe('metric values', () => {
     const before = await workers();
     for (let index = 0; index < 64; index += 1) expect((await put(`key-${index}`)).ok).toBe(true);
     // A write is acknowledged by a quorum, so its third replica may still be committing it.
-    await eventually('the writes on every replica', async () => {
+    await until('the writes on every replica', async (observe) => {
       const entries = 'kvorum_log_commit_entries_sum';
-      expect(over(await workers(), entries) - over(before, entries)).toBeGreaterThanOrEqual(3 * 64);
-      return true;
+      return observe(over(await workers(), entries) - over(before, entries)) >= 3 * 64;
     });
     const after = await workers();
     const grown = (prefix: string) => over(after, prefix) - over(before, prefix);
@@ -162,7 +162,7 @@ describe('metric values', () => {
     const led = before.get('kvorum_cluster_worker_primaries{worker="worker-4"}') ?? 0;
     const held = before.get('kvorum_cluster_worker_replicas{worker="worker-4"}') ?? 0;
     process.kill(await cluster.pidOf('worker-4'), 'SIGKILL');
-    const after = await eventually(
+    const after = await until(
       'copied elsewhere',
       async () => {
         const scraped = await scrape(cluster.controller);
@@ -200,11 +200,9 @@ describe('metric values', () => {
     const reply = await put('key-1');
     expect(reply.status).toBeGreaterThanOrEqual(500);
     expect(total(await scrape(left), 'kvorum_quorum_failures_total{operation="write"')).toBe(1);
-    await eventually('seen by the controller', async () => {
+    await until('seen by the controller', async () => {
       const scraped = await scrape(cluster.controller);
-      return scraped.get('kvorum_cluster_partitions{state="without_quorum"}') === partitions
-        ? true
-        : undefined;
+      return scraped.get('kvorum_cluster_partitions{state="without_quorum"}') === partitions;
     });
   });
 });

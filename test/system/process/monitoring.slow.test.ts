@@ -9,11 +9,12 @@ import { alertGroups } from '../../../tools/monitoring/alerts.js';
 import { dashboards } from '../../../tools/monitoring/dashboards.js';
 import { buildRulesFile } from '../../../tools/monitoring/rules-file.js';
 import { scaleRuleDurations } from '../../../tools/monitoring/time-scaled-rules.js';
-import { eventually, ProcessCluster, sleep } from './cluster.js';
+import { ProcessCluster, sleep } from './cluster.js';
 import { RunningPrometheus } from './prometheus.js';
 import { SmallDisks } from './small-disks.js';
 import { SteadyLoad } from './steady-load.js';
 import { describeWith } from '../../support/conditional-tests.js';
+import { until } from '../../support/until.js';
 
 const workers = 4;
 const keys = Array.from({ length: 48 }, (_, index) => `key-${index}`);
@@ -84,9 +85,9 @@ afterAll(async () => {
 
 describeWith('prometheus', 'small disks')('a healthy cluster under load', () => {
   it('Prometheus scrapes well-formed metrics from every process of a cluster', async () => {
-    await eventually('all targets are up', async () => {
+    await until('all targets are up', async () => {
       const up = await prometheus.query('up == 1');
-      return up.length === workers + 1 || undefined;
+      return up.length === workers + 1;
     });
     for (const url of [cluster.controller, cluster.workerUrl(0)]) {
       const text = await (await fetch(`${url}/metrics`)).text();
@@ -120,18 +121,16 @@ describeWith('prometheus', 'small disks')('a healthy cluster under load', () => 
       for (const { expr } of annotations.list)
         expect(await prometheus.query(inThisCluster(expr))).toEqual([]);
     }
-    await eventually('every rule is evaluated', async () =>
-      (await prometheus.unhealthyRules()).length === 0 ? true : undefined,
-    );
+    await until('every rule is evaluated', async () => (await prometheus.unhealthyRules()).length === 0);
   });
 
   it('no alert fires for a healthy cluster under load', async () => {
     let firing: string[] = [];
-    await eventually(
+    await until(
       () => `no alert fires, but ${firing.join(', ')}`,
       async () => {
         firing = (await prometheus.firing()).map(({ name }) => name);
-        return firing.every((name) => ofSlowMachines.includes(name)) || undefined;
+        return firing.every((name) => ofSlowMachines.includes(name));
       },
       180_000,
     );
@@ -148,7 +147,7 @@ function inThisCluster(expression: string): string {
 
 async function allHaveNumbers(expressions: { place: string; expr: string }[]): Promise<void> {
   let empty: string[] = [];
-  await eventually(
+  await until(
     () => `expressions without a number:\n${empty.join('\n')}\n`,
     async () => {
       empty = [];
@@ -156,7 +155,7 @@ async function allHaveNumbers(expressions: { place: string; expr: string }[]): P
         if ((await prometheus.query(expr)).length > 0) continue;
         if (!Object.keys(emptyInHealth).some((name) => expr.includes(name))) empty.push(place);
       }
-      return empty.length === 0 || undefined;
+      return empty.length === 0;
     },
   );
 }
@@ -198,7 +197,7 @@ describeWith('prometheus', 'small disks')('a cluster with faults', () => {
   });
 
   it('the KvorumHighWriteLatency alert fires while followers are slow and clears afterwards', async () => {
-    await cluster.fullyReplicated();
+    await cluster.settled();
     await prometheus.clears('KvorumHighWriteLatency');
     const backups = await Promise.all(['worker-2', 'worker-3', 'worker-4'].map((id) => cluster.pidOf(id)));
     const own = await keysOf('worker-1');
@@ -230,7 +229,7 @@ describeWith('prometheus', 'small disks')('a cluster with faults', () => {
 
 /** Returns the keys for which the worker is the primary. */
 async function keysOf(worker: string): Promise<string[]> {
-  return eventually(`${worker} is primary of some keys`, async () => {
+  return until(`${worker} is primary of some keys`, async () => {
     const placed = await Promise.all(keys.map(async (key) => ({ key, ...(await cluster.explain(key)) })));
     const own = placed.filter(({ primary }) => primary === worker).map(({ key }) => key);
     return own.length > 0 ? own : undefined;

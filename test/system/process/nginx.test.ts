@@ -7,8 +7,8 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { RunningApi } from '../../integration/api/running-api.js';
 import { describeWith } from '../../support/conditional-tests.js';
-import { eventually } from './cluster.js';
 import { freePorts } from './free-ports.js';
+import { until } from '../../support/until.js';
 
 const page = path.resolve(import.meta.dirname, '../../../../docs/how-to/production-checklist.md');
 
@@ -38,7 +38,7 @@ describeWith('nginx')('the documented nginx configuration', () => {
     chmodSync(directory, 0o755);
     writeFileSync(path.join(directory, 'nginx.conf'), configuration(port, api.port));
     nginx = spawn('nginx', ['-p', directory, '-c', 'nginx.conf', '-e', 'error.log'], { stdio: 'ignore' });
-    await eventually('nginx listens', () => fetch(`${origin}/livez`).catch(() => undefined));
+    await until('nginx listens', () => fetch(`${origin}/livez`).catch(() => undefined));
   });
 
   afterAll(async () => {
@@ -66,7 +66,7 @@ describeWith('nginx')('the documented nginx configuration', () => {
 
   it('the documented nginx configuration delivers watch events without buffering', async () => {
     const response = fetch(`${origin}/v1/watch?prefix=`);
-    const { sink } = await eventually('the watch has started', () => Promise.resolve(api.store.watches[0]));
+    const { sink } = await until('the watch has started', () => api.store.watches[0]);
     sink.live();
     let text = '';
     for await (const chunk of (await response).body as AsyncIterable<Uint8Array>) {

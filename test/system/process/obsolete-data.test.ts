@@ -5,8 +5,8 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, it, jest } from '@jest/globals';
 import { createOldStore } from '../../integration/storage/older-schemas.js';
 import { directoryDigests } from '../../support/directory-digests.js';
-import { eventually } from './cluster.js';
 import { currentBuild, ManualCluster } from './manual-cluster.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(120_000);
 
@@ -41,9 +41,7 @@ it('a controller that finds an obsolete data format reports how to upgrade and d
   writeOldRing(directory);
   const before = directoryDigests(directory);
   processes.startController();
-  await eventually('the upgrade path in the log', () =>
-    Promise.resolve(upgradePath.exec(processes.logOf('controller')) ?? undefined),
-  );
+  await until('the upgrade path in the log', () => upgradePath.exec(processes.logOf('controller')));
   expect(directoryDigests(directory)).toMatchObject(before);
 });
 

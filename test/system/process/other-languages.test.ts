@@ -10,8 +10,9 @@ import { afterAll, beforeAll, describe, expect, jest } from '@jest/globals';
 import { connect } from '@kvorum/client';
 import type { Dependency } from '../../support/optional-dependencies.js';
 import { itWith } from '../../support/conditional-tests.js';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
 import { withRotatingCredentials } from './rotating-credentials.js';
+import { until } from '../../support/until.js';
 
 interface Language {
   need: Dependency;
@@ -69,17 +70,14 @@ describe.each(Object.entries(languages))('the documented code for %s', (name, la
       const store = connect(urls);
       await store.delete('stop');
       const output = await run([...start, check], place, async () => {
-        await cluster.fullyReplicated();
+        await cluster.settled();
         const { primary } = await cluster.explain('number');
         const before = (await store.get('number'))?.value;
         process.kill(await cluster.pidOf(primary), 'SIGKILL');
-        await eventually(
-          'writes resume',
-          async () => (await store.get('number'))?.value !== before || undefined,
-        );
+        await until('writes resume', async () => (await store.get('number'))?.value !== before);
         await store.put('stop', '');
       });
-      await cluster.fullyReplicated();
+      await cluster.settled();
       expect(output).toContain(`last ${(await store.get('number'))?.value ?? 'nothing'}\n`);
       await store.delete('stop');
       await withRotatingCredentials(urls[0] ?? '', async (environment, rotate) => {

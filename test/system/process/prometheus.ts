@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { localConfiguration } from '../../../tools/monitoring/scrape.js';
 import { formatRulesYaml, type RulesFile } from '../../../tools/monitoring/rules-file.js';
-import { eventually } from './cluster.js';
 import { freePorts } from './free-ports.js';
+import { until } from '../../support/until.js';
 
 export interface Sample {
   labels: Record<string, string>;
@@ -66,9 +66,9 @@ export class RunningPrometheus {
       this.output = (this.output + chunk.toString()).slice(-10_000);
     });
     this.child = child;
-    await eventually(
+    await until(
       () => `Prometheus is ready (install it: apt-get install prometheus)\n${this.output}`,
-      async () => (await fetch(`${this.url}/-/ready`)).ok || undefined,
+      async () => (await fetch(`${this.url}/-/ready`)).ok,
     );
   }
 
@@ -103,7 +103,7 @@ export class RunningPrometheus {
 
   /** Waits until an alert of this name fires. */
   fires(name: string, withinMs = 120_000): Promise<FiringAlert> {
-    return eventually(
+    return until(
       `${name} fires`,
       async () => (await this.firing()).find((alert) => alert.name === name),
       withinMs,
@@ -113,11 +113,11 @@ export class RunningPrometheus {
   /** Waits until none of the named alerts is firing. */
   async clears(...names: string[]): Promise<void> {
     let left: string[] = [];
-    await eventually(
+    await until(
       () => `${left.join(', ')} clear`,
       async () => {
         left = (await this.firing()).map(({ name }) => name).filter((name) => names.includes(name));
-        return left.length === 0 || undefined;
+        return left.length === 0;
       },
       180_000,
     );

@@ -3,9 +3,10 @@
  * rebuild. It is deleted only once the other workers are known to have all of its data.
  */
 import { afterEach, expect, jest } from '@jest/globals';
-import { eventually, ProcessCluster, sleep } from './cluster.js';
+import { ProcessCluster, sleep } from './cluster.js';
 import { SmallDisks } from './small-disks.js';
 import { itWith } from '../../support/conditional-tests.js';
+import { until } from '../../support/until.js';
 
 const workers = ['worker-1', 'worker-2', 'worker-3'];
 const diskBytes = 96 * 1024 * 1024;
@@ -19,9 +20,9 @@ afterEach(async () => {
 });
 
 async function written(running: ProcessCluster, key: string): Promise<void> {
-  await eventually(`${key} is written`, async () => {
+  await until(`${key} is written`, async () => {
     const reply = await fetch(`${running.workerUrl(0)}/v1/kv/${key}`, { method: 'PUT', body: value });
-    return reply.ok || undefined;
+    return reply.ok;
   });
 }
 
@@ -38,19 +39,19 @@ itWith('small disks')(
     const [other, lossy] = [await running.pidOf('worker-2'), await running.pidOf('worker-3')];
     process.kill(other, 'SIGSTOP');
     process.kill(lossy, 'SIGKILL');
-    await eventually('its log can be taken away', () => {
+    await until('its log can be taken away', () => {
       disks.lose('worker-3', 'log.db');
-      return Promise.resolve(true);
+      return true;
     });
     const isQuarantined = () => disks.files('worker-3').has('table.db.disowned-1');
-    await eventually('the local store is quarantined', () => Promise.resolve(isQuarantined() || undefined));
+    await until('the local store is quarantined', () => isQuarantined());
     // Long enough for the controller and the workers to check it several times.
     await sleep(3_000);
     expect(isQuarantined()).toBe(true);
     process.kill(other, 'SIGCONT');
 
     await running.waitForRestart('worker-3', lossy);
-    await running.fullyReplicated();
+    await running.settled();
     expect(isQuarantined()).toBe(false);
     const filled = disks.files('worker-3');
     expect(tableBytes() + (filled.get('table.db-wal') ?? 0)).toBeGreaterThan(diskBytes / 2);

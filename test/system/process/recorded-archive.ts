@@ -10,7 +10,8 @@ import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { listRestorePoints } from '../../../backup/read/restore-points.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
 import type { RecoveryTarget } from '../../../core/backup/select-recovery-point.js';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
+import { until } from '../../support/until.js';
 
 export const fileKinds = [
   ...['manifest', 'partition file', 'tail', 'log segment', 'mark', 'newest mark'],
@@ -57,7 +58,7 @@ export async function startArchiving(directory: string, ...options: string[]): P
 /** Waits until all acknowledged writes are recoveryWindow. */
 export async function archived({ controller }: ProcessCluster): Promise<void> {
   const now = Date.now();
-  await eventually(
+  await until(
     'a recovery point',
     async () => {
       const reply = await fetch(`${controller}/v1/backups`);
@@ -65,7 +66,7 @@ export async function archived({ controller }: ProcessCluster): Promise<void> {
         current: unknown;
         recoveryWindow: { toMs: number } | null;
       };
-      return current === null && (recoveryWindow?.toMs ?? 0) > now ? true : undefined;
+      return current === null && (recoveryWindow?.toMs ?? 0) > now;
     },
     120_000,
   );
@@ -80,7 +81,7 @@ export async function write(cluster: ProcessCluster, key: string, body: string |
 /** Takes a backup under write load, so that it has a tail file. */
 async function backUp(cluster: ProcessCluster): Promise<void> {
   const request = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: '{}' };
-  const id = await eventually('a backup to start', async () => {
+  const id = await until('a backup to start', async () => {
     const reply = await fetch(`${cluster.controller}/v1/backups`, request);
     return ((await reply.json()) as { id?: string }).id;
   });

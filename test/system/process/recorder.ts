@@ -2,7 +2,7 @@
 import { partitionOf } from '../../../core/ring/hash.js';
 import type { Precondition, Version } from '../../../core/protocol/model/operation.js';
 import type { HistoryCall, ReadResult, WriteResult } from '../../simulation/checkers/history.js';
-import { eventually } from './cluster.js';
+import { until } from '../../support/until.js';
 
 const noPrecondition: Precondition = { type: 'none', versions: null };
 
@@ -91,9 +91,7 @@ export class Recorder {
   async moreWrites(count: number): Promise<void> {
     const applied = () => this.history.filter(({ result }) => result.type === 'applied').length;
     const target = applied() + count;
-    await eventually(`${count} more acknowledged writes`, () =>
-      Promise.resolve(applied() >= target || undefined),
-    );
+    await until(`${count} more acknowledged writes`, () => applied() >= target);
   }
 
   private call(id: number, key: string, invokedAt: number, timedOut: boolean) {

@@ -7,7 +7,8 @@ import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { withBackupEncryption } from '../../../backup/targets/encrypted-target.js';
 import { openPointInTime } from '../../support/backup-listing.js';
 import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
 
@@ -56,11 +57,14 @@ async function restoredKeys(): Promise<string[]> {
 }
 
 async function becomesRestorable(...keys: string[]): Promise<void> {
-  const check = async () => {
-    expect(await restoredKeys()).toEqual(expect.arrayContaining(keys));
-    return true;
-  };
-  await eventually(`a restore point with ${keys.join()}`, check, withinMs);
+  await until(
+    `a restore point with ${keys.join()}`,
+    async (observe) => {
+      const restored = observe(await restoredKeys());
+      return keys.every((key) => restored.includes(key));
+    },
+    withinMs,
+  );
 }
 
 /** Waits until the log archive has a base backup and no backup is running. */
@@ -70,7 +74,7 @@ async function hasBase(): Promise<void> {
     const { current, recoveryWindow } = (await reply.json()) as Record<string, unknown>;
     return current === null && recoveryWindow !== null ? restoredKeys() : undefined;
   };
-  await eventually('a base backup', check, withinMs);
+  await until('a base backup', check, withinMs);
 }
 
 it('log archiving runs at the same CPU priority as the worker', async () => {
@@ -131,12 +135,10 @@ it('after the backup encryption key is rotated, a restore needs only the new pri
     expect(await put(key)).toBe(true);
     await becomesRestorable('before-loss', key);
     // The next round starts from an encrypted base.
-    await eventually('an encrypted backup', async () => {
+    await until('an encrypted backup', async () => {
       const names = await readdir(target, { recursive: true });
       const encrypted = names.filter((name) => name.includes('backups') && name.endsWith('.age'));
-      return (
-        encrypted.some((name) => names.includes(path.join(path.dirname(name), 'manifest.json'))) || undefined
-      );
+      return encrypted.some((name) => names.includes(path.join(path.dirname(name), 'manifest.json')));
     });
   }
 });

@@ -12,7 +12,8 @@ import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { rangeOfPrefix, type KeyRange } from '../../../core/protocol/model/key-range.js';
 import { commitRecordRange, intentRange } from '../../../core/protocol/model/transaction-records.js';
 import { openPointInTime } from '../../support/backup-listing.js';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
 
@@ -90,7 +91,7 @@ it('a cluster that is restored in the middle of transfers finishes each of them 
   });
 
   const totals: number[] = [];
-  const { instantMs, balances } = await eventually(
+  const { instantMs, balances } = await until(
     'a restore point whose total is wrong without its intents',
     () =>
       withLatest(target, async (reader) => {
@@ -122,7 +123,7 @@ it('a cluster that is restored in the middle of transfers finishes each of them 
     const { rows } = await transact(restored, { read: accounts });
     return Object.fromEntries(rows.map(({ key, value }) => [key, value]));
   };
-  expect(await eventually('a snapshot', readBalances)).toEqual(balances);
+  expect(await until('a snapshot', readBalances)).toEqual(balances);
 
   const { rows } = await transact(restored, { read: repeated.do.map(({ key }) => key) });
   const replayed = await transact(restored, repeated, once);
@@ -130,10 +131,12 @@ it('a cluster that is restored in the middle of transfers finishes each of them 
 
   for (const index of accounts.keys()) await transfer(restored, index);
   expect(await readBalances()).toEqual(balances);
-  await eventually('a restore point without transaction rows', () =>
+  await until('a restore point without transaction rows', (observe) =>
     withLatest(laterTarget, async (reader) => {
-      for (const range of [intentRange, commitRecordRange])
-        expect(await readRows((partition) => reader.unresolvedPartition(partition), range)).toEqual({});
+      for (const range of [intentRange, commitRecordRange]) {
+        const rows = observe(await readRows((partition) => reader.unresolvedPartition(partition), range));
+        if (Object.keys(rows).length > 0) return false;
+      }
       return true;
     }),
   );

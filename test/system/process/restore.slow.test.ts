@@ -10,9 +10,10 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { parseRestorePointFileName } from '../../../core/backup/target-layout.js';
 import { decryptionKeyVariable } from '../../../platform/configuration/backup-decryption-key-setting.js';
-import { eventually, ProcessCluster, sleep } from './cluster.js';
+import { ProcessCluster, sleep } from './cluster.js';
 import { ConsistentCutWorkload, epochOf } from './consistent-cut-workload.js';
 import { testKeyPair } from '../../support/age-key-pair.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(400_000);
 
@@ -92,7 +93,7 @@ describe('restore after total cluster loss', () => {
     await put(url, 'ending?ttl=20', 'for a while');
     const workload = new ConsistentCutWorkload(urls);
     workload.start();
-    await eventually('200 writes', () => Promise.resolve(workload.count > 200 || undefined));
+    await until('200 writes', () => workload.count > 200);
     const startedAt = performance.now();
     const created = await backup(lost);
     const endedAt = performance.now();
@@ -129,9 +130,7 @@ describe('restore after total cluster loss', () => {
     expect([goneOn.status, await goneOn.text()]).toEqual([410, expect.stringContaining('history-compacted')]);
     const etag = before.headers.get('etag') ?? '';
     expect((await put(next, 'repeated', 'third', { 'If-Match': etag })).status).toBe(412);
-    await eventually('the key expires', async () =>
-      (await fetch(`${next}/v1/kv/ending`)).status === 404 ? true : undefined,
-    );
+    await until('the key expires', async () => (await fetch(`${next}/v1/kv/ending`)).status === 404);
   });
 
   it('restores any point in time from a backup and the log archive', async () => {
@@ -140,17 +139,17 @@ describe('restore after total cluster loss', () => {
     const urls = [0, 1, 2, 3].map((index) => lost.workerUrl(index));
     const [url = ''] = urls;
     const markedAfter = (wallMs: number) =>
-      eventually('a mark of the log', async () => {
+      until('a mark of the log', async () => {
         const marks = (await readdir(to, { recursive: true })).flatMap(
           (name) => parseRestorePointFileName(name) ?? [],
         );
-        return marks.some(({ isoTime }) => Date.parse(isoTime) > wallMs) ? true : undefined;
+        return marks.some(({ isoTime }) => Date.parse(isoTime) > wallMs);
       });
     // The first backup starts automatically.
-    await eventually('a backup', async () => {
+    await until('a backup', async () => {
       const reply = await fetch(`${lost.controller}/v1/backups`);
       const { recent } = (await reply.json()) as { recent: { phase: string }[] };
-      return recent.some(({ phase }) => phase === 'Completed') ? true : undefined;
+      return recent.some(({ phase }) => phase === 'Completed');
     });
     const workload = new ConsistentCutWorkload(urls);
     workload.start();

@@ -5,8 +5,8 @@ import { bytes, connect, snapshot, transaction, UnsupportedError } from '@kvorum
 import { buildBaseline } from '../../support/baseline-release.js';
 import { describeWith } from '../../support/conditional-tests.js';
 import { directoryDigests } from '../../support/directory-digests.js';
-import { eventually } from './cluster.js';
 import { currentBuild, ManualCluster } from './manual-cluster.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(400_000);
 
@@ -18,7 +18,7 @@ let cluster: ManualCluster;
 let baseline: string;
 
 function send(worker: number, target: string, init: RequestInit = {}): Promise<Response> {
-  return eventually(`${target} on worker-${worker}`, async () => {
+  return until(`${target} on worker-${worker}`, async () => {
     const reply = await fetch(`http://127.0.0.1:${cluster.portOf(worker)}/v1/${target}`, init);
     if (reply.ok) return reply;
     throw new Error(`${reply.status}: ${await reply.text()}`);
@@ -82,7 +82,7 @@ async function expectRefusal(name: string, start: () => void, message: string): 
   const before = data();
   cluster.build = baseline;
   start();
-  await eventually(message, () => Promise.resolve(cluster.logOf(name).includes(message) || undefined));
+  await until(message, () => cluster.logOf(name).includes(message));
   await cluster.kill(name);
   cluster.build = currentBuild;
   expect(before).not.toEqual([]);
@@ -97,7 +97,7 @@ describeWith('baseline release')('a cluster of release 0.2.0', () => {
     for (const worker of workers) cluster.startWorker(worker);
     // Release 0.2.0 starts a cluster with data format 2 only if all of its workers are up.
     for (const worker of workers)
-      await eventually('a listening worker', () => fetch(`http://127.0.0.1:${cluster.portOf(worker)}/`));
+      await until('a listening worker', () => fetch(`http://127.0.0.1:${cluster.portOf(worker)}/`));
     cluster.startController();
     await fullyReplicated();
     await exercise();
@@ -153,7 +153,7 @@ describeWith('baseline release')('a cluster of release 0.2.0', () => {
     await restartController('--rollback-window', '1s');
     for (const worker of workers) await restartWorker(worker);
     for (const worker of workers)
-      await eventually('data format 3', async () => (await dataFormatOf(worker)) === 3 || undefined);
+      await until('data format 3', async () => (await dataFormatOf(worker)) === 3);
     await exercise();
 
     await cluster.terminate('worker-1');

@@ -5,7 +5,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { createCa, issueCertificate } from '../../../platform/tls/built-in-ca.js';
 import { CertificateDirectory, localNames } from '../../support/certificates.js';
-import { eventually } from './cluster.js';
+import { until } from '../../support/until.js';
 
 /**
  * Runs `act` with the environment variables of a client, and with a function that replaces both credential
@@ -32,10 +32,7 @@ export async function withRotatingCredentials(
       incoming.pipe(forwarded.on('error', () => response.destroy()));
     },
   );
-  const seen = (token: string) =>
-    eventually(`a request with ${token}`, () =>
-      Promise.resolve(lastHeader === `Bearer ${token}` || undefined),
-    );
+  const seen = (token: string) => until(`a request with ${token}`, () => lastHeader === `Bearer ${token}`);
   const replace = (name: string, text: string) => renameSync(files.write('new', text), files.of(name));
   const rotate = async () => {
     await seen('first');

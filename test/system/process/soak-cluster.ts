@@ -3,8 +3,9 @@ import path from 'node:path';
 import { launcherSettings } from '../../../cli/local/config.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import type { Random } from '../../simulation/random.js';
-import { eventually, sleep } from './cluster.js';
+import { sleep } from './cluster.js';
 import { ManualCluster } from './manual-cluster.js';
+import { until } from '../../support/until.js';
 
 const controller = 'controller';
 const nameOf = (worker: number) => `worker-${worker}`;
@@ -113,8 +114,8 @@ export class SoakCluster {
     const removed = nameOf(this.running);
     await this.expectWorkers(this.running - 1);
     await meanwhile();
-    const hasLeft = async () => (await this.countMembers()) < this.running || undefined;
-    await eventually(`${removed} has left the ring`, hasLeft, 240_000);
+    const hasLeft = async () => (await this.countMembers()) < this.running;
+    await until(`${removed} has left the ring`, hasLeft, 240_000);
     await this.kill(removed);
     this.running -= 1;
     this.count('scaled down');
@@ -142,7 +143,7 @@ export class SoakCluster {
 
   /** Waits until a backup has completed that started after `afterMs`, in Unix time. Starts one if necessary. */
   async backUp(afterMs: number): Promise<void> {
-    await eventually(
+    await until(
       'a completed backup',
       async () => {
         const { recent } = await this.request<Backups>('/v1/backups');
@@ -158,11 +159,11 @@ export class SoakCluster {
   /** Waits until the recovery window extends past the current time. */
   async archived(): Promise<void> {
     const now = Date.now();
-    await eventually(
+    await until(
       'a new restore point',
       async () => {
         const { recoveryWindow } = await this.request<Backups>('/v1/backups');
-        return (recoveryWindow?.toMs ?? 0) > now ? true : undefined;
+        return (recoveryWindow?.toMs ?? 0) > now;
       },
       240_000,
     );
@@ -184,7 +185,7 @@ export class SoakCluster {
   }
 
   private countMembers(): Promise<number> {
-    return eventually(
+    return until(
       'the ring',
       async () => Object.keys((await this.request<RingRecord>('/v1/ring')).members).length,
     );

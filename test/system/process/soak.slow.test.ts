@@ -9,7 +9,8 @@ import { findViolations } from '../../support/workloads/checkers/index.js';
 import type { History } from '../../support/workloads/history.js';
 import { prefixes } from '../../support/workloads/keys.js';
 import { Workloads, type Environment, type Mix } from '../../support/workloads/workloads.js';
-import { eventually, ProcessCluster, sleep } from './cluster.js';
+import { ProcessCluster, sleep } from './cluster.js';
+import { until } from '../../support/until.js';
 
 const durationMs = 1_000 * Number(process.env.KVORUM_TEST_SOAK_SECONDS ?? 60);
 const mix: Mix = {
@@ -43,7 +44,7 @@ function recordStalls({ pauses }: History): () => void {
 
 /** Waits until the controller is connected to the worker. */
 function pidOf(worker: string): Promise<number> {
-  return eventually(`the process of ${worker}`, () => cluster.pidOf(worker));
+  return until(`the process of ${worker}`, () => cluster.pidOf(worker));
 }
 
 async function restartGracefully(worker: string): Promise<void> {
@@ -58,7 +59,7 @@ async function injectFaults(history: History, workers: string[], endsAt: number)
     const start = now();
     history.setHealthy(false, start);
     await fault();
-    await cluster.fullyReplicated();
+    await cluster.settled();
     history.setHealthy(true, now());
     process.stdout.write(`soak test: recovered from ${name} in ${Math.round(now() - start)} ms\n`);
   };

@@ -1,7 +1,8 @@
 /** Tests that stale disks, and disks from another cluster, are detected, quarantined and rebuilt. */
 import { readdirSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { sleep, type ClusterState } from './cluster.js';
+import { sleep } from './cluster.js';
+import type { ClusterState } from './cluster-state.js';
 import { ManualCluster } from './manual-cluster.js';
 
 jest.setTimeout(400_000);
@@ -18,11 +19,9 @@ afterAll(() => running.stop());
 async function startAll(): Promise<void> {
   running.startController();
   for (const number of [1, 2, 3]) running.startWorker(number);
-  await running.until('whole', isFullyReplicated);
+  await running.settled();
 }
 
-const isFullyReplicated = ({ partitions }: ClusterState) =>
-  partitions.total > 0 && partitions.fullyReplicated === partitions.total;
 const isServed = ({ partitions }: ClusterState) => partitions.total > 0 && partitions.withoutQuorum === 0;
 const keys = Array.from({ length: 40 }, (_, index) => `key-${index}`);
 
@@ -55,7 +54,7 @@ it('a cluster loses no data when one worker restarts from an old disk snapshot w
   running.startWorker(1);
   await running.ended('worker-2');
   running.startWorker(2);
-  await running.until('whole again', isFullyReplicated);
+  await running.settled();
   expect(await readAll(2)).toEqual(keys.map(() => 'after the snapshot'));
   expect(readdirSync(running.of('worker-2')).some((name) => name.includes('disowned'))).toBe(true);
 });
@@ -75,7 +74,7 @@ it('a cluster keeps serving when a worker gets a volume from an earlier cluster 
   await running.ended('worker-3');
   expect(running.logOf('worker-3')).toContain('left over from an earlier cluster');
   running.startWorker(3);
-  await running.until('whole again', isFullyReplicated);
+  await running.settled();
   expect(await readAll(3)).toEqual(keys.map(() => 'of the new cluster'));
 });
 
@@ -87,6 +86,6 @@ it('a cluster recovers automatically from the loss of the persisted ring configu
   }
   running.startController();
   running.startWorker(2);
-  await running.until('whole again', isFullyReplicated);
+  await running.settled();
   expect(await readAll(2)).toEqual(keys.map(() => 'before the loss'));
 });

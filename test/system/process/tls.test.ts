@@ -7,7 +7,8 @@ import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import type { AgentFetch } from '../../../cli/connection/http-agent-fetch.js';
 import { fetchWithCa } from '../../../cli/connection/custom-ca-fetch.js';
 import { createCa } from '../../../platform/tls/built-in-ca.js';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(600_000);
 const dist = path.resolve(import.meta.dirname, '../../..');
@@ -46,9 +47,9 @@ it('a cluster with TLS serves the CLI and clients that trust its CA, and rejects
 
 it('a cluster with TLS serves /v1/explain on every worker and reports HTTPS worker URLs', async () => {
   for (const worker of [0, 1, 2])
-    await eventually('the view of the primary', async () => {
+    await until('the view of the primary', async () => {
       const seen = (await (await request(worker, '/v1/explain/greeting')).json()) as Record<string, unknown>;
-      return seen.reportedBy === seen.primary || undefined;
+      return seen.reportedBy === seen.primary;
     });
   const { workers } = await cluster.status();
   expect(workers.map((worker) => worker.url)).toEqual([0, 1, 2].map(url));
@@ -61,9 +62,9 @@ it('a worker reports an invalid TLS certificate update in the status and metrics
     (await cluster.status()).rejectedConfiguration?.find(({ worker }) => worker === 'worker-1');
   const metrics = async () => (await request(0, '/metrics')).text();
   writeFileSync(keyFile, createCa('Other', Date.now()).key);
-  expect(await eventually('the report', reported)).toEqual({ worker: 'worker-1', kind: 'certificate' });
+  expect(await until('the report', reported)).toEqual({ worker: 'worker-1', kind: 'certificate' });
   expect(await metrics()).toContain('kvorum_configuration_rejected{kind="certificate"} 1');
   writeFileSync(keyFile, key);
-  await eventually('the report to clear', async () => (await reported()) === undefined || undefined);
+  await until('the report to clear', async () => (await reported()) === undefined);
   expect(await metrics()).toContain('kvorum_configuration_rejected{kind="certificate"} 0');
 });

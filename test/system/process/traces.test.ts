@@ -1,7 +1,8 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
 const traceId = '0af7651916cd43dd8448eb211c80319c';
@@ -72,7 +73,7 @@ it('tracing records a write as one trace from the client through the coordinator
   const other = [0, 1, 2, 3].find((index) => `worker-${index + 1}` !== primary) ?? 0;
   await put(other, 'traced', `00-${traceId}-${clientSpan}-01`);
   const own = () => spans.filter((span) => span.traceId === traceId);
-  await eventually('all spans of the write', () => Promise.resolve(own().length >= 6 ? true : undefined));
+  await until('all spans of the write', () => own().length >= 6);
   const named = (name: string) => {
     const found = own().filter((span) => span.name === name);
     expect([name, found.length]).toEqual([name, 1]);
@@ -108,13 +109,9 @@ it('tracing exports no unsampled trace, and starts a new trace for a malformed h
   await put(0, 'quiet', `00-${unsampled}-${clientSpan}-00`);
   const before = new Set(spans.map((span) => span.traceId));
   await put(0, 'malformed', 'nonsense');
-  await eventually('a trace of its own', () =>
-    Promise.resolve(
-      spans.some(
-        (span) => span.name === 'write' && span.parentSpanId === undefined && !before.has(span.traceId),
-      )
-        ? true
-        : undefined,
+  await until('a trace of its own', () =>
+    spans.some(
+      (span) => span.name === 'write' && span.parentSpanId === undefined && !before.has(span.traceId),
     ),
   );
   expect(spans.filter((span) => span.traceId === unsampled)).toEqual([]);

@@ -6,7 +6,8 @@ import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { connect, count, history, json, snapshot, transaction, watch, type Collection } from '@kvorum/client';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { generateToken, hashToken } from '../../../platform/access/static-token.js';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
 
@@ -127,17 +128,13 @@ describe('a cross-partition transaction', () => {
     const sequenceNumbers = async () =>
       Promise.all(keys.map(async (key) => Number((await kv.put(key, '')).version.split('-')[1])));
     // Earlier transactions may still be deleting their commit records.
-    await eventually(
-      'consecutive versions around reads',
-      async () => {
-        const before = await sequenceNumbers();
-        expect(await send({ read: keys })).toMatchObject({ status: 200 });
-        expect(await send({ if: keys.map((key) => ({ key, absent: true })) })).toMatchObject({ status: 412 });
-        expect(await sequenceNumbers()).toEqual(before.map((seq) => seq + 1));
-        return true;
-      },
-      10_000,
-    );
+    await until('consecutive versions around reads', async (observe) => {
+      const before = await sequenceNumbers();
+      expect(await send({ read: keys })).toMatchObject({ status: 200 });
+      expect(await send({ if: keys.map((key) => ({ key, absent: true })) })).toMatchObject({ status: 412 });
+      const { after } = observe({ before, after: await sequenceNumbers() });
+      return after.every((seq, index) => seq - 1 === before[index]);
+    });
   });
 
   it('can use 128 partitions and 1,000 keys', async () => {
@@ -204,7 +201,7 @@ describe('access control of a cross-partition transaction', () => {
     const as = (id: string) => ({ token: tokens.shop, headers: { 'X-Request-Id': id } });
     await send({ do: [put(a), put('secret')] }, as('denied-transaction'));
     await send({ do: [put(a), { op: 'delete', key: b }], read: ['prices/1'] }, as('allowed-transaction'));
-    await eventually('the audit records', () => Promise.resolve(auditRecords('allowed-transaction')[1]));
+    await until('the audit records', () => auditRecords('allowed-transaction')[1]);
     expect(auditRecords('denied-transaction')).toMatchObject([{ audit: 'denied', key: 'secret' }]);
     expect(auditRecords('allowed-transaction')).toMatchObject([
       { audit: 'allowed', verb: 'write', key: a, status: 200 },
@@ -281,7 +278,7 @@ describe('a retry of a cross-partition transaction', () => {
     const { primary } = await get<{ primary: string }>(`/v1/explain/${encodeURIComponent(highest)}`);
     process.kill(await cluster.pidOf(primary), 'SIGKILL');
     const worker = primary === 'worker-1' ? 1 : 0;
-    const replay = await eventually('a definite response', async () => {
+    const replay = await until('a definite response', async () => {
       const reply = await send(body, { worker, headers });
       return reply.status < 500 ? reply : undefined;
     });

@@ -3,7 +3,8 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { partitionOf } from '../../../core/ring/hash.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { transactionTotals } from '../../support/transaction-metrics.js';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
+import { until } from '../../support/until.js';
 
 const partitionCount = 32;
 let cluster: ProcessCluster;
@@ -48,17 +49,18 @@ it('the metrics name a blocked partition and its coordinator, until the coordina
   const body = JSON.stringify({ do: keys.map((key) => ({ op: 'put', key, value: 'new' })) });
   expect((await fetch(`${url}/v1/txn`, { method: 'POST', body })).status).toBe(504);
   const series = `kvorum_blocked_partition_seconds{partition="${participant}",coordinator_partition="${coordinator}"}`;
-  await eventually(series, async () => (await read(`${url}/metrics`)).includes(series) || undefined);
+  await until(series, async () => (await read(`${url}/metrics`)).includes(series));
 
   for (const pid of pids) process.kill(pid, 'SIGCONT');
-  await eventually('the resolution of the transaction', async () => {
+  await until('the resolution of the transaction', async (observe) => {
     const scrapes = await Promise.all(workers.map((worker) => read(`${worker.url}/metrics`)));
-    expect(transactionTotals(scrapes)).toMatchObject({ intents: 0, commitRecords: 0 });
-    const statuses = await Promise.all(keys.map(async (key) => (await fetch(`${url}/v1/kv/${key}`)).status));
-    expect([
-      [200, 200],
-      [404, 404],
-    ]).toContainEqual(statuses);
-    return true;
+    const { intents, commitRecords } = observe(transactionTotals(scrapes));
+    return intents === 0 && commitRecords === 0;
   });
+  await cluster.settled();
+  const statuses = await Promise.all(keys.map(async (key) => (await fetch(`${url}/v1/kv/${key}`)).status));
+  expect([
+    [200, 200],
+    [404, 404],
+  ]).toContainEqual(statuses);
 }, 180_000);

@@ -24,9 +24,10 @@ import { partitionOf } from '../../../core/ring/hash.js';
 import { Random } from '../../simulation/random.js';
 import { transactionTotals } from '../../support/transaction-metrics.js';
 import { Bank, checkTotal, type Accounts } from '../../support/workloads/bank.js';
-import { eventually, ProcessCluster } from './cluster.js';
+import { ProcessCluster } from './cluster.js';
 import { currentBuild } from './manual-cluster.js';
 import { faultKinds, SoakCluster } from './soak-cluster.js';
+import { until } from '../../support/until.js';
 
 const durationMs = 1_000 * Number(process.env.KVORUM_TEST_SOAK_SECONDS ?? 15);
 /** Moving and backing up the default number of partitions takes too long for a short run. */
@@ -68,17 +69,17 @@ async function runRound(cluster: SoakCluster, bank: Bank): Promise<void> {
 
 /** Waits until the workers report no intent or commit record. */
 async function expectNoneReported(urls: readonly string[]): Promise<void> {
-  await eventually('no intents or commit records in the metrics', async () => {
+  await until('no intents or commit records in the metrics', async (observe) => {
     const scrapes = await Promise.all(urls.map(async (url) => (await fetch(`${url}/metrics`)).text()));
-    expect(transactionTotals(scrapes)).toMatchObject({ intents: 0, commitRecords: 0 });
-    return true;
+    const { intents, commitRecords } = observe(transactionTotals(scrapes));
+    return intents === 0 && commitRecords === 0;
   });
 }
 
 /** Waits until the tables contain three replicas of `accounts` and no other row, which excludes internal rows. */
 async function expectOnlyStored(tableFiles: readonly string[], accounts: Accounts): Promise<void> {
   const sql = 'SELECT CAST(key AS TEXT), CAST(value AS TEXT) FROM replicas JOIN rows USING (slot)';
-  await eventually('no intents or commit records in the tables', () => {
+  await until('no intents or commit records in the tables', (observe) => {
     const rows = tableFiles.flatMap((file) => {
       const table = new Database(file, { readonly: true });
       try {
@@ -87,8 +88,9 @@ async function expectOnlyStored(tableFiles: readonly string[], accounts: Account
         table.close();
       }
     });
-    expect(rows.sort()).toEqual([...accounts, ...accounts, ...accounts].sort());
-    return Promise.resolve(true);
+    return (
+      JSON.stringify(observe(rows.sort())) === JSON.stringify([...accounts, ...accounts, ...accounts].sort())
+    );
   });
 }
 

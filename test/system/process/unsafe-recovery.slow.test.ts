@@ -5,7 +5,8 @@
  */
 import { rmSync } from 'node:fs';
 import { afterEach, expect, it, jest } from '@jest/globals';
-import { sleep, type ClusterState } from './cluster.js';
+import { sleep } from './cluster.js';
+import type { ClusterState } from './cluster-state.js';
 import { ManualCluster } from './manual-cluster.js';
 
 jest.setTimeout(400_000);
@@ -16,14 +17,8 @@ afterEach(async () => {
   cluster = null;
 });
 
-type StatusWithDataLoss = ClusterState & {
-  unconfirmedDataLoss: { token: string; partitions: number[] } | null;
-};
-
 const workers = [1, 2, 3];
 const notedMs = 5_000;
-const isFullyReplicated = ({ partitions }: ClusterState) =>
-  partitions.total > 0 && partitions.fullyReplicated === partitions.total;
 const keys = Array.from({ length: 60 }, (_, index) => `key-${index}`);
 
 async function fill(running: ManualCluster, value: string): Promise<void> {
@@ -37,7 +32,7 @@ it.each(['gone too', 'still there'])(
     cluster = running;
     running.startController();
     for (const number of workers) running.startWorker(number);
-    await running.until('whole', isFullyReplicated);
+    await running.settled();
     await fill(running, '0');
     for (const number of workers) {
       // Peer acknowledgments are persisted with a short delay.
@@ -52,7 +47,7 @@ it.each(['gone too', 'still there'])(
       await running.kill('worker-3');
       running.startWorker(3);
       await sleep(notedMs);
-      await running.until('whole', isFullyReplicated);
+      await running.settled();
     }
     for (const name of ['controller', ...workers.map((number) => `worker-${number}`)])
       await running.kill(name);
@@ -60,7 +55,7 @@ it.each(['gone too', 'still there'])(
     if (document === 'gone too') rmSync(running.of('controller'), { recursive: true, force: true });
     running.startController();
     for (const number of workers) running.startWorker(number);
-    const offered = (state: ClusterState) => (state as StatusWithDataLoss).unconfirmedDataLoss;
+    const offered = (state: ClusterState) => state.unconfirmedDataLoss;
     await running.until('the data loss is reported', (state) => offered(state) !== null);
     // Partitions are added to the report one at a time, as their failovers fail.
     await sleep(12_000);
@@ -68,7 +63,7 @@ it.each(['gone too', 'still there'])(
     expect(partitions.length).toBeGreaterThan(0);
     await running.kill('controller');
     running.startController('--accept-data-loss', token);
-    await running.until('whole again', isFullyReplicated);
+    await running.settled();
     for (const key of keys) {
       const [status, value] = await running.request(2, key);
       expect([status, ['0', '1', '2'].includes(value)]).toEqual([200, true]);

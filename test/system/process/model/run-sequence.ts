@@ -1,6 +1,5 @@
 /** Runs one sequence of steps against a cluster and the reference model, and compares them. */
 import { expect } from '@jest/globals';
-import { eventually } from '../cluster.js';
 import { placementsOf, type Outcome, type Request, type Row } from './messages.js';
 import { resolvePlaceholders, type SequenceContext } from './placeholders.js';
 import { elapseShortTimers } from './queue-operations.js';
@@ -9,6 +8,7 @@ import { predict } from './reference-model.js';
 import { ReferenceStore, shortSeconds } from './reference-store.js';
 import { readEvents, Session, sortEvents, type WatchEvent } from './session.js';
 import type { Step } from './steps.js';
+import { until } from '../../../support/until.js';
 
 /** The longest wait for a watch event, or for a follower to catch up. */
 const convergenceMs = 20_000;
@@ -174,7 +174,17 @@ function simplify(expected: unknown, actual: unknown): unknown {
 /** Runs `check` once, or until it passes if `mayLag` is true. */
 async function retryIf<T>(mayLag: boolean, check: () => Promise<T>): Promise<T> {
   if (!mayLag) return check();
-  return (await eventually('convergence', async () => ({ result: await check() }), convergenceMs)).result;
+  // A follower may legitimately return an earlier state, so a mismatch is an observation and not a failure.
+  const { result } = await until(
+    'a follower to catch up',
+    (observe) =>
+      check().then(
+        (value) => ({ result: value }),
+        (mismatch: unknown) => void observe(String(mismatch)),
+      ),
+    convergenceMs,
+  );
+  return result;
 }
 
 function compareVersions(a: unknown, b: unknown): number {
