@@ -107,7 +107,7 @@ export class LockTimeoutError extends KvorumError {
   override name = 'LockTimeoutError';
 }
 
-/** A lock or job claim was lost or could not be renewed in time. Another client may hold it now. */
+/** A lock, job claim or lease was lost or could not be renewed in time. Another client may hold it now. */
 export class LockLostError extends KvorumError {
   override name = 'LockLostError';
 }

@@ -40,6 +40,7 @@ export type { Identity, InspectedEntry, InspectOptions, Placement } from './oper
 export { importKeys, type ImportOptions, type ImportResult } from './operations/import-keys.js';
 export { count, list, listKeys } from './operations/list.js';
 export type { ListedKey, ListKeysOptions, ListOptions } from './operations/list.js';
+export { lease, type Lease, type LeaseOptions, type LeasePutOptions } from './recipes/lease.js';
 export { withLock, type Lock, type LockOptions } from './recipes/lock.js';
 export { mirror, type Mirror, type MirrorOptions } from './recipes/mirror.js';
 export { claim, enqueue, release } from './operations/queue.js';

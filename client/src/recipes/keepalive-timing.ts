@@ -1,5 +1,5 @@
 /**
- * Computes how long a lock or a job claim is certainly held, and when to renew it.
+ * Computes how long a lock, a job claim or a lease is certainly held, and when to renew it.
  */
 
 /**
@@ -30,7 +30,7 @@ const renewalsPerTtl = 3;
  */
 const trustedTtlFraction = 0.9;
 /** Maximum delay before retrying a failed renewal. */
-const retryDelayMs = 250;
+export const retryDelayMs = 250;
 const checksPerTtl = 10;
 const maxCheckIntervalMs = 1_000;
 
@@ -76,4 +76,19 @@ export function expiryCheckIntervalMs(ttlMs: number): number {
  */
 export function nextExpiryCheckDelayMs(timing: KeepaliveTiming, now: ClockReading): number {
   return Math.min(expiryCheckIntervalMs(timing.ttlMs), remainingLockTimeMs(timing, now));
+}
+
+/** Combines the timings of several keys into one, which has the earliest start and the earliest renewal. */
+export function earliestTiming(a: KeepaliveTiming, b: KeepaliveTiming): KeepaliveTiming {
+  const monotonicMs = Math.min(a.since.monotonicMs, b.since.monotonicMs);
+  const wallMs = Math.min(a.since.wallMs, b.since.wallMs);
+  return { ttlMs: a.ttlMs, since: { monotonicMs, wallMs }, renewAtMs: Math.min(a.renewAtMs, b.renewAtMs) };
+}
+
+/**
+ * Returns whether a renewal is due within half a renewal interval. Renewing such keys early lets keys that were
+ * written at different times share a batch.
+ */
+export function isRenewalDueSoon({ renewAtMs, ttlMs }: KeepaliveTiming, now: ClockReading): boolean {
+  return renewAtMs - now.monotonicMs <= ttlMs / renewalsPerTtl / 2;
 }

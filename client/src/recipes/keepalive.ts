@@ -1,6 +1,6 @@
 /**
- * Keepalive for locks and job claims. Renews the TTL while a callback runs, and aborts its signal before the
- * TTL can expire.
+ * Keepalive for locks, job claims and leases. Renews a TTL periodically, and aborts a signal before the TTL can
+ * expire.
  */
 import type { Collection } from '../collection.js';
 import { ConflictError, LockLostError } from '../errors.js';
@@ -9,12 +9,14 @@ import {
   startKeepaliveTiming,
   remainingLockTimeMs,
   nextExpiryCheckDelayMs,
+  expiryCheckIntervalMs,
   type ClockReading,
   type KeepaliveTiming,
 } from './keepalive-timing.js';
 import type { Lock } from './lock.js';
 import { renew } from '../operations/renew-ttl.js';
 import { sleep } from '../transport/timeout.js';
+import type { CallOptions } from '../transport/transport.js';
 
 export interface HeldLockOrClaim {
   token: string;
@@ -22,7 +24,7 @@ export interface HeldLockOrClaim {
   since: ClockReading;
 }
 
-interface Lease extends HeldLockOrClaim {
+interface HeldKey extends HeldLockOrClaim {
   collection: Collection<unknown>;
   key: string;
   /** Description of the lock or claim, for error messages. */
@@ -35,11 +37,16 @@ interface Lease extends HeldLockOrClaim {
   signal: AbortSignal | undefined;
 }
 
-interface KeepaliveState extends Lease {
-  workAbort: AbortController;
-  isDone: AbortSignal;
-  /** When the current TTL started and when to renew it. It is replaced after each renewal. */
-  timing: KeepaliveTiming;
+/** The keys that {@link renewUntilDone} keeps alive. */
+interface KeepaliveTarget {
+  /** Returns when the TTL that ends first started, and when the next renewal is due. */
+  timing(): KeepaliveTiming;
+  /** Attempts the renewals that are due, and updates the timing. Never throws. */
+  renew(callOptions: CallOptions): Promise<void>;
+  /** Called when a TTL is about to expire. It must abort `signal`. */
+  markLost(): void;
+  /** Ends the renewals. */
+  signal: AbortSignal;
 }
 
 export function readClocks(): ClockReading {
@@ -51,27 +58,39 @@ export function readClocks(): ClockReading {
  * if the lock or claim is still held. `release` receives the remaining time in milliseconds.
  */
 export async function runWithKeepalive<Result>(
-  lease: Lease,
+  held: HeldKey,
   work: (lock: Lock) => Result | Promise<Result>,
   release: (timeLeftMs: number) => Promise<unknown>,
 ): Promise<Result> {
-  const { signal, token } = lease;
-  const timing = await initialTiming(lease);
+  const { collection, key, description, ttlMs, signal, token } = held;
+  let timing = await initialTiming(held);
   const workAbort = new AbortController();
   const forwardAbort = () => workAbort.abort(signal?.reason);
   signal?.addEventListener('abort', forwardAbort);
   if (signal?.aborted === true) forwardAbort();
   const isDone = new AbortController();
-  const state = { ...lease, workAbort, isDone: isDone.signal, timing };
-  const renewals = renewUntilDone(state, release);
+  const remainingMs = () => remainingLockTimeMs(timing, readClocks());
+  const markLost = (cause?: unknown) => workAbort.abort(lostError(`${description} was lost`, cause));
+  const renewKey = async (callOptions: CallOptions) => {
+    const sentAt = readClocks();
+    try {
+      await renew(collection, key, ttlMs / 1_000, { ...callOptions, ifMatch: token });
+      timing = startKeepaliveTiming(sentAt, ttlMs);
+    } catch (error) {
+      if (error instanceof ConflictError) markLost(error);
+      timing = timingAfterFailedRenewal(timing, readClocks());
+    }
+  };
+  const target = { timing: () => timing, renew: renewKey, markLost, signal: workAbort.signal };
+  const renewals = renewUntilDone(target, isDone.signal);
   const lock = {
     // Synchronous work blocks the timers, so each access checks the clock.
     get signal() {
-      if (!isDone.signal.aborted && remainingLockTimeMs(state.timing, readClocks()) === 0) markLost(state);
+      if (!isDone.signal.aborted && remainingMs() === 0) markLost();
       return workAbort.signal;
     },
     token,
-    remainingMs: () => remainingLockTimeMs(state.timing, readClocks()),
+    remainingMs,
   };
   try {
     lock.signal.throwIfAborted();
@@ -82,17 +101,19 @@ export async function runWithKeepalive<Result>(
     isDone.abort();
     signal?.removeEventListener('abort', forwardAbort);
     await renewals;
+    // If the release fails, the TTL expires the key.
+    if (remainingMs() > 0) await release(remainingMs()).catch(() => undefined);
   }
 }
 
 /**
- * Returns the renewal schedule for a lock or job claim that was just acquired.
+ * Returns the renewal schedule for a lock, job claim or leased key that was just acquired.
  *
  * The client measures the TTL from its first attempt to acquire the lock. If that request needed retries,
  * little of the TTL may be left. When a third or less is left, this function first tries to renew the TTL.
  */
-async function initialTiming(lease: Lease): Promise<KeepaliveTiming> {
-  const { collection, key, token, since, ttlMs, signal } = lease;
+export async function initialTiming(held: Omit<HeldKey, 'description'>): Promise<KeepaliveTiming> {
+  const { collection, key, token, since, ttlMs, signal } = held;
   const [timing, now] = [startKeepaliveTiming(since, ttlMs), readClocks()];
   if (remainingLockTimeMs(timing, now) > ttlMs / 3) return timing;
   return renew(collection, key, ttlMs / 1_000, { ifMatch: token, signal, timeoutMs: ttlMs }).then(
@@ -101,44 +122,37 @@ async function initialTiming(lease: Lease): Promise<KeepaliveTiming> {
   );
 }
 
-function markLost({ workAbort, description }: KeepaliveState, cause?: unknown): void {
-  const message = `${description} was lost`;
-  workAbort.abort(new LockLostError(message, { code: 'lock-lost', applied: 'nothing', cause }));
+/** Creates the abort reason of a lock, job claim or lease that was lost. */
+export function lostError(message: string, cause: unknown): LockLostError {
+  return new LockLostError(message, { code: 'lock-lost', applied: 'nothing', cause });
 }
 
 /**
- * Periodically renews the TTL of a lock or job claim until `state.isDone` signals that the caller's callback
- * has finished. Then calls `release` if the lock or claim is still held. Never throws.
+ * Renews `target` periodically, and reports its loss before a TTL can expire. `isDone` cancels the timers and
+ * the renewal in progress. Never throws.
  */
-async function renewUntilDone(
-  state: KeepaliveState,
-  release: (timeLeftMs: number) => Promise<unknown>,
-): Promise<void> {
-  const { collection, key, ttlMs, workAbort, isDone, token } = state;
-  const remainingMs = () => remainingLockTimeMs(state.timing, readClocks());
+export async function renewUntilDone(target: KeepaliveTarget, isDone: AbortSignal): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const checkExpiry = () => {
-    const waitMs = nextExpiryCheckDelayMs(state.timing, readClocks());
+    const waitMs = nextExpiryCheckDelayMs(target.timing(), readClocks());
     if (waitMs > 0) timer = setTimeout(checkExpiry, waitMs);
-    else markLost(state);
+    else target.markLost();
   };
   checkExpiry();
-  while (!workAbort.signal.aborted) {
-    await sleep(state.timing.renewAtMs - performance.now(), isDone).catch(() => undefined);
+  while (!target.signal.aborted) {
+    await sleepUntilDue(target, isDone).catch(() => undefined);
     if (isDone.aborted) break;
-    const sentAt = readClocks();
-    try {
-      const timeoutMs = remainingMs();
-      await renew(collection, key, ttlMs / 1_000, { ifMatch: token, signal: isDone, timeoutMs });
-      state.timing = startKeepaliveTiming(sentAt, ttlMs);
-    } catch (error) {
-      if (error instanceof ConflictError) markLost(state, error);
-      state.timing = timingAfterFailedRenewal(state.timing, readClocks());
-    }
+    await target.renew({ signal: isDone, timeoutMs: remainingLockTimeMs(target.timing(), readClocks()) });
   }
-  // The work may keep running for a while after its signal was aborted.
-  if (!isDone.aborted) await new Promise((resolve) => isDone.addEventListener('abort', resolve));
   clearTimeout(timer);
-  // If the release fails, the TTL expires the key.
-  if (remainingMs() > 0) await release(remainingMs()).catch(() => undefined);
+}
+
+/** Waits for the next renewal. It waits in steps, because a key that joins a lease can be due earlier. */
+async function sleepUntilDue(target: KeepaliveTarget, signal: AbortSignal): Promise<void> {
+  for (;;) {
+    const { renewAtMs, ttlMs } = target.timing();
+    const [waitMs, stepMs] = [renewAtMs - performance.now(), expiryCheckIntervalMs(ttlMs)];
+    if (waitMs <= stepMs) return sleep(Math.max(0, waitMs), signal);
+    await sleep(stepMs, signal);
+  }
 }

@@ -3,6 +3,7 @@
  * store in every supported runtime, so they import only the client. Each case uses its own keys.
  */
 import { equal, throws, type ClientCase } from './case-checks.js';
+import { leaseCases } from './lease-cases.js';
 import { multiKeyCases } from './multi-key-cases.js';
 import { queueCases } from './queue-cases.js';
 import { transferCases } from './transfer-cases.js';
@@ -209,6 +210,7 @@ export const clientCases: readonly ClientCase[] = [
   ...multiKeyCases,
   ...queueCases,
   ...transferCases,
+  ...leaseCases,
 ];
 
 /** Runs a case under a unique prefix, so that cases can run concurrently and repeatedly on one cluster. */

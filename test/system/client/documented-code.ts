@@ -15,6 +15,7 @@ export const documentsWithCode = [
   'client/README.md',
   'docs/how-to/key-expiration.md',
   'docs/how-to/locks-and-leader-election.md',
+  'docs/how-to/service-registration.md',
   'docs/how-to/counters-and-rate-limits.md',
   'docs/how-to/queues.md',
   'docs/how-to/watch.md',

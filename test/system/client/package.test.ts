@@ -39,9 +39,9 @@ describe('the client package', () => {
     expect(inputs.filter((file) => !file.startsWith('client/') && file !== '<stdin>')).toEqual([]);
   });
 
-  it('bundles to at most 23 KB with all exports', async () => {
+  it('bundles to at most 25 KB with all exports', async () => {
     const { gzipBytes } = await bundled(`export * from '@kvorum/client';`);
-    expect(gzipBytes).toBeLessThanOrEqual(23 * 1024);
+    expect(gzipBytes).toBeLessThanOrEqual(25 * 1024);
   });
 
   it('has the same version as the server', () => {

@@ -21,6 +21,7 @@ const documents = [
   'docs/how-to/authentication',
   'docs/how-to/key-expiration',
   'docs/how-to/locks-and-leader-election',
+  'docs/how-to/service-registration',
   'docs/how-to/counters-and-rate-limits',
   'docs/how-to/queues',
   'docs/how-to/watch',
