@@ -8,7 +8,7 @@
  * found through their parent process IDs and, on Linux, through an environment variable that they inherit.
  */
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Identifies the processes of a running command. It is sent to the watchdog as JSON. */
@@ -84,7 +84,7 @@ export class CommandProcessTree {
 
   private scan(): ProcessEntry[] {
     const { pid: root, marker, parentPid } = this.identity;
-    const table = process.platform === 'linux' ? readProcFs() : readPs(this.identity);
+    const table = existsSync('/proc/self/stat') ? readProcFs() : readPs(this.identity);
     this.session ??= table.find(({ pid }) => pid === root || pid === parentPid)?.session;
     const isMember = ({ pid, group, session }: ProcessEntry) => {
       if (pid === root || this.members.some((known) => known.pid === pid)) return true;

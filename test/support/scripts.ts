@@ -6,3 +6,9 @@ import path from 'node:path';
 export function loadScript(name: string): unknown {
   return createRequire(import.meta.url)(path.resolve(import.meta.dirname, '../../../tools/scripts', name));
 }
+
+/** Returns the relative paths of the files under `root` that no `.gitignore` excludes. */
+export function repositoryFiles(root: string): string[] {
+  const script = loadScript('lint/repository-files.mjs') as { repositoryFiles: typeof repositoryFiles };
+  return script.repositoryFiles(root);
+}

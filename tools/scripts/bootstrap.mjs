@@ -6,13 +6,14 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { buildIfStale } from './bootstrap/build.mjs';
 import { installIfMissing } from './bootstrap/install.mjs';
+import { requireSupportedPlatform } from './bootstrap/platform.mjs';
 
 const root = path.resolve(import.meta.dirname, '../..');
 process.chdir(root);
 
 const [target, ...targetArguments] = process.argv.slice(2);
 try {
-  requireNode();
+  requireSupportedPlatform();
   await installIfMissing(root);
   await buildIfStale(root);
 } catch (error) {
@@ -25,10 +26,4 @@ if (target !== undefined) {
   const file = path.resolve(root, target);
   process.argv = [process.execPath, file, ...targetArguments];
   await import(pathToFileURL(file).href);
-}
-
-function requireNode() {
-  const [major, minor] = process.versions.node.split('.').map(Number);
-  if (major > 20 || (major === 20 && minor >= 19)) return;
-  throw new Error(`Node.js 20.19 or later is required, but this is ${process.versions.node}`);
 }

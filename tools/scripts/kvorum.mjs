@@ -4,11 +4,13 @@
 import path from 'node:path';
 import { buildIfStale, isStale } from './bootstrap/build.mjs';
 import { installIfMissing } from './bootstrap/install.mjs';
+import { requireSupportedPlatform } from './bootstrap/platform.mjs';
 
 /** Exit code for "nothing was applied". The Node.js default of 1 would mean "key not found". */
 const notAppliedExitCode = 3;
 
 try {
+  requireSupportedPlatform();
   const root = path.resolve(import.meta.dirname, '../..');
   if (isStale(root)) {
     await installIfMissing(root);

@@ -8,6 +8,7 @@ import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
 import { withValues } from '../../support/backup-guide.js';
 import { codeBlocks, readRepositoryFile, sectionCommands } from '../../support/code-blocks.js';
 import { helmProgram } from '../../support/optional-dependencies.js';
+import { repositoryFiles } from '../../support/scripts.js';
 import { run, waitFor } from '../commands.js';
 import { DefaultInstallation, stepTimeoutMs } from '../default-installation.js';
 import type { Row, Trial } from '../trial.js';
@@ -26,8 +27,8 @@ const conditions: Record<string, string | undefined> = {
 };
 
 /** Returns the YAML documents in the code blocks and here-documents of all pages. */
-async function documentedYaml(recipient: string): Promise<Document[]> {
-  const pages = (await run('git', ['ls-files', '*.md'])).trim().split('\n');
+function documentedYaml(recipient: string): Document[] {
+  const pages = repositoryFiles('.').filter((file) => file.endsWith('.md'));
   return pages.flatMap((page) =>
     codeBlocks(readRepositoryFile(page)).flatMap(({ line, language, commands }) => {
       const inline = [...commands.matchAll(/<<'?(YAML|EOF)'?\n(.*?)\n *\1$/gms)].map(
@@ -60,7 +61,7 @@ export function documentedManifests(trial: Trial): Promise<void> {
 
 async function applyDocuments(own: DefaultInstallation, row: Row): Promise<void> {
   const defaults = parse(readRepositoryFile('charts/kvorum/values.yaml')) as object;
-  const documents = await documentedYaml((await generateAgeKeyPair()).recipient);
+  const documents = documentedYaml((await generateAgeKeyPair()).recipient);
   const counts = { manifests: 0, values: 0 };
   for (const { source, content } of documents) {
     const input = JSON.stringify(content).replaceAll('"shop"', `"${own.shop.namespace}"`);

@@ -1,6 +1,7 @@
 // Helpers shared by the kind and release scripts: running commands, waiting, and reporting errors.
 import { execFile, spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { requireSupportedPlatform } from '../bootstrap/platform.mjs';
 import { runQuietly } from '../bootstrap/run-quietly.mjs';
 
 const pollIntervalMs = 2_000;
@@ -70,6 +71,7 @@ export async function waitFor(title, timeoutSeconds, probe) {
 /** Runs a script's main function. On error, prints the message and sets the exit code to 1. */
 export async function main(run) {
   try {
+    requireSupportedPlatform();
     await run();
   } catch (error) {
     console.error(`kvorum: ${error.message}`);

@@ -1,7 +1,7 @@
 // Documentation checks: links, anchors and mentioned paths must exist, and commands must be safe to paste.
-import { execFileSync } from 'node:child_process';
-import { existsSync, lstatSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import { repositoryFiles } from './repository-files.mjs';
 import { checkPasteSafety, shellBlocks } from './shell-commands.mjs';
 
 const link = /\]\((?!https?:|mailto:)([^)#\s]*)(?:#([^)\s]+))?\)/g;
@@ -16,14 +16,7 @@ const namedPage = /\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g;
 
 /** Returns one message per documentation problem under `root`. */
 export function checkDocuments(root) {
-  const files = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
-    cwd: root,
-    encoding: 'utf8',
-  })
-    .split('\n')
-    .filter((file) => /\.(md|ts|mjs|yaml|tpl|txt)$/.test(file))
-    // Skips deleted files, and symbolic links, whose targets are checked in their own directory.
-    .filter((file) => lstatSync(path.join(root, file), { throwIfNoEntry: false })?.isFile());
+  const files = repositoryFiles(root).filter((file) => /\.(md|ts|mjs|yaml|tpl|txt)$/.test(file));
   return files.flatMap((file) => {
     const text = readFileSync(path.join(root, file), 'utf8');
     return file.endsWith('.md') ? checkDocument(root, file, text) : mentionFaults(root, file, text);

@@ -1,8 +1,8 @@
 // Style checks that ESLint and Prettier do not cover: file names, header comments, leftover markers and
 // skipped tests.
-import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { repositoryFiles } from './repository-files.mjs';
 
 const kebabCase = /^[a-z0-9]+(-[a-z0-9]+)*(\.(test|slow|exclusive|config|d))*\.(tsx?|mjs)$/;
 const vagueNames = new Set(['utils', 'util', 'helpers', 'helper', 'manager', 'common', 'misc', 'lib']);
@@ -19,13 +19,8 @@ export function checkStyle(root) {
 }
 
 function sourceFiles(root) {
-  const listing = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
-    cwd: root,
-    encoding: 'utf8',
-  });
-  return listing
-    .split('\n')
-    .filter((file) => /\.(tsx?|mjs)$/.test(file) && existsSync(path.join(root, file)))
+  return repositoryFiles(root)
+    .filter((file) => /\.(tsx?|mjs)$/.test(file))
     .filter((file) => file !== 'tools/scripts/lint/style.mjs');
 }
 
