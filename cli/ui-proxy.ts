@@ -4,10 +4,11 @@
  * carry the privileges of the user who started it.
  */
 import { randomBytes, timingSafeEqual } from 'node:crypto';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { createNodeServer } from '../platform/http/node-server.js';
 import { OriginGuard, getRequestOrigin } from '../platform/http/origin-guard.js';
 import { uncachedGetInit, type AgentFetch } from './connection/http-agent-fetch.js';
 import { readStreamWithLimit } from '../platform/read-stream-with-limit.js';
@@ -38,7 +39,7 @@ const hopByHopHeaders = new Set(['connection', 'keep-alive', 'transfer-encoding'
 const newSecret = () => randomBytes(18).toString('base64url');
 
 export class UiProxy {
-  private readonly server = createServer((request, response) => {
+  private readonly server = createNodeServer({}, (request, response) => {
     this.handleRequest(request, response).catch(() => response.destroy());
   });
   private readonly guard = new OriginGuard({});

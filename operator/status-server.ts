@@ -2,7 +2,7 @@
  * The controller's HTTP server: cluster status, ring, probes, metrics and the status page. No endpoint
  * modifies the cluster's data. In local mode, it also accepts requests to start a backup.
  */
-import { createServer, type Server } from 'node:http';
+import type { Server } from 'node:http';
 import express, { type Express, type RequestHandler, type Response } from 'express';
 import { KvorumError } from '../core/errors.js';
 import type { ClusterStatus } from '../core/control/status/cluster-status.js';
@@ -12,6 +12,7 @@ import { formatRestartSafety } from '../core/status-snapshot/restart-safety-mess
 import type { RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Logger } from '../platform/logger.js';
 import type { Metrics } from '../platform/metrics/metrics.js';
+import { createNodeServer } from '../platform/http/node-server.js';
 import {
   addProbeRoutes,
   installOriginGuard,
@@ -85,7 +86,7 @@ const paths = ['/', ...apiPaths, '/livez', '/readyz', '/startupz', '/metrics'];
 const requestTimeoutMs = 5_000;
 
 export function createStatusServer(options: StatusServerOptions): Server {
-  const server = createServer({ requestTimeout: requestTimeoutMs }, createApp(options));
+  const server = createNodeServer({ requestTimeout: requestTimeoutMs }, createApp(options));
   server.headersTimeout = requestTimeoutMs;
   return server;
 }

@@ -6,9 +6,10 @@
  * Clients without the key fail the handshake. Uploads are streamed to disk, because many workers upload
  * concurrently.
  */
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer as createNetServer, type Server } from 'node:net';
 import { finished, pipeline } from 'node:stream/promises';
+import { createNodeServer } from '../../platform/http/node-server.js';
 import { acceptPeer } from '../../platform/stream/transport.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { DirectoryTarget } from './directory-target.js';
@@ -33,7 +34,7 @@ export function httpStatusToErrorKind(status: number): TargetErrorKind {
 
 export function createBackupFileServer(directory: DirectoryTarget, keys: ClusterKeys): Server {
   const options = { requestTimeout: requestTimeoutMs };
-  const server = createServer(options, (request, response) => {
+  const server = createNodeServer(options, (request, response) => {
     const fail = (error: unknown) => sendError(error, request, response);
     void handleRequest(directory, request, response).catch(fail);
   });

@@ -2,8 +2,9 @@
  * Serves health probes and metrics on a dedicated port, so that client load cannot starve them. Exposes no
  * keys or other stored data.
  */
-import { createServer, type Server } from 'node:http';
+import type { Server } from 'node:http';
 import express from 'express';
+import { createNodeServer } from '../../platform/http/node-server.js';
 import {
   addProbeRoutes,
   installFallbackHandlers,
@@ -25,7 +26,7 @@ export function createOpsServer(options: ProbeOptions, faults: RequestErrorBound
   app.disable('etag');
   addProbeRoutes(app, options);
   installFallbackHandlers(app, faults);
-  const server = createServer({ requestTimeout: requestTimeoutMs }, app);
+  const server = createNodeServer({ requestTimeout: requestTimeoutMs }, app);
   server.headersTimeout = requestTimeoutMs;
   server.maxConnections = connectionsMax;
   return server;

@@ -1,4 +1,5 @@
 /** The health probe and metrics endpoints, and helpers shared by all Express routes. */
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { ErrorRequestHandler, Express, Request, Response } from 'express';
 import { KvorumError } from '../../core/errors.js';
 import { isLoopback, preflightHeaders, getRequestOrigin, type OriginGuard } from './origin-guard.js';
@@ -21,12 +22,18 @@ export interface ProbeOptions {
 }
 
 export function addProbeRoutes(app: Express, { probes, metrics }: ProbeOptions): void {
+  let rendering: Promise<Buffer> | null = null;
+  // Concurrent scrapes share one rendering. The delay lets all requests of an event loop iteration join it.
+  const render = () =>
+    (rendering ??= nextIteration()
+      .then(async () => Buffer.from(await metrics.text()))
+      .finally(() => (rendering = null)));
   addGetRoute(app, '/livez', (_request, response) => probe(response, probes.live()));
   addGetRoute(app, '/readyz', (_request, response) => probe(response, probes.ready()));
   addGetRoute(app, '/startupz', (_request, response) => probe(response, probes.started()));
   addGetRoute(app, '/metrics', async (_request, response) => {
     if (!metrics.enabled) sendResponse(response, problemResponse('unknown-path', 'Metrics are disabled.'));
-    else response.set('Content-Type', metrics.contentType).send(await metrics.text());
+    else response.set('Content-Type', metrics.contentType).send(await render());
   });
 }
 

@@ -2,13 +2,14 @@
  * Listener of the client port. Serves data routes with a lightweight HTTP implementation, and hands
  * connections for all other routes to the Node.js HTTP server.
  */
-import { createServer as createHttpServer, type RequestListener } from 'node:http';
+import type { RequestListener } from 'node:http';
 import { createServer, Socket, type Server } from 'node:net';
 import { setImmediate as nextPoll, setTimeout as sleep } from 'node:timers/promises';
 import { KvorumError } from '../../../core/errors.js';
 import { startAlignedTimer } from '../../../platform/time/aligned-timer.js';
 import { SocketWriter } from '../../../platform/socket-write.js';
 import type { Clock } from '../../../platform/time/clock.js';
+import { createNodeServer } from '../../../platform/http/node-server.js';
 import { errorResponse } from '../../../platform/http/response.js';
 import type { Timers } from '../../ports.js';
 import { BodyMemoryBudget } from './body.js';
@@ -67,7 +68,7 @@ export class HttpServer {
     this.context = this.createContext();
     const onSecureSocket = (socket: Socket) => this.accept(socket);
     this.handshakes = new HandshakeQueue({ tls, faults, withinMs: httpLimits.headMs, onSecureSocket });
-    this.fallback = createHttpServer({ maxHeaderSize: httpLimits.headBytesMax }, (request, response) => {
+    this.fallback = createNodeServer({ maxHeaderSize: httpLimits.headBytesMax }, (request, response) => {
       // Close after one response, so that the client's next request is routed by the data server again.
       response.setHeader('Connection', 'close');
       options.fallbackHandler(request, response);
