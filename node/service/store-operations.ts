@@ -290,7 +290,12 @@ export function classifyTransactionOutcome(outcome: WriteOutcome): TransactionCo
     : { type: 'unchanged', numbers, rows };
 }
 
-/** Executes a transaction. Throws {@link KvorumError} if it is too large. */
+/**
+ * Executes a transaction on behalf of a single-key or queue command. Unless it has reads, the primary returns
+ * only the versions of the keys that caused a rejection, because their values can be large.
+ *
+ * @throws {@link KvorumError} if the transaction is too large.
+ */
 export function runTransaction(
   transaction: Transaction,
   idempotencyKey: string,
@@ -299,5 +304,6 @@ export function runTransaction(
   done: (evaluation: TransactionCommitOrFailure) => void,
 ): void {
   const operation = encodeTransactionWrite(transaction, idempotencyKey, context.limits);
+  operation.headOnly = transaction.reads.length === 0;
   context.write(caller, operation, (outcome) => done(classifyTransactionOutcome(outcome)));
 }

@@ -21,9 +21,15 @@ import { parseQuery, type PathAndQuery } from '../key-path.js';
 import { rejectConditionalHeaders } from '../request-fields.js';
 import type { MultiplexRequest } from '../request-types.js';
 import { createRequestHead, type RequestHead } from '../server/request-head.js';
+import { buffersFullResponse } from '../server/response-writer.js';
 import { KvEndpoint } from './kv-endpoint.js';
 import type { KeyCommand } from './kv-request.js';
-import { multiplexMediaType, MultiplexStream, omittedValueResponse } from './multiplex-stream.js';
+import {
+  multiplexMediaType,
+  MultiplexStream,
+  omittedValueResponse,
+  overloadedUnsentBytes,
+} from './multiplex-stream.js';
 
 const requestsMax = 256;
 /** A request whose responses exceed this multiple of the response buffer makes its client a bulk reader. */
@@ -99,6 +105,7 @@ export class MultiplexEndpoint implements Endpoint<ParsedRequest> {
   }
 
   perform({ items }: ParsedRequest, caller: HttpCaller, respond: RespondCallback): void {
+    if (this.unsent.bytes >= overloadedUnsentBytes) return respond(buffersFullResponse());
     // The requests start only once the server has accepted the stream, so any other response means that
     // nothing was applied.
     const source = new MultiplexStream(items.length, this.unsent, (stream) => {
@@ -114,7 +121,7 @@ export class MultiplexEndpoint implements Endpoint<ParsedRequest> {
         const target = { path: '/v1/kv', query: item.query };
         const request = { head: headOf(item, body), target, body, isFirst: index === 0 };
         caller.dispatch(this.keys, request, (response) => {
-          if (isRead && response.status === 200) responseBytes += response.body.length;
+          responseBytes += response.body.length;
           if (responseBytes > bulkReadFactor * thresholds.multiplexUnsentBytes)
             this.addBulkReader(clientName);
           stream.add(index, response, isRead);

@@ -3,6 +3,7 @@
  * only its own requests. A response is a line of JSON, followed by `length` bytes of body and a line break.
  */
 import { Buffer } from 'node:buffer';
+import { keyBytesUpperBound } from '../../../core/limits.js';
 import { thresholds } from '../../../core/performance-thresholds.js';
 import {
   problemResponse,
@@ -11,11 +12,16 @@ import {
   type ResponseBodySink,
   type ResponseBodySource,
 } from '../../../platform/http/response.js';
+import { droppedWriteResponse } from '../server/response-writer.js';
 
 export const multiplexMediaType = 'application/vnd.kvorum.multiplex';
 
 /** Maximum number of bytes that all responses together buffer for clients that read slowly. */
 const totalUnsentBytesMax = 16 * 1024 * 1024;
+/** Small responses can exceed `totalUnsentBytesMax`. From this total, new multiplexed requests are rejected. */
+export const overloadedUnsentBytes = 1.5 * totalUnsentBytesMax;
+/** A write's response of at most this size is always included. It is enough for the longest key, escaped. */
+const writeResponseBytes = 8 * keyBytesUpperBound;
 /** A value of at most this size is always included, because an error in its place would be no smaller. */
 const smallValueBytes = 256;
 const initialBufferBytes = 2 * 1024;
@@ -53,13 +59,12 @@ export class MultiplexStream implements ResponseBodySource {
   /**
    * Adds a response, and copies its body.
    *
-   * @param isRead - Whether the request can be repeated without effect. If its value exceeds the memory limits,
+   * @param isRead - Whether the request can be repeated without effect. If its response exceeds the memory limits,
    *   the client is asked to do so.
    */
   add(index: number, response: HttpResponse, isRead: boolean): void {
     if (this.output === null) return;
-    const isOmitted = isRead && response.status === 200 && !this.fits(response.body.length);
-    const sent = isOmitted ? omittedValueResponse() : response;
+    const sent = this.admit(response, isRead);
     const { status, body } = sent;
     const line = `{"index":${index},"status":${status},"headers":{${formatHeaders(sent)}},"length":${body.length}}\n`;
     const bytes = line.length + body.length + 1;
@@ -83,6 +88,14 @@ export class MultiplexStream implements ResponseBodySource {
     this.output = null;
     this.buffer = noBytes;
     this.setUnsentBytes(0);
+  }
+
+  /** Returns `response`, or the error to send in its place if it exceeds the memory limits. */
+  private admit(response: HttpResponse, isRead: boolean): HttpResponse {
+    if (this.fits(response.body.length)) return response;
+    if (isRead) return omittedValueResponse();
+    // The write has been executed, so the error must not state that nothing was applied.
+    return response.body.length <= writeResponseBytes ? response : droppedWriteResponse();
   }
 
   private fits(bytes: number): boolean {

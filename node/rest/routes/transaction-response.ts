@@ -37,7 +37,7 @@ export function jsonResponse(status: number, body: object, headers: readonly str
   return { status, headers: all, body: Buffer.from(`${JSON.stringify(body)}\n`) };
 }
 
-/** Returns the error response for a failed transaction. */
+/** Returns the error response for a failed transaction. It contains no stored values. */
 export function formatTransactionFailure(failure: TransactionFailure): HttpResponse {
   if (failure.type === 'notApplied')
     return problemResponse(errorCodeByReason[failure.reason], `Nothing was applied: ${failure.detail}.`);
@@ -45,11 +45,19 @@ export function formatTransactionFailure(failure: TransactionFailure): HttpRespo
     const detail = `It may or may not have been applied: ${failure.reason}.`;
     return problemResponse('outcome-unknown', `${detail} Retry with the same Idempotency-Key.`);
   }
-  const [code, reason] = rejections[failure.cause];
-  const detail = `Nothing was applied: ${reason}.`;
-  const response = problemResponse(code, detail);
-  if (failure.rows === null) return response;
-  const body = { ...problemDetails(code, detail), rows: failure.rows.map(transactionRowToJson) };
+  return problemResponse(...problemOf(failure));
+}
+
+function problemOf({ cause }: RejectedTransaction): [code: ErrorCode, detail: string] {
+  const [code, reason] = rejections[cause];
+  return [code, `Nothing was applied: ${reason}.`];
+}
+
+/** Returns the error response of `/v1/txn`, which includes the rows that caused a rejection. */
+function failureWithRows(failure: TransactionFailure): HttpResponse {
+  const response = formatTransactionFailure(failure);
+  if (failure.type !== 'rejected' || failure.rows === null) return response;
+  const body = { ...problemDetails(...problemOf(failure)), rows: failure.rows.map(transactionRowToJson) };
   return { ...response, body: Buffer.from(`${JSON.stringify(body)}\n`) };
 }
 
@@ -59,10 +67,7 @@ export function formatTransactionFailure(failure: TransactionFailure): HttpRespo
  */
 function keyRejectionResponse(failure: TransactionFailure): HttpResponse {
   if (failure.type !== 'rejected' || failure.cause !== 'condition') return formatTransactionFailure(failure);
-  // A list of versions yields one row for each.
-  const rows = failure.rows?.slice(0, 1) ?? null;
-  const response = formatTransactionFailure({ ...failure, rows });
-  return { ...response, headers: [...response.headers, ...etagHeaders(rows?.[0]?.version ?? null)] };
+  return problemResponse(...problemOf(failure), etagHeaders(failure.rows?.[0]?.version ?? null));
 }
 
 /**
@@ -74,7 +79,7 @@ export function idempotencyHeadersFor(result: { type: string; replayed?: boolean
 }
 
 export function formatTransactionResponse(_command: unknown, result: TransactionResult): HttpResponse {
-  if (result.type !== 'applied' && result.type !== 'unchanged') return formatTransactionFailure(result);
+  if (result.type !== 'applied' && result.type !== 'unchanged') return failureWithRows(result);
   const { numbers, enqueued, rows, isTruncated, commonVersion } = result;
   const versions = result.versions?.map((version) => version && formatVersion(version)) ?? [];
   const body = {

@@ -75,10 +75,20 @@ export class ResponseWriter {
  * connection limit already bounds the memory that such small responses can use.
  */
 const smallBytes = 16 * 1024;
-const buffersFull = 'The response buffers are full because too many clients read slowly.';
-const droppedResponse =
-  'The request may have been applied, but its response was dropped because too many clients read slowly. ' +
-  'Retry with the same Idempotency-Key.';
+
+/** Returns the error for a request that had no effect and whose response cannot be buffered. */
+export function buffersFullResponse(): HttpResponse {
+  return problemResponse('overloaded', 'The response buffers are full because too many clients read slowly.');
+}
+
+/** Returns the error for a request that may have written data and whose response cannot be buffered. */
+export function droppedWriteResponse(): HttpResponse {
+  return problemResponse(
+    'outcome-unknown',
+    'The request may have been applied, but its response was dropped because too many clients read slowly. ' +
+      'Retry with the same Idempotency-Key.',
+  );
+}
 
 /** Limits the total size of buffered responses that slow clients have not read yet. */
 export class UnsentResponseLimiter {
@@ -101,8 +111,7 @@ export class UnsentResponseLimiter {
   ): HttpResponse {
     if (response.body.length <= smallBytes) return response;
     if (this.memory.total < this.memory.limitFor(request.clientName)) return response;
-    if (request.mayWrite) return problemResponse('outcome-unknown', droppedResponse);
-    return problemResponse('overloaded', buffersFull);
+    return request.mayWrite ? droppedWriteResponse() : buffersFullResponse();
   }
 
   /**

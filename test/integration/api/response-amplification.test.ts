@@ -1,0 +1,92 @@
+/** Tests that small requests cannot make a worker buffer large responses. */
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { MultiplexReader } from '../../../client/src/transport/multiplex.js';
+import type { HttpCaller, Route } from '../../../node/rest/endpoint.js';
+import { MultiplexEndpoint } from '../../../node/rest/routes/multiplex-endpoint.js';
+import type { Clock } from '../../../node/ports.js';
+import type { HttpResponse, ResponseBodySink } from '../../../platform/http/response.js';
+import { RunningApi } from './running-api.js';
+
+describe('the error of a single-key request', () => {
+  let api: RunningApi;
+  let resultBytes = Infinity;
+  beforeAll(async () => {
+    api = await new RunningApi().start();
+    await api.put('large', 'x'.repeat(100_000));
+    const write = api.store.write.bind(api.store);
+    api.store.write = (operation, done) =>
+      write(operation, (outcome) => {
+        resultBytes = (outcome.type === 'unchanged' ? outcome.result?.length : undefined) ?? Infinity;
+        done(outcome);
+      });
+  });
+  afterAll(() => api.stop());
+
+  it.each([
+    ['increment=1', '*', 409],
+    ['increment=1', '"9-9"', 412],
+    ['release=0', '"9-9"', 412],
+  ])('omits the value, also between workers: ?%s with If-Match %s', async (query, version, status) => {
+    const response = await api.fetch(`/v1/kv/large?${query}`, {
+      method: 'POST',
+      headers: { 'If-Match': version },
+    });
+    expect([response.status, response.headers.has('ETag')]).toEqual([status, status === 412]);
+    expect(Object.keys((await response.json()) as object)).not.toContain('rows');
+    expect(resultBytes).toBeLessThan(100);
+  });
+});
+
+describe('an unread multiplexed response', () => {
+  const createEndpoint = () => new MultiplexEndpoint({} as Route, { now: () => 0 } as Clock);
+
+  /** Sends 256 requests that each produce a response of `bytes`, for a client that never reads. */
+  async function multiplex(
+    endpoint: MultiplexEndpoint,
+    method: 'GET' | 'POST',
+    status: number,
+    bytes: number,
+  ) {
+    const body = Buffer.alloc(bytes);
+    const dispatch: HttpCaller['dispatch'] = (_route, _request, respond) =>
+      respond({ status, headers: [], body });
+    const items = Array.from({ length: 256 }, () => ({ method, query: 'key=k' }));
+    const response = await new Promise<HttpResponse>((resolve) =>
+      endpoint.perform(
+        { type: 'multiplex', items },
+        { clientName: 'client', dispatch } as HttpCaller,
+        resolve,
+      ),
+    );
+    const counts: Record<number, number> = {};
+    const reader = new MultiplexReader(
+      (_index, item) => (counts[item.status] = (counts[item.status] ?? 0) + 1),
+    );
+    const write = (chunk: Uint8Array) => {
+      reader.push(chunk);
+      return false;
+    };
+    response.source?.begin({ write } as ResponseBodySink);
+    await new Promise(setImmediate);
+    return { ...response, counts };
+  }
+
+  it.each([
+    ['GET', 412, 413],
+    ['POST', 409, 504],
+    ['POST', 200, 504],
+  ] as const)('replaces a large %s response of status %d with %d', async (method, status, replacement) => {
+    const { counts } = await multiplex(createEndpoint(), method, status, 100_000);
+    expect(counts).toEqual({ [status]: 41, [replacement]: 215 });
+  });
+
+  it('keeps the results of writes, and blocks new requests while the buffers are full', async () => {
+    const endpoint = createEndpoint();
+    const send = () => multiplex(endpoint, 'POST', 200, 8 * 1024);
+    const first = await send();
+    for (let count = 1; count < 12; count += 1) expect((await send()).counts).toEqual({ 200: 256 });
+    expect((await send()).status).toBe(429);
+    first.source?.stopped();
+    expect((await send()).status).toBe(200);
+  });
+});
