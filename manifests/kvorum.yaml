@@ -2099,8 +2099,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumrestores.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '4'
-    kvorum.dev/schema-digest: 69db2f45f779647e
+    kvorum.dev/schema-revision: '5'
+    kvorum.dev/schema-digest: ccb30245de5c637e
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -2138,7 +2138,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumRestore, schema revision 4
+          title: KvorumRestore, schema revision 5
           type: object
           description: Restores keys from a backup into a running KvorumCluster.
           required:
@@ -2309,11 +2309,6 @@ spec:
                   description: Keys that were not restored because their TTL has expired.
                   format: int64
                   minimum: 0
-                ownerMissing:
-                  type: integer
-                  description: Dependent keys that were not restored because their owner does not exist.
-                  format: int64
-                  minimum: 0
                 instant:
                   type: string
                   description: 'Deprecated: use recoveryPoint.'
@@ -2333,11 +2328,6 @@ spec:
                 ended:
                   type: integer
                   description: 'Deprecated: use expired.'
-                  format: int64
-                  minimum: 0
-                ownerless:
-                  type: integer
-                  description: 'Deprecated: use ownerMissing.'
                   format: int64
                   minimum: 0
               default:
