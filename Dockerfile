@@ -55,7 +55,6 @@ RUN for file in dist/packages/*.js; do node "$file" || exit 1; done \
  && node dist/cli/main.js start --help >/dev/null \
  && node --input-type=module --eval "import { loadStaticAssets } from './dist/platform/http/static-assets.js'; \
     import { dataBrowserAssets } from './dist/node/rest/routes/data-browser.js'; loadStaticAssets(dataBrowserAssets)" \
- && mkdir dist/launcher && ln -s ../cli/local/test-restore.js dist/launcher/test-restore.js \
  && chmod +x dist/cli/main.js \
  && mkdir /data /programs && ln -s /app/dist/cli/main.js /programs/kvorum
 

@@ -18,7 +18,6 @@ import { addStatusCommands } from './commands/status.js';
 import { addUiCommand } from './commands/ui.js';
 import { addWatchCommand } from './commands/watch.js';
 import { addKubeOptions } from './connection/kube-options.js';
-import { addDeprecatedNames, withoutDeprecatedAliases } from './deprecated-names.js';
 import { exitCodes, type CommandOutcome } from './exit-codes.js';
 
 /**
@@ -51,7 +50,7 @@ export function createProgram(run: CommandRunner): Command {
     .description('Command-line client for Kvorum, a distributed key-value store.')
     .version(ownVersion(), '--version', 'show the version of the CLI')
     .helpOption('-h, --help', 'show this help')
-    .configureHelp({ showGlobalOptions: true, minWidthToWrap: 30, ...withoutDeprecatedAliases })
+    .configureHelp({ showGlobalOptions: true, minWidthToWrap: 30 })
     .showHelpAfterError(
       'Run `kvorum help` to list the commands, or `kvorum help COMMAND` for the options of one.',
     )
@@ -78,7 +77,6 @@ export function createProgram(run: CommandRunner): Command {
     for (const register of registrations) register(program, action);
   }
   program.helpCommand('help [COMMAND]', 'show the help of a command');
-  addDeprecatedNames(program);
   return program;
 }
 

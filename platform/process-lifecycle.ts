@@ -31,8 +31,8 @@ export interface StartupSettings<S extends Settings> {
 }
 
 /**
- * Reads this process's settings, and prints a warning for each deprecated name. Exits after printing --help,
- * and exits with code 2 after printing all errors if the settings are invalid.
+ * Reads this process's settings. Exits after printing --help, and exits with code 2 after printing all errors
+ * if the settings are invalid.
  */
 export function readSettings<S extends Settings>(
   program: ProgramDescription,
@@ -50,8 +50,6 @@ export function readSettings<S extends Settings>(
     process.exit(0);
   }
   if (configuration.type === 'wrong') exitWithConfigErrors(program.name, configuration.problems);
-  for (const message of configuration.deprecations)
-    process.stderr.write(`${program.name}: warning: ${message}\n`);
   const problems = check(configuration.values);
   if (problems.length > 0) exitWithConfigErrors(program.name, problems);
   return configuration;

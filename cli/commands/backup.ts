@@ -22,7 +22,6 @@ import {
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeData, writeJson, writeResult } from '../output.js';
 import { resolveEndpoints, readToken, type ConnectionOptions } from '../connection/connection-options.js';
-import { parseJsonWithLegacyNames } from '../connection/legacy-responses.js';
 import { selectKubeCluster, type KubeOptions } from '../connection/kube-options.js';
 import {
   createWaitTimeoutOption,
@@ -179,7 +178,7 @@ async function requestController<Answer>(url: string, body?: object, credentials
   try {
     const signal = AbortSignal.timeout(requestTimeoutMs);
     response = await fetch(url, { ...post, signal, redirect: 'manual' });
-    parsed = parseJsonWithLegacyNames(await response.text());
+    parsed = JSON.parse(await response.text());
   } catch (cause) {
     const message = `Cannot reach the controller at ${url}; specify its URL with --controller`;
     throw new UnavailableError(message, { code: 'no-response', applied: 'nothing', cause });

@@ -1,6 +1,6 @@
 /** The `get`, `put` and `rm` commands. They use the client library, which retries during a failover. */
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { ownerUnsupported } from '../../client/src/owner-option.js';
+import { ownerUnsupported } from '../../client/src/unsupported-options.js';
 import { deleteKeys, type Entry } from '../../client/src/index.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { withSlowOperationNotice, printNotice, writeData, writeJson, writeResult } from '../output.js';

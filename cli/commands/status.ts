@@ -1,6 +1,6 @@
 /** The `status` and `explain` commands, which report problems and suggest a next step for each. */
 import type { Command } from 'commander';
-import { KvorumError, UnavailableError, UnsupportedError } from '../../client/src/index.js';
+import { KvorumError, UnavailableError } from '../../client/src/index.js';
 import type { AgentFetch } from '../connection/http-agent-fetch.js';
 import { defaultControllerUrl, type ControllerLookupOptions } from '../connection/controller-discovery.js';
 import type { CommandOutcome } from '../exit-codes.js';
@@ -98,14 +98,13 @@ async function readRestarts(
   timeout: number,
   fetch: AgentFetch,
 ): Promise<RestartSafetyResponse | null> {
-  const read = async (path: string) =>
-    fetchControllerStatus<RestartSafetyResponse>(await controllers(), path, timeout, fetch);
   try {
-    return await read('/v1/restart-safety').catch((error: unknown) => {
-      // The path of release 0.2.0.
-      if (error instanceof UnsupportedError) return read('/v1/safety');
-      throw error;
-    });
+    return await fetchControllerStatus<RestartSafetyResponse>(
+      await controllers(),
+      '/v1/restart-safety',
+      timeout,
+      fetch,
+    );
   } catch (error) {
     // The controller is unreachable.
     if (error instanceof KvorumError) return null;

@@ -8,7 +8,6 @@ import {
 } from '../../client/src/index.js';
 import { uncachedGetInit, type AgentFetch } from './http-agent-fetch.js';
 import { readToken } from './connection-options.js';
-import { parseJsonWithLegacyNames } from './legacy-responses.js';
 
 /** Timeout per URL, so that one unresponsive server does not use up the overall timeout. */
 const maxRequestMs = 3_000;
@@ -75,7 +74,7 @@ async function requestStatus<View>(
 
 function parseIfJson(text: string): unknown {
   try {
-    return parseJsonWithLegacyNames(text);
+    return JSON.parse(text);
   } catch (error) {
     if (error instanceof SyntaxError) return null;
     throw error;

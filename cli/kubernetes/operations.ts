@@ -29,8 +29,7 @@ type Progress<Result> = { result: Result } | { waitingFor: string };
 const pollMs = 1_000;
 /** Pod annotation whose change makes the operator restart the workers. */
 const restartAnnotation = 'kvorum.dev/restarted-at';
-/** `Good` is the phase of a completed backup in release 0.2.0. */
-const successPhases = ['Completed', 'Good', 'Done'];
+const successPhases = ['Completed', 'Done'];
 const finalPhases = [...successPhases, 'Partial', 'Failed'];
 const operations = {
   backup: { kind: 'KvorumBackup', resource: 'kvorumbackups' },
@@ -70,7 +69,6 @@ export async function createRestore(
   }
   printNotice(message);
   const counts = ['created', 'replaced', 'unchanged', 'skipped', 'expired'];
-  // Release 0.2.0 has other names for some counts.
   return counts.every((name) => status[name] === 0) ? 'no' : 'done';
 }
 

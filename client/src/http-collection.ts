@@ -11,9 +11,8 @@ import type {
   WriteOptions,
 } from './collection.js';
 import { ConflictError, InvalidValueError, KvorumError, invalidRequestError } from './errors.js';
-import { rejectLegacyOptions } from './operations/legacy-names.js';
 import type { ParsedResponse } from './transport/response.js';
-import { rejectOwnerOption } from './owner-option.js';
+import { rejectUnsupportedOptions } from './unsupported-options.js';
 import { isNewerVersion, SessionVersionTracker } from './transport/session-versions.js';
 import { sleep } from './transport/timeout.js';
 import { createTimeoutCountdown, type TransportCall, type Transport } from './transport/transport.js';
@@ -29,7 +28,7 @@ export class HttpCollection<Value> implements Collection<Value> {
   ) {}
 
   async get(key: string, options: GetOptions = {}): Promise<Entry<Value> | undefined> {
-    rejectLegacyOptions(options);
+    rejectUnsupportedOptions(options);
     const keyTarget = this.keyTarget(key);
     const { version: pastVersion, consistency, minVersion, ...callOptions } = options;
     const isPast = pastVersion !== undefined;
@@ -63,9 +62,8 @@ export class HttpCollection<Value> implements Collection<Value> {
     change: (value: Value | undefined) => Value | undefined | Promise<Value | undefined>,
     options: UpdateOptions = {},
   ): Promise<Entry<Value> | undefined> {
-    rejectLegacyOptions(options);
     const { signal, timeoutMs = this.transport.options.timeoutMs, ttl } = options;
-    rejectOwnerOption(options);
+    rejectUnsupportedOptions(options);
     const remainingMs = createTimeoutCountdown(timeoutMs, false);
     for (;;) {
       const callOptions = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
@@ -199,8 +197,7 @@ export class HttpCollection<Value> implements Collection<Value> {
  * @throws {@link InvalidRequestError}
  */
 export function validateWriteOptions(options: WriteOptions): void {
-  rejectOwnerOption(options);
-  rejectLegacyOptions(options);
+  rejectUnsupportedOptions(options);
   // `ifMatch: found?.version` for an absent key must not become an unconditional write.
   if ('ifMatch' in options && typeof options.ifMatch !== 'string')
     throw invalidRequestError('ifMatch must be a version string', 'malformed-header');

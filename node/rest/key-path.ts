@@ -9,7 +9,6 @@
  */
 import { Buffer, isUtf8 } from 'node:buffer';
 import { KvorumError } from '../../core/errors.js';
-import { legacyParameters } from '../service/legacy-names.js';
 import { notAppliedError, ownerUnsupported } from '../service/json-fields.js';
 
 export const kvPathPrefix = '/v1/kv/';
@@ -137,16 +136,11 @@ export function parseQueryLists(query: string, known: readonly string[]): Readon
   for (const part of query.split('&')) {
     if (part === '') continue;
     const equals = part.indexOf('=');
-    let name = decodeComponent(equals < 0 ? part : part.slice(0, equals));
-    let value = equals < 0 ? '' : decodeComponent(part.slice(equals + 1));
+    const name = decodeComponent(equals < 0 ? part : part.slice(0, equals));
+    const value = equals < 0 ? '' : decodeComponent(part.slice(equals + 1));
     if (!known.includes(name)) {
-      const renamed = legacyParameters.get(name);
-      if (renamed === undefined || !known.includes(renamed.name)) {
-        unknown.push(name);
-        continue;
-      }
-      name = renamed.name;
-      value = renamed.values?.get(value) ?? value;
+      unknown.push(name);
+      continue;
     }
     const values = parameters.get(name);
     if (values === undefined) parameters.set(name, [value]);

@@ -11,7 +11,7 @@ import { WorkloadInspector } from './workload-inspector.js';
 import type { ClusterKeySecret } from './cluster-key-secret.js';
 import { ClusterObjectWriter, toApiWriteOutcome } from './cluster-object-writer.js';
 import { parseKvorumCluster, validateWorkerCount, type KvorumCluster } from './objects/cluster-spec.js';
-import type { ClusterResourceProvider, ClusterWithEffectiveSpec } from './cluster-resource-provider.js';
+import type { ClusterResourceProvider, ClusterResource } from './cluster-resource-provider.js';
 import type { ClusterWatches } from './cluster-watches.js';
 import type { ControllerHost } from './controller-host.js';
 import { crdUpgradeCommand } from './crd-guard.js';
@@ -128,9 +128,9 @@ export class ClusterReconciler {
     return this.hasChanges ? debounceMs : idleMs;
   }
 
-  private observe(deploymentId: string, effective: ClusterWithEffectiveSpec): ObservedState {
+  private observe(deploymentId: string, resource: ClusterResource): ObservedState {
     const { watches, cluster: name, defaultImage, host, timers, clusterKey } = this.options;
-    const { object, isSuspended, retainedFields } = effective;
+    const { object, isSuspended } = resource;
     const controller = host.observe();
     const cluster = parseKvorumCluster(object, defaultImage, { deploymentId });
     const statefulSet = watches.statefulSets.get(clusterObjectNames(name).workers) ?? null;
@@ -140,7 +140,6 @@ export class ClusterReconciler {
     return {
       cluster: validateWorkerCount(cluster, controller?.ring ?? null),
       isSuspended,
-      retainedFields,
       statefulSet,
       pods,
       claims: watches.claims.all(),
@@ -164,21 +163,21 @@ export class ClusterReconciler {
     const deploymentId = await this.deploymentId.read();
     if (deploymentId === null) return false;
     const { source, watches, host, events, clusterKey, certificate } = this.options;
-    const effective = watches.synced ? source.current() : null;
+    const resource = watches.synced ? source.current() : null;
     if (!this.isStillActive()) return true;
-    if (effective === null || isTerminating(effective.object)) {
+    if (resource === null || isTerminating(resource.object)) {
       // Garbage collection removes the objects of a deleted cluster, and nothing may delay it.
       await host.writeFinalRestorePoint();
       if (this.isStillActive()) host.stop();
       this.wasSuspended = false;
       return true;
     }
-    const observation = this.observe(deploymentId, effective);
+    const observation = this.observe(deploymentId, resource);
     const { cluster } = observation;
     events.setCluster(cluster);
     if (!(await clusterKey.read(cluster))) return false;
     // Without a valid `issuerRef`, the operator would replace cert-manager's certificate with its own.
-    const isTrusted = effective.isComplete && !cluster.hasInvalidClients;
+    const isTrusted = resource.isComplete && !cluster.hasInvalidClients;
     if (isTrusted && !(await certificate.reconcile(cluster))) return false;
     if (!this.isStillActive()) return true;
     this.observed = cluster;
@@ -196,13 +195,15 @@ export class ClusterReconciler {
 
   private reportSuspension(): void {
     const { source, events, warn } = this.options;
-    const { readProblem, markerProblem } = source;
-    const reason = readProblem === '' ? markerProblem : readProblem;
+    const reason = source.markerProblem;
     if (reason !== '' && !this.wasSuspended) {
       const text = 'Reconciliation and status updates are suspended; failover continues';
-      const remedy = readProblem === '' ? `. If the CRD is outdated, run: ${crdUpgradeCommand}` : '';
       warn('reconciliation is suspended', { reason });
-      events.emit('Warning', 'Suspended', `${text}${remedy} (${reason})`);
+      events.emit(
+        'Warning',
+        'Suspended',
+        `${text}. If the CRD is outdated, run: ${crdUpgradeCommand} (${reason})`,
+      );
     }
     this.wasSuspended = reason !== '';
   }
@@ -214,19 +215,19 @@ export class ClusterReconciler {
   /** Writes the status if it has changed. `planned` is the observation from which `plan` was computed. */
   private async updateStatus(plan: ClusterPlan, planned: ObservedState, deploymentId: string): Promise<void> {
     const { source, host } = this.options;
-    const effective = source.current();
-    if (effective === null || effective.isSuspended || isTerminating(effective.object)) return;
-    const observation = this.observe(deploymentId, effective);
+    const resource = source.current();
+    if (resource === null || resource.isSuspended || isTerminating(resource.object)) return;
+    const observation = this.observe(deploymentId, resource);
     // The plan of an earlier spec does not apply to this one. The change triggers another reconciliation.
     if (observation.cluster.generation !== planned.cluster.generation) return;
-    const rejections = [source.recordProblem, host.ringProblem].filter((problem) => problem !== '');
+    const rejections = host.ringProblem === '' ? [] : [host.ringProblem];
     const status = planStatus({
       ...plan,
       observation,
       rejections: [...rejections, ...this.executor.rejections],
     });
     if (status === null || isSameStatus(status, plannedStatusFields(observation.cluster.status))) return;
-    const outcome = toApiWriteOutcome(await source.writeStatus(effective.object, status));
+    const outcome = toApiWriteOutcome(await source.writeStatus(resource.object, status));
     if (outcome.type === 'refused') this.options.warn('status update rejected', { reason: outcome.reason });
     else if (outcome.type === 'done')
       this.options.info('status updated', { phase: status.phase, message: status.message });

@@ -20,7 +20,7 @@ import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { ApiTransport } from './api/api-transport.js';
 import { clusterIdOf, limitsOfCluster, ownerReference, type KvorumCluster } from './objects/cluster-spec.js';
 import { ConfigMapRingStore } from './ring-store/config-map-ring-store.js';
-import { clusterObjectNames, secureDefaultsAnnotations } from './objects/object-names.js';
+import { clusterObjectNames } from './objects/object-names.js';
 import type { ObservedController } from './objects/observed-state.js';
 import { operatorLabels } from './objects/velero.js';
 
@@ -229,7 +229,6 @@ export class ControllerHost {
       namespace: cluster.namespace,
       name: clusterObjectNames(cluster.name).ring,
       labels: operatorLabels(cluster.name),
-      annotations: secureDefaultsAnnotations,
       owner: ownerReference(cluster),
       written: (problem) => (this.ringProblem = problem),
       // The controller's own timeout is shorter but grows after timeouts. This caps how long a request stays

@@ -260,8 +260,8 @@ export class KubernetesOperator {
   }
 
   private cluster(): KvorumCluster | null {
-    const effective = this.source.current();
-    return effective === null ? null : parseKvorumCluster(effective.object, this.options.defaultImage);
+    const resource = this.source.current();
+    return resource === null ? null : parseKvorumCluster(resource.object, this.options.defaultImage);
   }
 
   private changed(): void {

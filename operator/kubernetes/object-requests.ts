@@ -2,7 +2,6 @@
 import { fieldManager, mergePatchRequest, type ApiContext, type ApiResponse } from './api/api-transport.js';
 import type { Metadata } from './api/api-objects.js';
 import { collectionPath, objectPath, type Resource } from './api/resource-paths.js';
-import { withPreviousFieldNames } from './schemas/renamed-fields.js';
 
 type NamespaceAccess = Pick<ApiContext, 'transport' | 'namespace'>;
 
@@ -45,6 +44,5 @@ export function patchStatus(
   query: Record<string, string> = {},
 ): Promise<ApiResponse> {
   const path = `${objectPath(resource, namespace, name)}/status`;
-  const status = withPreviousFieldNames(resource, body.status);
-  return transport.request(mergePatchRequest(path, { ...body, status }, query));
+  return transport.request(mergePatchRequest(path, body, query));
 }

@@ -206,10 +206,9 @@ export class ServingCertificate {
     const now = this.options.timers.wall();
     const stored = await this.read('secrets', name);
     const found = parseKeyPair(stored);
-    const isUsable = !isCaDueForRenewal(found, now);
-    if (isUsable && !isOwned(stored)) return found;
+    if (!isCaDueForRenewal(found, now)) return found;
     // The time makes the name unique, because some clients select a CA from a bundle by name.
-    const ca = isUsable ? found : createCa(`Kvorum ${Math.floor(now / 1_000)} ${clusterIdOf(cluster)}`, now);
+    const ca = createCa(`Kvorum ${Math.floor(now / 1_000)} ${clusterIdOf(cluster)}`, now);
     await this.write('secrets', stored, retainedMetadata(cluster, name), tlsSecret(ca));
     return ca;
   }
@@ -271,7 +270,7 @@ export class ServingCertificate {
   private async publish(cluster: KvorumCluster, bundle: string): Promise<boolean> {
     const { ca: name } = clusterObjectNames(cluster.name);
     const stored = await this.read('configmaps', name);
-    if (stored?.data[fields.ca] !== bundle || isOwned(stored)) {
+    if (stored?.data[fields.ca] !== bundle) {
       const body = { apiVersion: 'v1', kind: 'ConfigMap', data: { [fields.ca]: bundle } };
       await this.write('configmaps', stored, retainedMetadata(cluster, name), body);
     }
@@ -315,11 +314,6 @@ function retainedMetadata({ name: cluster, namespace }: KvorumCluster, name: str
     'argocd.argoproj.io/compare-options': 'IgnoreExtraneous',
   };
   return { name, namespace, labels: commonLabels(cluster, 'operator'), annotations };
-}
-
-/** Whether a KvorumCluster owns the object, as it does if release 0.2.0 has written it. */
-function isOwned(stored: StoredObject | null): boolean {
-  return stored?.metadata.ownerReferences?.some(({ kind }) => kind === 'KvorumCluster') ?? false;
 }
 
 function tlsSecret({ cert, key }: CertificateWithKey, bundle?: string): object {

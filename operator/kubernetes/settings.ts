@@ -49,7 +49,7 @@
  *   KVORUM_SHUTDOWN_DELAY  5s
  *   KVORUM_WAIT_FOR_ACCESS_POLICY
  *                          true: the operator supplies the access policy
- * Heartbeat and transfer settings come from the spec. Renamed variables are also set under their 0.2.0 names.
+ * Heartbeat and transfer settings come from the spec.
  */
 import { durationSetting, stringSetting } from '../../platform/configuration/setting.js';
 

@@ -163,9 +163,7 @@ export class ActivityPoller {
 const count = z.int().min(0);
 const bucketCounts = z.array(z.tuple([count.lt(latencyBucketCount), count])).max(latencyBucketCount);
 const activitySchema = z.object({
-  bootId: z.unknown().optional(),
-  // Workers of release 0.2.0 send `run` instead of `bootId`.
-  run: z.unknown().optional(),
+  bootId: z.string().max(128),
   slotMs: z.literal(latencySlotMs),
   slots: z.array(z.object({ slot: count, failed: count, counts: bucketCounts })).max(maxLatencySlots),
   disk: z.object({ usedBytes: count, freeBytes: count }).nullable().catch(null),
@@ -174,8 +172,7 @@ const activitySchema = z.object({
 /** Parses a `/v1/activity` response. Returns null if it does not have the format of this release. */
 export function parseWorkerActivity(value: unknown) {
   const { data } = activitySchema.safeParse(value);
-  const run = data?.bootId ?? data?.run;
-  if (data === undefined || typeof run !== 'string' || run.length > 128) return null;
+  if (data === undefined) return null;
   const disk = data.disk && { used: data.disk.usedBytes, free: data.disk.freeBytes };
-  return { run, slots: data.slots.sort((a, b) => a.slot - b.slot), disk };
+  return { run: data.bootId, slots: data.slots.sort((a, b) => a.slot - b.slot), disk };
 }

@@ -31,20 +31,6 @@ export interface CompiledPolicy {
 }
 
 /**
- * Maps renamed authentication modes and audit levels to their names in release 0.2.0. The serialized access
- * policy uses the old names, so that workers that still run 0.2.0 can read it.
- */
-const storedNames: Partial<Record<AuthMode | AuditLevel, string>> = {
-  disabled: 'open',
-  permissive: 'observe',
-  none: 'off',
-};
-
-function storedName(name: AuthMode | AuditLevel): string {
-  return storedNames[name] ?? name;
-}
-
-/**
  * Builds the access policy from the permissions in a local access policy file (`--access-policy-file`). Such
  * a policy is always enforced and accepts no JWTs.
  */
@@ -57,8 +43,8 @@ export function serializePolicy({ mode, audit, grants, issuers, tls, rejected }:
   const byName = <T>(items: readonly T[], name: (item: T) => string) =>
     [...items].sort((a, b) => (name(a) < name(b) ? -1 : 1));
   return JSON.stringify({
-    mode: storedName(mode),
-    audit: audit === undefined ? undefined : storedName(audit),
+    mode,
+    audit,
     tls,
     rejected,
     grants: byName(grants, ({ name }) => name).map(serializeGrant),
@@ -114,8 +100,8 @@ export function parsePolicy(text: string): ParsedPolicy {
     }
   });
   // Fail closed on an unknown mode, which a later release may have introduced.
-  const mode = authModes.find((known) => storedName(known) === document.mode) ?? 'enforce';
-  const audit = auditLevels.find((known) => storedName(known) === document.audit);
+  const mode = authModes.find((known) => known === document.mode) ?? 'enforce';
+  const audit = auditLevels.find((known) => known === document.audit);
   const tls =
     document.tls === undefined ? undefined : (tlsModes.find((known) => known === document.tls) ?? 'required');
   const issuers = parseIssuers(document.issuers);

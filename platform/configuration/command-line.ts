@@ -1,7 +1,6 @@
 /** Parses command-line options and generates help text from a table of settings, using commander. */
 import { Command, CommanderError, Option } from 'commander';
-import { acceptedSettingNames } from './deprecated-settings.js';
-import { flagName } from './setting-name.js';
+import { flagNames } from './setting-name.js';
 import type { Setting, Settings } from './setting.js';
 
 export interface ProgramDescription {
@@ -63,7 +62,7 @@ export function parseCommandLine(
 
 function addSetting(command: Command, key: string, setting: Setting<unknown>, isHidden: boolean): void {
   const shown = (setting.defaultText ?? '') === '' ? '' : ` (default: ${setting.defaultText})`;
-  for (const [index, flag] of acceptedSettingNames(key).map(flagName).entries()) {
+  for (const [index, flag] of flagNames(key).entries()) {
     const isSwitch = setting.placeholder === '';
     const form = isSwitch && setting.defaultValue === true ? flag.replace('--', '--no-') : flag;
     const value = setting.presetText === undefined ? `<${setting.placeholder}>` : `[${setting.placeholder}]`;

@@ -7,12 +7,18 @@
  */
 import { parse as parseYaml } from 'yaml';
 import { parseCommandLine, type ProgramDescription } from './command-line.js';
-import { acceptedSettingNames, migrateDeprecatedValue } from './deprecated-settings.js';
 import { environmentVariableName, environmentPrefix, configFileKeys, flagName } from './setting-name.js';
 import { SettingError, type Settings, type SettingValues } from './setting.js';
 
 /** Exit code for an invalid configuration. */
 export const configurationExitCode = 2;
+
+/**
+ * Matches variables that no Kvorum process reads, but that appear to configure access control, consistency or
+ * backups. They are errors, because the process would otherwise run without the intended protection.
+ */
+const protectiveVariable =
+  /^KVORUM_((WAIT_FOR_)?ACCESS|LOCAL_DOOR|AUDIT|READS|BACKUP_(TO|AT|KEEP|ENCRYPT_TO|LOG_(KEEP|EVERY)(_MS)?))$/;
 
 export interface ConfigurationInput {
   commandArguments: readonly string[];
@@ -31,8 +37,6 @@ export type Configuration<S extends Settings> =
        */
       given: ReadonlyMap<string, string>;
       warnings: string[];
-      /** One message for each setting that was given only under a deprecated name. */
-      deprecations: string[];
     }
   | { type: 'help'; text: string }
   | { type: 'wrong'; problems: string[] };
@@ -47,7 +51,6 @@ interface Sources {
   given: Map<string, Given>;
   problems: string[];
   warnings: string[];
-  deprecations: string[];
 }
 
 export function readConfiguration<S extends Settings>(
@@ -58,7 +61,7 @@ export function readConfiguration<S extends Settings>(
   const commandLine = parseCommandLine(program, settings, input.commandArguments);
   if (commandLine.type === 'help') return commandLine;
   if (commandLine.type === 'wrong') return { type: 'wrong', problems: [commandLine.problem] };
-  const sources: Sources = { given: new Map(), problems: [], warnings: [], deprecations: [] };
+  const sources: Sources = { given: new Map(), problems: [], warnings: [] };
   // Read the sources from lowest to highest precedence: later ones overwrite earlier ones.
   const configFile = commandLine.configFile ?? input.environment[`${environmentPrefix}CONFIG`] ?? '';
   if (configFile !== '') readFileInto(sources, settings, configFile, input);
@@ -71,8 +74,8 @@ export function readConfiguration<S extends Settings>(
  * Reads the settings from one configuration source, such as the environment or the configuration file, and
  * adds them to `sources`.
  *
- * A source may contain a setting under both its current and its deprecated name, as the environment of a
- * worker pod does. That is an error only if the two values differ.
+ * A source may contain a duration both with and without the suffix `Ms`. That is an error only if the two
+ * values differ.
  *
  * @param lookUp - Returns the source's value for a setting name, such as `dataDir`.
  * @param originOf - Converts a setting name to its form in the source, such as `KVORUM_DATA_DIR`, for
@@ -85,13 +88,9 @@ function merge(
   originOf: (name: string) => string,
 ): void {
   for (const key of Object.keys(settings)) {
-    const current = configFileKeys(key);
-    const [first, ...others] = acceptedSettingNames(key).flatMap((name) => {
+    const [first, ...others] = configFileKeys(key).flatMap((name) => {
       const text = lookUp(name);
-      if (text === undefined) return [];
-      const isDeprecated = !current.includes(name);
-      const currentText = isDeprecated ? migrateDeprecatedValue(key, text) : text;
-      return { text: currentText, origin: originOf(name), isDeprecated };
+      return text === undefined ? [] : { text, origin: originOf(name) };
     });
     if (first === undefined) continue;
     const conflicting = others.find(({ text }) => text !== first.text);
@@ -99,14 +98,12 @@ function merge(
       sources.problems.push(
         `${first.origin} and ${conflicting.origin} are the same setting; specify only one`,
       );
-    if (first.isDeprecated)
-      sources.deprecations.push(`${first.origin} is deprecated; use ${originOf(current[0] ?? key)}`);
     sources.given.set(key, first);
   }
 }
 
 function parseValues<S extends Settings>(settings: S, sources: Sources): Configuration<S> {
-  const { given, problems, warnings, deprecations } = sources;
+  const { given, problems, warnings } = sources;
   const values: Record<string, unknown> = {};
   for (const [key, setting] of Object.entries(settings)) {
     const found = given.get(key);
@@ -119,7 +116,7 @@ function parseValues<S extends Settings>(settings: S, sources: Sources): Configu
   }
   if (problems.length > 0) return { type: 'wrong', problems };
   const texts = new Map([...given].map(([key, { text }]) => [key, text]));
-  return { type: 'values', values: values as SettingValues<S>, given: texts, warnings, deprecations };
+  return { type: 'values', values: values as SettingValues<S>, given: texts, warnings };
 }
 
 function readFileInto(sources: Sources, settings: Settings, path: string, input: ConfigurationInput): void {
@@ -135,7 +132,7 @@ function readFileInto(sources: Sources, settings: Settings, path: string, input:
     sources.problems.push(`config file ${path} must contain a mapping of setting names to values`);
     return;
   }
-  const known = new Set(Object.keys(settings).flatMap(acceptedSettingNames));
+  const known = new Set(Object.keys(settings).flatMap(configFileKeys));
   const originOf = (name: string) => `${path}: ${name}`;
   const texts = new Map<string, string>();
   for (const [name, value] of Object.entries(document)) {
@@ -167,13 +164,13 @@ function readEnvironmentInto(
   { environment }: ConfigurationInput,
 ): void {
   merge(sources, settings, (name) => environment[environmentVariableName(name)], environmentVariableName);
-  const knownNames = ['config', ...Object.keys(settings).flatMap(acceptedSettingNames)];
+  const knownNames = ['config', ...Object.keys(settings).flatMap(configFileKeys)];
   const known = new Set(knownNames.map(environmentVariableName));
-  // Unknown variables cause only a warning: they may belong to another Kvorum process, and Kubernetes injects
-  // variables for Services.
+  // Most unknown variables cause only a warning: they may belong to another Kvorum process, and Kubernetes
+  // injects variables for Services.
   for (const name of Object.keys(environment)) {
-    if (name.startsWith(environmentPrefix) && !known.has(name)) {
-      sources.warnings.push(`${name} is not a known setting`);
-    }
+    if (!name.startsWith(environmentPrefix) || known.has(name)) continue;
+    const messages = protectiveVariable.test(name) ? sources.problems : sources.warnings;
+    messages.push(`${name} is not a known setting`);
   }
 }

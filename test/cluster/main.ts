@@ -18,8 +18,6 @@ const { values: options, positionals } = parseArgs({
   options: {
     image: { type: 'string', default: process.env.KVORUM_IMAGE ?? 'kvorum:dev' },
     'next-image': { type: 'string', default: process.env.KVORUM_NEXT_IMAGE ?? '' },
-    'earlier-image': { type: 'string', default: process.env.KVORUM_EARLIER_IMAGE ?? '' },
-    'earlier-chart': { type: 'string', default: process.env.KVORUM_EARLIER_CHART ?? '' },
     namespace: { type: 'string', default: 'kvorum-test' },
     release: { type: 'string', default: 'kv' },
     set: { type: 'string', multiple: true, default: [] },
@@ -43,8 +41,6 @@ function help(): number {
 
   --image NAME:TAG        image under test, available on every node (KVORUM_IMAGE, default kvorum:dev)
   --next-image NAME:TAG   image to upgrade to (KVORUM_NEXT_IMAGE); upgrades are skipped without it
-  --earlier-image NAME:TAG, --earlier-chart DIRECTORY
-                          image and chart of an earlier release (KVORUM_EARLIER_IMAGE, KVORUM_EARLIER_CHART)
   --namespace NAME        namespace to create for the run and delete afterward (default kvorum-test)
   --release NAME          Helm release name (default kv)
   --set KEY=VALUE         additional chart value, as for helm
@@ -80,7 +76,6 @@ async function main(): Promise<number> {
   const installation = {
     image: options.image,
     nextImage: options['next-image'],
-    earlier: { image: options['earlier-image'], chart: options['earlier-chart'] },
     chart: 'charts/kvorum',
     values,
     fields: options.fields.split(',').filter((name) => name !== ''),
@@ -130,10 +125,6 @@ function missingFor({ name, needs }: Scenario): string[] {
     options['next-image'] === ''
   )
     missing.push('KVORUM_NEXT_IMAGE');
-  if (name === 'earlier-release' || name === 'crd-downgrade') {
-    if (options['earlier-image'] === '') missing.push('KVORUM_EARLIER_IMAGE');
-    if (options['earlier-chart'] === '') missing.push('KVORUM_EARLIER_CHART');
-  }
   return missing;
 }
 

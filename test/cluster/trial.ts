@@ -64,8 +64,6 @@ export interface Installation {
   image: string;
   /** Image that upgrade scenarios upgrade to. */
   nextImage: string;
-  /** Image and Helm chart of an earlier release. */
-  earlier: { image: string; chart: string };
   chart: string;
   values: string[];
   /** Names of the rows that the scenario `spec-changes` tests. Empty for all rows. */
@@ -91,13 +89,6 @@ export const operatorLossMsMax = 15_000;
 export const insecureClientValues = [
   '--set',
   'cluster.clients.auth=disabled',
-  '--set',
-  'cluster.clients.tls=none',
-];
-/** `insecureClientValues` for the chart of release 0.2.0. */
-const earlierInsecureClientValues = [
-  '--set',
-  'cluster.clients.auth=open',
   '--set',
   'cluster.clients.tls=none',
 ];
@@ -131,7 +122,7 @@ export class Trial {
     options: string[],
     image = this.installation.image,
     chart = this.installation.chart,
-    entry = chart === this.installation.chart ? insecureClientValues : earlierInsecureClientValues,
+    entry = insecureClientValues,
   ): Promise<void> {
     const { namespace, release } = this.kubernetes;
     const { values } = this.installation;

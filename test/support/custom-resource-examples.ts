@@ -63,10 +63,7 @@ export function exampleResource(resource: CustomResource): { spec: object; statu
 function generate(schema: Schema = {}): unknown {
   const { type, properties, additionalProperties, items } = schema;
   if (properties !== undefined) {
-    const current = Object.entries(properties).filter(
-      ([, { description = '' }]) => !description.startsWith('Deprecated'),
-    );
-    return Object.fromEntries(current.map(([name, inner]) => [name, generate(inner)]));
+    return Object.fromEntries(Object.entries(properties).map(([name, inner]) => [name, generate(inner)]));
   }
   if (type === 'object') return { key: generate(additionalProperties) };
   if (type === 'array') return [generate(items)];

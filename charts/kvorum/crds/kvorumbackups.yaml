@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumbackups.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '4'
-    kvorum.dev/schema-digest: daec151bb8f40d97
+    kvorum.dev/schema-revision: '5'
+    kvorum.dev/schema-digest: 7ca39d7cedf0ea94
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -47,7 +47,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumBackup, schema revision 4
+          title: KvorumBackup, schema revision 5
           type: object
           description: A backup of a KvorumCluster. Deleting this object leaves the backup to the retention policy.
           required:
@@ -77,25 +77,11 @@ spec:
                     object exists.
                   maxLength: 40
                   format: date-time
-                deadline:
-                  type: string
-                  description: 'Deprecated: use timeout.'
-                  maxLength: 16
-                  pattern: ^[0-9]+(ms|s|m|h)$
-                keepUntil:
-                  type: string
-                  description: 'Deprecated: use retainUntil.'
-                  maxLength: 40
-                  format: date-time
               required:
                 - cluster
               x-kubernetes-validations:
                 - rule: self == oldSelf
                   message: the spec of a KvorumBackup cannot be changed; create a new object
-                - rule: '!(has(self.timeout) && has(self.deadline))'
-                  message: deadline is the deprecated name of timeout; set only one of them
-                - rule: '!(has(self.retainUntil) && has(self.keepUntil))'
-                  message: keepUntil is the deprecated name of retainUntil; set only one of them
             status:
               type: object
               properties:
@@ -163,12 +149,6 @@ spec:
                 size:
                   type: string
                   description: Amount of data written.
-                instant:
-                  type: string
-                  description: 'Deprecated: use recoveryPoint.'
-                endedAt:
-                  type: string
-                  description: 'Deprecated: use completedAt.'
               default:
                 message: No operator has processed this object. Check that spec.cluster names a running KvorumCluster in the same
                   namespace.

@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumbackupschedules.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '4'
-    kvorum.dev/schema-digest: 60caf825298b8231
+    kvorum.dev/schema-revision: '5'
+    kvorum.dev/schema-digest: 765d1a7b29c8f72f
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -44,7 +44,7 @@ spec:
           jsonPath: .status.message
       schema:
         openAPIV3Schema:
-          title: KvorumBackupSchedule, schema revision 4
+          title: KvorumBackupSchedule, schema revision 5
           type: object
           description: Creates KvorumBackup objects on a schedule, and deletes expired backups.
           required:
@@ -143,81 +143,11 @@ spec:
                           maxLength: 253
                       required:
                         - secretName
-                    every:
-                      type: string
-                      description: 'Deprecated: use interval.'
-                      maxLength: 6
-                      pattern: ^[1-9][0-9]*(h|d)$
-                    identity:
-                      type: object
-                      description: 'Deprecated: use decryptionKey.'
-                      properties:
-                        secretName:
-                          type: string
-                          description: Name of a Secret that contains the age private key, under any key.
-                          maxLength: 253
-                      required:
-                        - secretName
-                  x-kubernetes-validations:
-                    - rule: (has(self.interval) || has(self.every))
-                      message: interval is required
-                    - rule: '!(has(self.interval) && has(self.every))'
-                      message: every is the deprecated name of interval; set only one of them
-                    - rule: '!(has(self.decryptionKey) && has(self.identity))'
-                      message: identity is the deprecated name of decryptionKey; set only one of them
-                deadline:
-                  type: string
-                  description: 'Deprecated: use timeout.'
-                  maxLength: 16
-                  pattern: ^[0-9]+(ms|s|m|h)$
-                keep:
-                  type: object
-                  description: 'Deprecated: use retention.'
-                  properties:
-                    last:
-                      type: integer
-                      description: Number of most recent successful backups to retain.
-                      format: int32
-                      minimum: 0
-                      maximum: 1000
-                    hourly:
-                      type: integer
-                      description: Number of hours for which one backup each is retained.
-                      format: int32
-                      minimum: 0
-                      maximum: 1000
-                    daily:
-                      type: integer
-                      description: Number of days for which one backup each is retained.
-                      format: int32
-                      minimum: 0
-                      maximum: 1000
-                    weekly:
-                      type: integer
-                      description: Number of weeks for which one backup each is retained.
-                      format: int32
-                      minimum: 0
-                      maximum: 1000
-                    monthly:
-                      type: integer
-                      description: Number of months for which one backup each is retained.
-                      format: int32
-                      minimum: 0
-                      maximum: 1000
-                    yearly:
-                      type: integer
-                      description: Number of years for which one backup each is retained.
-                      format: int32
-                      minimum: 0
-                      maximum: 1000
+                  required:
+                    - interval
               required:
                 - cluster
                 - schedule
-              x-kubernetes-validations:
-                - rule: '!(has(self.timeout) && has(self.deadline))'
-                  message: deadline is the deprecated name of timeout; set only one of them
-                - rule: '!(has(self.retention) && has(self.keep))'
-                  message: keep is the deprecated name of retention; set only one of them
             status:
               type: object
               properties:
@@ -242,18 +172,6 @@ spec:
                 testMessage:
                   type: string
                   description: The result of the last test restore.
-                lastTime:
-                  type: string
-                  description: 'Deprecated: use lastScheduleTime.'
-                nextTime:
-                  type: string
-                  description: 'Deprecated: use nextScheduleTime.'
-                testTriedTime:
-                  type: string
-                  description: 'Deprecated: use lastTestTime.'
-                testedTime:
-                  type: string
-                  description: 'Deprecated: use lastSuccessfulTestTime.'
               default:
                 message: No operator has processed this object. Check that spec.cluster names a running KvorumCluster in the same
                   namespace.

@@ -109,36 +109,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 
-{{/* "true" unless crds.manage is false. The value is absent after an upgrade with --reuse-values from an older chart. */}}
+{{/* "true" unless crds.manage is false. */}}
 {{- define "kvorum.managesCrds" -}}
 {{- ne (get (.Values.crds | default dict) "manage" | toString) "false" -}}
-{{- end }}
-
-{{/*
-Returns .Values.cluster as JSON, with each renamed value under its name in release 0.2.0. Users can set either name.
-
-The chart writes the previous names because Helm does not upgrade CRDs: during an upgrade, the installed CRD and the active
-operator can still be those of 0.2.0, which would drop or reject the current names. Both releases understand the previous ones.
-*/}}
-{{- define "kvorum.clusterValues" -}}
-{{- $cluster := .Values.cluster | toJson | fromJson -}}
-{{- range (.Files.Get "files/renamed-values.json" | fromJson).renames -}}
-  {{- $parent := $cluster -}}
-  {{- range .parent }}{{ $parent = get $parent . | default dict }}{{ end -}}
-  {{- $value := index $parent .name -}}
-  {{- $old := index $parent .previous -}}
-  {{- $_ := unset $parent .name -}}
-  {{- if not (kindIs "invalid" $value) -}}
-    {{- if hasKey .values (toString $value) }}{{ $value = get .values $value }}{{ end -}}
-    {{- $ignorable := list "null" "\"\"" "[]" (toJson .previousDefault) (toJson $value) -}}
-    {{- if and (ne .name .previous) (not (has (toJson $old) $ignorable)) -}}
-      {{- $path := concat (list "cluster") .parent | join "." -}}
-      {{- fail (printf "%s.%s was renamed to %s.%s, and both are set: remove the former from your values, or use --reset-then-reuse-values --set %s.%s=null" $path .previous $path .name $path .previous) -}}
-    {{- end -}}
-    {{- $_ := set $parent .previous $value -}}
-  {{- else if kindIs "invalid" $old -}}
-    {{- $_ := unset $parent .previous -}}
-  {{- end -}}
-{{- end -}}
-{{- toJson $cluster -}}
 {{- end }}

@@ -2,15 +2,11 @@
 
 {{/*
 Returns cluster.pod.securityContext as JSON, without the values null and auto. Helm usually represents null by removing the
-default, so an absent runAsUser selects the platform's. The exception is --reuse-values on a release of chart 0.2.0, whose
-values have neither this default nor nameOverride.
+default, so an absent runAsUser selects the platform's.
 */}}
 {{- define "kvorum.workerSecurityContext" -}}
 {{- $given := dig "securityContext" nil (.Values.cluster.pod | default dict) -}}
 {{- if kindIs "invalid" $given }}{{ $given = dict "runAsUser" 1000 }}{{ end -}}
-{{- if and $given (not (hasKey $given "runAsUser")) (not (hasKey .Values "nameOverride")) -}}
-  {{- $given = set (deepCopy $given) "runAsUser" 1000 -}}
-{{- end -}}
 {{- $context := dict -}}
 {{- range $field, $value := $given -}}
   {{- if not (or (kindIs "invalid" $value) (eq (toString $value) "auto")) }}{{ $_ := set $context $field $value }}{{ end -}}

@@ -1,6 +1,5 @@
-{{- $cluster := include "kvorum.clusterValues" . | fromJson }}
 {{- $all := dict }}
-{{- if ne (get ($cluster.clients | default dict) "ownNamespace" | toString) "false" }}
+{{- if ne (get (.Values.cluster.clients | default dict) "grantNamespaceAccess" | toString) "false" }}
 {{- $own := dict "serviceAccount" (dict "namespace" .Release.Namespace "name" "*") }}
 {{- $rule := dict "keys" (list "*") "verbs" (list "read" "write" "delete" "view") }}
 {{- $_ := set $all "own-namespace" (dict "subjects" (list $own) "rules" (list $rule)) }}

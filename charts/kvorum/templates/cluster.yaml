@@ -3,7 +3,7 @@
 {{- end -}}
 {{- include "kvorum.rejectRename" . -}}
 {{- /* Unset fields are omitted: during an upgrade, the installed CRD may be too old to define them. */ -}}
-{{- $cluster := include "kvorum.clusterValues" . | fromJson -}}
+{{- $cluster := .Values.cluster -}}
 # The operator creates the workers, their volumes and their Services from this object.
 apiVersion: kvorum.dev/v1alpha1
 kind: KvorumCluster
@@ -13,11 +13,11 @@ metadata:
   labels:
     {{- include "kvorum.labels" . | nindent 4 }}
 spec:
-  workers: {{ .Values.cluster.workers }}
-  {{- with .Values.cluster.replicationFactor }}
+  workers: {{ $cluster.workers }}
+  {{- with $cluster.replicationFactor }}
   replicationFactor: {{ . }}
   {{- end }}
-  partitions: {{ .Values.cluster.partitions }}
+  partitions: {{ $cluster.partitions }}
   image: {{ include "kvorum.image" . | quote }}
   imagePullPolicy: {{ .Values.image.pullPolicy }}
   {{- with include "kvorum.pullSecrets" . }}
@@ -25,69 +25,66 @@ spec:
     {{- . | nindent 4 }}
   {{- end }}
   storage:
-    size: {{ .Values.cluster.storage.size | quote }}
-    {{- with .Values.cluster.storage.className }}
+    size: {{ $cluster.storage.size | quote }}
+    {{- with $cluster.storage.className }}
     className: {{ . | quote }}
     {{- end }}
-    {{- if eq (.Values.cluster.storage.whenScaled | default "Retain") "Delete" }}
+    {{- if eq ($cluster.storage.whenScaled | default "Retain") "Delete" }}
     whenScaled: Delete
     {{- end }}
-    {{- with .Values.cluster.storage.annotations }}
+    {{- with $cluster.storage.annotations }}
     annotations:
       {{- toYaml . | nindent 6 }}
     {{- end }}
-  {{- with .Values.cluster.resources }}
+  {{- with $cluster.resources }}
   resources:
     {{- toYaml . | nindent 4 }}
   {{- end }}
   heartbeat:
-    intervalMs: {{ .Values.cluster.heartbeat.intervalMs }}
-    timeoutMs: {{ .Values.cluster.heartbeat.timeoutMs }}
-  replacementDelaySeconds: {{ .Values.cluster.replacementDelaySeconds }}
+    intervalMs: {{ $cluster.heartbeat.intervalMs }}
+    timeoutMs: {{ $cluster.heartbeat.timeoutMs }}
+  replacementDelaySeconds: {{ $cluster.replacementDelaySeconds }}
   rebalance:
-    {{- with $cluster.rebalance.maxConcurrentCopies }}
-    maxConcurrentCopies: {{ . }}
+    {{- with $cluster.rebalance.maxConcurrentTransfers }}
+    maxConcurrentTransfers: {{ . }}
     {{- end }}
-    maxBytesPerSecond: {{ .Values.cluster.rebalance.maxBytesPerSecond | int64 }}
-  paused: {{ .Values.cluster.paused }}
-  {{- with $cluster.acceptLoss }}
-  acceptLoss: {{ . | quote }}
+    maxBytesPerSecond: {{ $cluster.rebalance.maxBytesPerSecond | int64 }}
+  paused: {{ $cluster.paused }}
+  {{- with $cluster.acceptDataLoss }}
+  acceptDataLoss: {{ . | quote }}
   {{- end }}
   {{- with $cluster.restore }}
   restore:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- if .Values.cluster.plainStreams }}
-  {{- fail "cluster.plainStreams is no longer supported, because peers always require the cluster key: remove the value or set it to false" }}
-  {{- end }}
-  {{- if eq ($cluster.reads | default "lease") "confirmed" }}
-  reads: confirmed
+  {{- with $cluster.readMode }}
+  readMode: {{ . }}
   {{- end }}
   {{- $backup := omit ($cluster.backup | default dict) "volume" "schedule" "timeZone" "timeout" "suspend" "retention" "testRestore" }}
   {{- if dig "volume" "create" false ($cluster.backup | default dict) }}
   {{- if $backup.target }}
   {{- fail "cluster.backup.volume.create and cluster.backup.target are both set: a cluster has only one backup target" }}
   {{- end }}
-  {{- $_ := set $backup "target" (dict "claim" (dict "name" (printf "%s-backups" (include "kvorum.cluster" .)))) }}
+  {{- $_ := set $backup "target" (dict "persistentVolumeClaim" (dict "claimName" (printf "%s-backups" (include "kvorum.cluster" .)))) }}
   {{- end }}
   {{- with $backup }}
   backup:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- with .Values.cluster.allowedHosts }}
+  {{- with $cluster.allowedHosts }}
   allowedHosts:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- with .Values.cluster.allowedOrigins }}
+  {{- with $cluster.allowedOrigins }}
   allowedOrigins:
     {{- toYaml . | nindent 4 }}
   {{- end }}
   {{- $given := $cluster.clients | default dict }}
   {{- $clients := dict }}
-  {{- range $field := list "auth" "audit" "tls" "issuerRef" "names" "tlsSecretName" "caSecretName" "caNamespaces" "caOverlapSeconds" }}
+  {{- range $field := list "auth" "audit" "tls" "issuerRef" "extraSANs" "tlsSecretName" "caSecretName" "caNamespaces" "caOverlapSeconds" }}
   {{- with get $given $field }}{{ $_ := set $clients $field . }}{{ end }}
   {{- end }}
-  {{- if eq (get $given "localDoor" | toString) "false" }}{{ $_ := set $clients "localDoor" false }}{{ end }}
+  {{- if eq (get $given "allowUnauthenticatedLoopback" | toString) "false" }}{{ $_ := set $clients "allowUnauthenticatedLoopback" false }}{{ end }}
   {{- with $clients }}
   clients:
     {{- toYaml . | nindent 4 }}

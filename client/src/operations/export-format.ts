@@ -3,8 +3,7 @@
  * (`{"end":true,"rows":2}`), which proves that the file is complete.
  */
 import { invalidRequestError, type InvalidRequestError } from '../errors.js';
-import { renameLegacyRowFields } from './legacy-names.js';
-import { ownerUnsupported } from '../owner-option.js';
+import { ownerUnsupported } from '../unsupported-options.js';
 
 /** The contents of an export file, in chunks of any size. A Node.js readable stream is such a source. */
 export type ExportSource = AsyncIterable<Uint8Array | string> | Iterable<Uint8Array | string>;
@@ -145,7 +144,7 @@ function parseObject(text: string): Record<string, unknown> | undefined {
   try {
     const parsed = JSON.parse(text) as unknown;
     const isObject = typeof parsed === 'object' && parsed !== null && !Array.isArray(parsed);
-    return isObject ? renameLegacyRowFields(parsed as Record<string, unknown>) : undefined;
+    return isObject ? (parsed as Record<string, unknown>) : undefined;
   } catch {
     return undefined;
   }

@@ -1,6 +1,5 @@
 /** `exportKeys`: writes keys, values and expiry times in the export file format. */
 import type { Collection } from '../collection.js';
-import { KvorumError, UnsupportedError } from '../errors.js';
 import { formatExportTrailer, type ExportRow } from './export-format.js';
 import { asHttpCollection, getJson } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
@@ -48,23 +47,11 @@ export async function* exportKeys(
   let [rows, omitted] = [0, 0];
   let after: string | undefined;
   do {
-    const response = getJson<ExportPage>(store, '/v1/export', { ...query, after }, 'keys', callOptions);
-    const page = await response.catch(rethrowWithUpgradeHint);
+    const page = await getJson<ExportPage>(store, '/v1/export', { ...query, after }, 'keys', callOptions);
     if (page.keys.length > 0) yield page.keys.map((row) => `${JSON.stringify(row)}\n`).join('');
     rows += page.keys.length;
     omitted += page.omitted ?? 0;
     after = page.nextAfter;
   } while (after !== undefined);
   yield formatExportTrailer(rows, omitted);
-}
-
-/**
- * Rethrows the error of an export or import request. An `unknown-parameter` error means that the worker runs
- * an older release, and is converted to an {@link UnsupportedError} that recommends an upgrade.
- */
-export function rethrowWithUpgradeHint(error: unknown): never {
-  if (!(error instanceof KvorumError) || error.code !== 'unknown-parameter') throw error;
-  const { code, applied, requestId, attempts } = error;
-  const message = `The worker runs an earlier release that would lose expiry times, owners or content types. Upgrade it first: ${error.message}`;
-  throw new UnsupportedError(message, { code, applied, requestId, attempts, cause: error });
 }

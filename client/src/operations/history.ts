@@ -1,6 +1,5 @@
 /** `history` and `undo`: access to the earlier versions of a key that have not been compacted yet. */
-import { rejectLegacyOptions } from './legacy-names.js';
-import { rejectOwnerOption } from '../owner-option.js';
+import { rejectUnsupportedOptions } from '../unsupported-options.js';
 import type { Collection, ExpiryOptions, WriteResult } from '../collection.js';
 import { ConflictError, invalidRequestError, type InvalidRequestError } from '../errors.js';
 import {
@@ -106,9 +105,8 @@ export async function undo(
   key: string,
   options: UndoOptions = {},
 ): Promise<UndoResult> {
-  rejectLegacyOptions(options);
   const { to, ifMatch, ttl, ...callOptions } = options;
-  rejectOwnerOption(options);
+  rejectUnsupportedOptions(options);
   const store = asHttpCollection(collection);
   const [latest, before] = await readLatestRows(store, key, { limit: '2' }, callOptions);
   if (latest === undefined) throw historyCompactedError(key);

@@ -2,7 +2,7 @@
 import type { Collection } from '../collection.js';
 import { KvorumError, UnknownOutcomeError } from '../errors.js';
 import { invalidLineError, readExport, type ExportLine, type ExportSource } from './export-format.js';
-import { rejectLegacyOptions } from './legacy-names.js';
+import { rejectUnsupportedOptions } from '../unsupported-options.js';
 import { requestJsonWrite, asHttpCollection, buildRequestTarget } from '../transport/json-request.js';
 import type { ParsedResponse } from '../transport/response.js';
 import type { HttpCollection } from '../http-collection.js';
@@ -47,7 +47,7 @@ export interface ImportResult {
   sampleKeys: Record<'created' | 'replaced' | 'skipped', string[]>;
 }
 
-/** The fields that a failed import adds to its error response. Release 0.2.0 omits them. */
+/** The fields that a failed import adds to its error response. */
 interface ImportProblem {
   reason?: string;
   line?: number;
@@ -86,7 +86,7 @@ export async function importKeys(
   source: ExportSource,
   options: ImportOptions = {},
 ): Promise<ImportResult> {
-  rejectLegacyOptions(options);
+  rejectUnsupportedOptions(options);
   const run = new ImportRun(asHttpCollection(collection), options);
   try {
     await run.sendAll(readExport(source, options.partial === true));

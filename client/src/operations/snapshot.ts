@@ -14,8 +14,6 @@ import { sendTransaction } from './transaction-request.js';
  * @returns One entry per key, in order, or undefined for a key that does not exist.
  * @throws {@link InvalidRequestError} if a limit is exceeded.
  * @throws {@link InvalidValueError} if the codec cannot decode a value.
- * @throws {@link UnsupportedError} if the keys do not share a `{tag}` and the upgrade from 0.2.0 is not
- *   finalized.
  * @example
  * const [ada, bob] = await snapshot(kv, ['accounts/ada', 'accounts/bob']);
  */

@@ -9,7 +9,7 @@ import {
   UnavailableError,
   UnknownOutcomeError,
 } from '../errors.js';
-import { rejectOwnerOption } from '../owner-option.js';
+import { rejectUnsupportedOptions } from '../unsupported-options.js';
 import { asHttpCollection } from '../transport/json-request.js';
 import { readClocks, runWithKeepalive, type HeldLockOrClaim } from './keepalive.js';
 import { sleep } from '../transport/timeout.js';
@@ -91,7 +91,7 @@ export async function withLock<Result>(
   work: (lock: Lock) => Result | Promise<Result>,
   options: LockOptions = {},
 ): Promise<Result> {
-  rejectOwnerOption(options);
+  rejectUnsupportedOptions(options);
   const { ttl = defaultTtl, signal } = options;
   const locks = collection.collection('', text);
   const held = await acquireLock(locks, key, options);

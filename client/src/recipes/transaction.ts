@@ -11,7 +11,7 @@ import {
 import { snapshot } from '../operations/snapshot.js';
 import { sendTransaction } from '../operations/transaction-request.js';
 import { writeOptionsToJson, encodeRowValue, asHttpCollection } from '../transport/json-request.js';
-import { rejectOwnerOption } from '../owner-option.js';
+import { rejectUnsupportedOptions } from '../unsupported-options.js';
 import type { HttpCollection } from '../http-collection.js';
 import { sleep } from '../transport/timeout.js';
 import { createTimeoutCountdown, type CallOptions } from '../transport/transport.js';
@@ -117,7 +117,6 @@ const inputErrors = [InvalidRequestError, InvalidValueError, OutOfBoundsError];
  *   met.
  * @throws {@link OutOfBoundsError} if an increment would violate its `min` or `max`.
  * @throws {@link InvalidRequestError} if a limit is exceeded.
- * @throws {@link UnsupportedError} if the keys do not share a tag and the upgrade from 0.2.0 is not finalized.
  * @throws {@link UnknownOutcomeError} if the transaction may or may not have committed.
  * @throws Any error that `work` throws, provided that its reads were consistent. Otherwise `work` runs again.
  * @example
@@ -234,7 +233,7 @@ class Attempt<Value> implements Transaction<Value> {
   }
 
   increment(key: string, by = 1, options: CounterOptions = {}): void {
-    rejectOwnerOption(options);
+    rejectUnsupportedOptions(options);
     // JSON encodes a non-finite number as null, which would remove the bound.
     if (!((options.min ?? 0) < Infinity && (options.max ?? 0) > -Infinity))
       throw invalidRequestError('min and max must be integers', 'malformed-body');
@@ -242,7 +241,7 @@ class Attempt<Value> implements Transaction<Value> {
   }
 
   enqueue(queue: string, value: Value, options: { delay?: number | undefined } = {}): void {
-    rejectOwnerOption(options);
+    rejectUnsupportedOptions(options);
     this.checkWritable(queue);
     this.enqueues.push({ op: 'enqueue', key: queue, row: this.encode(value), delay: options.delay });
   }

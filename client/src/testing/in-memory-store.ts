@@ -16,7 +16,7 @@ import {
 } from './in-memory-responses.js';
 import { enqueueJob, releaseJob } from './in-memory-queue.js';
 import { FakeStoreTable } from './in-memory-table.js';
-import { ownerUnsupported } from '../owner-option.js';
+import { ownerUnsupported } from '../unsupported-options.js';
 import {
   expiryAfterWrite,
   validateExpiry,

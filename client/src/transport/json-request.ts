@@ -2,7 +2,6 @@
 import { encodeBase64, decodeBase64 } from './base64.js';
 import type { Collection, WriteOptions } from '../collection.js';
 import { InvalidRequestError, invalidRequestError } from '../errors.js';
-import { renameLegacyResponseFields } from '../operations/legacy-names.js';
 import type { ParsedResponse } from './response.js';
 import { validateWriteOptions, type HttpCollection } from '../http-collection.js';
 import type { TransportCall, CallOptions } from './transport.js';
@@ -92,7 +91,6 @@ export async function requestJson<Answer>(
   const body = lines ?? (content && JSON.stringify(content));
   const sent = body === undefined ? {} : { body, headers: { 'Content-Type': type } };
   await transport.send({ ...call, ...sent, read });
-  renameLegacyResponseFields(parsed);
   return parsed as Answer;
 }
 

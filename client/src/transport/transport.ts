@@ -4,7 +4,7 @@
 import { invalidRequestError } from '../errors.js';
 import { Batcher, type Defer } from './batcher.js';
 import { toClientError } from './error-mapping.js';
-import { rejectOwnerOption } from '../owner-option.js';
+import { rejectUnsupportedOptions } from '../unsupported-options.js';
 import { Exchanges, type AttemptResult } from './exchanges.js';
 import type { HttpClient } from './http-client.js';
 import {
@@ -117,7 +117,7 @@ export class Transport {
   /** Resolves to a successful or key-not-found response. Throws a `KvorumError` otherwise. */
   async send(call: TransportCall): Promise<ParsedResponse> {
     // Operations pass on the options that they do not recognize.
-    rejectOwnerOption(call);
+    rejectUnsupportedOptions(call);
     const { endpoints, tokens, timeoutMs } = this.options;
     const isWrite = call.method !== 'GET' && call.isRead !== true;
     let remainingMs = createTimeoutCountdown(call.timeoutMs ?? timeoutMs, isWrite);

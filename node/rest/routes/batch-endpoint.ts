@@ -21,7 +21,6 @@ import { checkIdempotencyKey, rejectConditionalHeaders } from '../request-fields
 import { jsonResponse } from './transaction-response.js';
 import * as z from 'zod';
 import { boundedArraySchema, operationUnionSchema, validateJson } from '../../service/json-validation.js';
-import { renameLegacyJsonFields } from '../../service/legacy-names.js';
 import { createGetCommand } from '../../service/operations/get.js';
 import {
   deleteSchema,
@@ -137,10 +136,9 @@ const operation = operationUnionSchema([
   }),
 ]);
 
-export const batchSchema = boundedArraySchema(
-  z.preprocess(renameLegacyJsonFields, operation),
-  batchItemsMax,
-).describe('The operations are independent. Those on one key are performed in order.');
+export const batchSchema = boundedArraySchema(operation, batchItemsMax).describe(
+  'The operations are independent. Those on one key are performed in order.',
+);
 
 /** The compiled form of `batchSchema`, which validates about three times as fast. */
 const compiledSchema = z.compile(batchSchema);

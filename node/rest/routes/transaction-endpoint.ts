@@ -15,7 +15,6 @@ import {
   strictObjectSchema,
   validateJson,
 } from '../../service/json-validation.js';
-import { renameLegacyJsonFields } from '../../service/legacy-names.js';
 import * as fields from '../../service/write-field-schemas.js';
 import { secondsToMs } from '../../service/write.js';
 import { parseJson } from '../json-body.js';
@@ -94,7 +93,7 @@ const isEmpty = { maxItems: 0 };
 export const transactionSchema = strictObjectSchema(
   {
     if: boundedArraySchema(condition, transactionItemsMax).nullish(),
-    do: boundedArraySchema(z.preprocess(renameLegacyJsonFields, write), transactionItemsMax).nullish(),
+    do: boundedArraySchema(write, transactionItemsMax).nullish(),
     read: boundedArraySchema(fields.keyFieldSchema, transactionItemsMax).nullish(),
   },
   { documented: [{ not: { properties: { if: isEmpty, do: isEmpty, read: isEmpty } } }] },

@@ -4,7 +4,6 @@ import type { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
 import { hasHashTag } from '../../../core/ring/hash.js';
 import { quoteFieldName, validateJson } from '../json-validation.js';
-import { renameLegacyJsonFields } from '../legacy-names.js';
 import { malformedBodyError } from '../json-fields.js';
 import { deleteSchema, putSchema, rowToDelete, rowToPut } from '../write-field-schemas.js';
 import { checkKeyLengthForTtl, checkPut, ttlSecondsMax, type Put, type Write } from '../write.js';
@@ -52,7 +51,7 @@ export function parseImportRow(fields: Fields, where: string, limits: Limits, wa
   const permanent = { expiresAtMs: Infinity, line: 0, idempotencyKey: '' };
   if (fields.deleted === true)
     return { ...permanent, write: rowToDelete(validateJson(deleteRow, fields, where), where) };
-  const row = validateJson(putRow, renameLegacyJsonFields(fields), where);
+  const row = validateJson(putRow, fields, where);
   const put = rowToPut(row, where, limits);
   if (row.notBefore !== undefined) addDelay(put, row.notBefore, wallMs, where);
   const { expiresAt: expiresAtMs } = row;

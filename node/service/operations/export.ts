@@ -71,8 +71,7 @@ async function readPage(
 
 /**
  * Formats a key as an export row. A key with a TTL gets both `expiresAt` (absolute) and `ttl` (relative). The
- * `ttl` keeps the key from living much too long if the importing cluster's clock is behind. It is also needed
- * by release 0.2.0, which ignores `expiresAt`.
+ * `ttl` keeps the key from living much too long if the importing cluster's clock is behind.
  */
 function formatRow(
   { key, value, contentType, version, remainingMs }: RowWithExpiry,

@@ -24,7 +24,7 @@ import {
   type ClusterContext,
 } from '../api/api-transport.js';
 import type { Resource } from '../api/resource-paths.js';
-import type { ClusterResourceProvider, ClusterWithEffectiveSpec } from '../cluster-resource-provider.js';
+import type { ClusterResourceProvider, ClusterResource } from '../cluster-resource-provider.js';
 import type { ClusterWatches } from '../cluster-watches.js';
 import type { ControllerHost } from '../controller-host.js';
 import { parseKvorumCluster } from '../objects/cluster-spec.js';
@@ -183,7 +183,7 @@ export class AccessReconciler {
    * Returns null if that write fails.
    */
   private async assignVersion(
-    cluster: ClusterWithEffectiveSpec,
+    cluster: ClusterResource,
     mode: AuthMode,
     body: Uint8Array,
     issuers: readonly TokenIssuer[],
@@ -206,7 +206,7 @@ export class AccessReconciler {
     return { version, hash, body };
   }
 
-  private latestVersion(cluster: ClusterWithEffectiveSpec): Version {
+  private latestVersion(cluster: ClusterResource): Version {
     const uid = uidOf(cluster.object);
     const { version = 0, hash = '' } = statusOf(cluster);
     const { written } = this;
@@ -217,7 +217,7 @@ export class AccessReconciler {
    * Reports in the KvorumCluster status that listing the KvorumAccess objects fails. Until a list request
    * succeeds, running workers keep their access policy, and newly started workers reject all clients.
    */
-  private async reportListFailure(cluster: ClusterWithEffectiveSpec): Promise<boolean> {
+  private async reportListFailure(cluster: ClusterResource): Promise<boolean> {
     const { problem } = this.options.watches.accesses;
     const message = `KvorumAccess objects cannot be listed: ${problem}`;
     if (problem === '' || statusOf(cluster).message === message) return true;
@@ -225,17 +225,17 @@ export class AccessReconciler {
   }
 
   private async updateClusterStatus(
-    cluster: ClusterWithEffectiveSpec,
+    cluster: ClusterResource,
     mode: AuthMode,
     { version, hash }: SerializedPolicy,
     message: string,
     issuers: readonly TokenIssuer[],
   ): Promise<boolean> {
     const { text } = countEnforcingWorkers(this.options.host.reportedPolicies(), version);
-    const access = { mode, version, hash, enforcedBy: text, message };
-    const { issuers: _issuers, ...before } = statusOf(cluster);
     // Propagation is not reported while authentication is disabled.
-    if (mode === 'disabled' || isSameStatus(access, before)) return true;
+    const access = { mode, version, hash, enforcedBy: mode === 'disabled' ? '' : text, message };
+    const { issuers: _issuers, ...before } = statusOf(cluster);
+    if (isSameStatus(access, before)) return true;
     // The issuers are missing if the version was chosen while status writes were suspended.
     return this.writeAccess(cluster, before.hash === hash ? access : { ...access, issuers });
   }
@@ -265,7 +265,7 @@ export class AccessReconciler {
    * Patches `status.access` of the KvorumCluster, and returns whether that succeeded. If status writes are
    * suspended, for example because the CRD is outdated, writes nothing and returns true.
    */
-  private async writeAccess(cluster: ClusterWithEffectiveSpec, access: object): Promise<boolean> {
+  private async writeAccess(cluster: ClusterResource, access: object): Promise<boolean> {
     const { object, isSuspended } = cluster;
     if (isSuspended) return true;
     const response = await this.options.source.writeStatus(object, { access });
@@ -282,6 +282,6 @@ export class AccessReconciler {
   }
 }
 
-function statusOf({ object }: ClusterWithEffectiveSpec): Partial<ClusterAccessStatus> {
+function statusOf({ object }: ClusterResource): Partial<ClusterAccessStatus> {
   return parseAccessStatus(asObject(object).status) ?? {};
 }

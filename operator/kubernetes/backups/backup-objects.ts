@@ -12,7 +12,7 @@ import {
   scheduleStatus,
 } from '../schemas/backup.js';
 import { parseValidFields } from '../schemas/parse-fields.js';
-import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
+import { asObject } from '../objects/untrusted-fields.js';
 import { parseTime } from '../../timestamps.js';
 
 /** Phase of a KvorumBackup. `Completed`, `Partial` and `Failed` are terminal. */
@@ -53,7 +53,7 @@ export const scheduleLabel = 'kvorum.dev/schedule';
 const [partialBackupSpec, partialScheduleSpec] = [backupSpec.partial(), scheduleSpec.partial()];
 
 export function parseBackup(object: ApiObject): KvorumBackup {
-  const { spec, status } = withCurrentFieldNames('kvorumbackups', object);
+  const { spec, status } = asObject(object);
   const { fields } = parseValidFields(partialBackupSpec, spec);
   const { cluster, timeout = defaultBackupTimeout, retainUntil } = fields;
   return {
@@ -67,7 +67,7 @@ export function parseBackup(object: ApiObject): KvorumBackup {
 }
 
 export function parseSchedule(object: ApiObject): KvorumBackupSchedule {
-  const { spec, status } = withCurrentFieldNames('kvorumbackupschedules', object);
+  const { spec, status } = asObject(object);
   const { fields, isInvalid } = parseValidFields(partialScheduleSpec, spec);
   const { cluster, schedule = '', timeZone = null, timeout = defaultBackupTimeout, testRestore } = fields;
   const retention = { ...emptyRetentionCounts, ...fields.retention };

@@ -62,7 +62,6 @@ export function testRestoreJob(cluster: KvorumCluster, tested: TestedBackup): Jo
   const parts = [
     { volumes: [scratchVolume(cluster)], mounts: [{ name: 'scratch', mountPath: scratch }] },
     temporaryDirectory,
-    // This is a variable, because the 0.2.0 image rejects flags that it does not know.
     { variables: { KVORUM_SOURCE_CLUSTER: clusterIdOf(cluster) } },
     backupCredentialMounts(spec.backup.secret),
     decryptionKeyMounts(decryptionSecret),
@@ -86,8 +85,7 @@ export function testRestoreJob(cluster: KvorumCluster, tested: TestedBackup): Jo
         spec: { restartPolicy: 'Never' },
         container: {
           name: containerName,
-          // The image may be that of release 0.2.0. Later images provide this path as a symbolic link.
-          command: ['node', 'dist/launcher/test-restore.js'],
+          command: ['node', 'dist/cli/local/test-restore.js'],
           args: [...sourceArgs, '--scratch', scratch, '--report', '/dev/termination-log'],
           resources: jobResources(cluster),
         },

@@ -20,10 +20,7 @@ export interface BackupPvcServer {
 
 const directory = '/backups';
 const volume = 'backups';
-/**
- * The server exits 8 seconds after SIGTERM. The 0.2.0 image ignores a SIGTERM that arrives while the server is still
- * starting, and its replacement then waits for the whole grace period.
- */
+/** The server exits 8 seconds after SIGTERM. */
 const terminationGracePeriodSeconds = 10;
 const defaultResources = { requests: { cpu: '10m', memory: '64Mi' }, limits: { memory: '256Mi' } };
 

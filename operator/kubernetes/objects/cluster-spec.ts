@@ -23,7 +23,7 @@ import {
   type ClusterStatusFields,
 } from '../schemas/cluster.js';
 import { parseValidFields, type ParsedFields } from '../schemas/parse-fields.js';
-import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
+import { asObject } from './untrusted-fields.js';
 import { toBackupTargetSpec } from './backup-volume.js';
 import { clusterObjectNames, commonLabels } from './object-names.js';
 import { resolvePodSettings, validatePodSettings, type Resources } from './pod-settings.js';
@@ -65,7 +65,7 @@ export function parseKvorumCluster(
   defaultImage: string | null,
   { deploymentId = '' } = {},
 ): KvorumCluster {
-  const { spec: given, status } = withCurrentFieldNames('kvorumclusters', object);
+  const { spec: given, status } = asObject(object);
   const parsed = parseValidFields(clusterSpec, given);
   const spec = resolveSpec(parsed, defaultImage, nameOf(object));
   return {

@@ -123,11 +123,6 @@ export interface StatefulSetInput {
   /** The annotations of the StatefulSet itself. */
   annotations?: Record<string, string>;
   /**
-   * Whether a new StatefulSet takes over existing pods. The cluster may then have been created by release
-   * 0.2.0, whose operator cannot update a StatefulSet with additional labels in its claim template.
-   */
-  adoptsPods?: boolean;
-  /**
    * The backup from which a new cluster gets its initial data. Null if the cluster starts empty or has
    * already been created.
    */
@@ -137,7 +132,7 @@ export interface StatefulSetInput {
 export function desiredStatefulSet(cluster: KvorumCluster, input: StatefulSetInput): DesiredObject {
   const names = clusterObjectNames(cluster.name);
   const { labels, annotations = {} } = input.claimMetadata ?? {
-    labels: { ...workerSelector(cluster.name), ...(input.adoptsPods === true ? {} : veleroExcludeLabels) },
+    labels: { ...workerSelector(cluster.name), ...veleroExcludeLabels },
     annotations: desiredPvcAnnotations(cluster),
   };
   const claimMetadata = { name: dataVolumeName, labels, ...omitEmpty({ annotations }) };

@@ -18,7 +18,6 @@ import {
   clusterObjectNames,
   opsPort,
   peerPort,
-  secureDefaultsAnnotations,
   workerSelector,
 } from './object-names.js';
 import { buildPod, temporaryDirectory } from './pod-builder.js';
@@ -58,7 +57,6 @@ export function desiredPod(cluster: KvorumCluster, restore: RestoreSource | null
     component: 'worker',
     // Without this label, Velero may back up the files in the pod's volumes regardless of the PVCs' labels.
     defaults: { labels: veleroExcludeLabels, annotations: scrapeAnnotations },
-    annotations: secureDefaultsAnnotations,
     spec: { terminationGracePeriodSeconds: gracePeriodSeconds, ...placement(name, spec) },
     container: container(spec),
     parts: [

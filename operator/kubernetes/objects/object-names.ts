@@ -3,12 +3,6 @@
 export type ObjectNames = ReturnType<typeof clusterObjectNames>;
 
 /**
- * Annotations that keep authentication and TLS enabled if Kvorum is rolled back to release 0.2.0. That
- * release enables them by default only if it finds these annotations on the worker pods or on the ring
- * ConfigMap. The current release writes the annotations only for this purpose.
- */
-export const secureDefaultsAnnotations = { 'kvorum.dev/begun-closed': 'true' } as const;
-/**
  * Maximum value of `spec.workers`. Worker counts that are read from other Kubernetes objects are capped at
  * this value too.
  */
@@ -33,8 +27,6 @@ export function clusterObjectNames(cluster: string) {
     service: cluster,
     /** The ConfigMap with the ring configuration. */
     ring: `${cluster}-ring`,
-    /** The ConfigMap with the last complete spec; see `last-complete-spec.ts`. */
-    specRecord: `${cluster}-spec`,
     lease: `${cluster}-operator`,
     /** The Secret with the cluster key. */
     clusterKey: `${cluster}-cluster-key`,

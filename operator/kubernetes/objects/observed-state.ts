@@ -50,16 +50,8 @@ export interface ObservedController {
 
 export interface ObservedState {
   cluster: KvorumCluster;
-  /**
-   * Whether the operator must not apply the spec, because the CRD is outdated or the saved copy of the spec
-   * is unreadable.
-   */
+  /** Whether the operator must not apply the spec, because the CRD is outdated. */
   isSuspended: boolean;
-  /**
-   * Paths of the spec fields that an outdated CRD removed from the KvorumCluster. The operator keeps using
-   * their last known values.
-   */
-  retainedFields: readonly string[];
   statefulSet: StatefulSet | null;
   pods: readonly Pod[];
   claims: readonly VolumeClaim[];

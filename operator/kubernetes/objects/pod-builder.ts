@@ -3,7 +3,6 @@
  * The image, the security settings and the overrides in the spec are applied only here.
  */
 import type { V1Container, V1PodTemplateSpec } from '@kubernetes/client-node';
-import { addDeprecatedEnvAliases } from '../../../platform/configuration/deprecated-settings.js';
 import { environmentPrefix } from '../../../platform/configuration/setting-name.js';
 import type { Json, PodSpec } from '../api/api-objects.js';
 import type { PodMounts } from './backup-volume.js';
@@ -16,9 +15,8 @@ export interface PodDefinition {
   component: 'worker' | 'backups' | 'test-restore';
   /** Labels and annotations that the spec can override. */
   defaults?: { labels?: Record<string, string>; annotations?: Record<string, string> };
-  /** Labels and annotations that the spec cannot override. */
+  /** Labels that the spec cannot override. */
   labels?: Record<string, string>;
-  annotations?: Record<string, string>;
   /** Pod fields. The tolerations and the affinity in the spec are added to these. */
   spec?: PodSpec;
   /** The only container, without its image, security context and mounts. */
@@ -38,7 +36,7 @@ export function buildPod(cluster: KvorumCluster, definition: PodDefinition): Jso
   const { component, defaults = {}, spec = {}, parts } = definition;
   const placement = component === 'worker' ? pod.workers : pod.backups;
   const labels = { ...defaults.labels, ...placement.labels, ...definition.labels };
-  const annotations = { ...defaults.annotations, ...placement.annotations, ...definition.annotations };
+  const annotations = { ...defaults.annotations, ...placement.annotations };
   const volumes = parts.flatMap((part) => part.volumes ?? []).map((volume) => readableVolume(volume, pod));
   return {
     metadata: {
@@ -73,7 +71,7 @@ function buildContainer({ spec }: KvorumCluster, definition: PodDefinition): Jso
   const variables: Record<string, string> = {};
   for (const part of parts) Object.assign(variables, part.variables);
   if (pod.logLevel !== null) variables.KVORUM_LOG_LEVEL = pod.logLevel;
-  const own = Object.entries(addDeprecatedEnvAliases(variables)).map(([name, value]) => ({ name, value }));
+  const own = Object.entries(variables).map(([name, value]) => ({ name, value }));
   // The other programs have different settings, in which the same names can have other meanings.
   const extra = pod.env.filter(({ name }) => component === 'worker' || !name.startsWith(environmentPrefix));
   return {

@@ -1,6 +1,5 @@
 /** The environment variables, volumes and mount paths that a KvorumCluster cannot add to its pods. */
-import { acceptedSettingNames } from '../../../platform/configuration/deprecated-settings.js';
-import { environmentVariableName } from '../../../platform/configuration/setting-name.js';
+import { environmentVariableNames } from '../../../platform/configuration/setting-name.js';
 
 /**
  * The worker settings that the operator controls. Overriding one could disable authentication, give a worker
@@ -12,12 +11,10 @@ const reservedSettings = [
   ...['auditLevel', 'allowedHosts', 'allowedOrigins', 'tls', 'tlsCert', 'tlsKey'],
   ...['backupCredentials', 'backupIdentity', 'readMode', 'shutdownDelayMs', 'logLevel', 'logFormat'],
   ...['heartbeatIntervalMs', 'heartbeatTimeoutMs', 'maxConcurrentTransfers', 'maxTransferRate'],
-  // In release 0.2.0, this setting allows peers without the cluster key.
-  'plainStreams',
 ];
 
-/** All spellings of the variables of the reserved settings, including deprecated ones. */
-export const reservedVariables = reservedSettings.flatMap(acceptedSettingNames).map(environmentVariableName);
+/** All spellings of the variables of the reserved settings. */
+export const reservedVariables = reservedSettings.flatMap(environmentVariableNames);
 
 export const reservedVolumes = [
   ...['data', 'tmp', 'cluster-key', 'tls'],

@@ -6,7 +6,7 @@
 import { formatRestoreSpec } from '../../../core/backup/restore-spec.js';
 import type { ApiObject, PodSpec } from '../api/api-objects.js';
 import type { ClusterSpecFields } from '../schemas/cluster.js';
-import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
+import { asObject } from './untrusted-fields.js';
 import { toBackupTargetSpec } from './backup-volume.js';
 import { clusterObjectNames } from './object-names.js';
 import { isJsonObject } from '../../../platform/access/field-validation.js';
@@ -47,7 +47,7 @@ export function toRestoreSource(spec: ClusterSpecFields, cluster: string): Resto
  * cluster is first created, so callers must ignore these errors for an existing cluster.
  */
 export function validateRestoreField(object: ApiObject): string[] {
-  const { restore } = withCurrentFieldNames('kvorumclusters', object).spec;
+  const { restore } = asObject(asObject(object).spec);
   return isJsonObject(restore) && !isJsonObject(restore.source)
     ? ['restore.source must be set; to start an empty cluster, remove restore']
     : [];

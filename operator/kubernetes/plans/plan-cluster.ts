@@ -140,7 +140,7 @@ function podCount({ pods }: ObservedState, { names }: ObservedCluster): number {
 }
 
 function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredObject {
-  const { cluster, statefulSet, pods } = observation;
+  const { cluster, statefulSet } = observation;
   const template = statefulSet?.spec?.volumeClaimTemplates?.[0];
   const { size, className } = cluster.spec.storage;
   return desiredStatefulSet(cluster, {
@@ -149,7 +149,6 @@ function planStatefulSet(observation: ObservedState, scale: ScalePlan): DesiredO
     volumeClass: statefulSet === null ? className : (template?.spec?.storageClassName ?? ''),
     claimMetadata: template?.metadata,
     annotations: storageRequestAnnotations(cluster, statefulSet),
-    adoptsPods: pods.length > 0,
     restore: planRestoreSourceAccess(observation),
   });
 }

@@ -9,7 +9,6 @@ import {
   type ObservedState,
   type ObservedWorker,
 } from '../objects/observed-state.js';
-import { requiresClusterKey } from '../objects/cluster-key-volume.js';
 import type { RolloutPlan } from './plan-rollout.js';
 import type { ScalePlan } from './plan-scale.js';
 import { parseAccessStatus } from '../access/access-status.js';
@@ -282,11 +281,6 @@ function replicationCondition({ controller }: ObservedState): ConditionState {
 function securedCondition({ cluster, pods, keyProblem, certificateProblem }: ObservedState): ConditionState {
   if (keyProblem !== '') return condition(false, 'NoClusterKey', keyProblem);
   if (pods.length === 0) return condition(false, 'Starting', 'No worker pods exist yet');
-  const plaintext = pods.filter(({ spec }) => !requiresClusterKey(spec)).length;
-  if (plaintext > 0) {
-    const message = `${plaintext} of ${pods.length} workers accept peers without the cluster key until they are replaced`;
-    return condition(false, 'InsecurePeersAllowed', message);
-  }
   if (certificateProblem !== '') return condition(false, 'NoCertificate', certificateProblem);
   const { auth, tls } = cluster.spec;
   const howTo = "See 'Enable authentication and TLS on an existing cluster' in docs/how-to/authentication.md";
@@ -354,11 +348,6 @@ function findDegradation(input: StatusSummaryInput): Explanation | null {
   if (rejected !== undefined) {
     const what = rejected.kind === 'certificate' ? 'the TLS certificate' : 'all or part of the access policy';
     return { reason: 'ConfigurationRejected', message: `${rejected.worker} rejects ${what}; see its log` };
-  }
-  if (observation.retainedFields.length > 0) {
-    const fields = observation.retainedFields.map((path) => `spec.${path}`).join(', ');
-    const remedy = 'Their previous values stay in effect. Apply the manifest or run helm upgrade again';
-    return { reason: 'FieldsPruned', message: `An outdated CRD removed these fields: ${fields}. ${remedy}` };
   }
   if (rejections[0] !== undefined) return { reason: 'APIRequestRejected', message: joinCauses(rejections) };
   const dependencies = backupDependencyFailures(observation);

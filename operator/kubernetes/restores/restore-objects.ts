@@ -16,7 +16,7 @@ import {
 import { isRestoredByVelero } from '../objects/velero.js';
 import { restoreSpec, restoreStatus } from '../schemas/backup.js';
 import { parseValidFields, type StatusUpdate } from '../schemas/parse-fields.js';
-import { withCurrentFieldNames } from '../schemas/renamed-fields.js';
+import { asObject } from '../objects/untrusted-fields.js';
 import { formatTime } from '../../timestamps.js';
 
 export type RestoreStatus = z.infer<typeof restoreStatus>;
@@ -37,7 +37,7 @@ export interface KvorumRestore extends RequestMetadata, Omit<KeyRestoreRequest, 
 const partialSpec = restoreSpec.partial();
 
 export function parseRestore(object: ApiObject): KvorumRestore {
-  const { spec, status } = withCurrentFieldNames('kvorumrestores', object);
+  const { spec, status } = asObject(object);
   const { fields, problems } = parseValidFields(partialSpec, spec);
   const { cluster, sourceCluster = '', backupID = '', targetTime, prefix, onConflict, dryRun } = fields;
 

@@ -23,7 +23,6 @@ export interface ConfigMapRingStoreOptions {
   namespace: string;
   name: string;
   labels: Record<string, string>;
-  annotations?: Record<string, string>;
   /** Reference to the KvorumCluster that owns the ConfigMap. Kubernetes deletes the two together. */
   owner: OwnerReference;
   timeoutMs: number;
@@ -108,9 +107,9 @@ export class ConfigMapRingStore implements RingStore {
   }
 
   private write(expected: RingRevision | null, ring: DecodedRing): Promise<ApiResponse> {
-    const { namespace, name, labels, annotations = {}, owner, timeoutMs } = this.options;
+    const { namespace, name, labels, owner, timeoutMs } = this.options;
     const resourceVersion = expected ?? undefined;
-    const metadata = { name, namespace, labels, annotations, ownerReferences: [owner], resourceVersion };
+    const metadata = { name, namespace, labels, ownerReferences: [owner], resourceVersion };
     const body = { apiVersion: 'v1', kind: 'ConfigMap', metadata, ...encodeRingConfigMapData(ring) };
     return saveObject(this.options, 'configmaps', body, timeoutMs);
   }

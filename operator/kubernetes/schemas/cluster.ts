@@ -304,9 +304,7 @@ const unservedClusterMessage =
 export const clusterStatus = z
   .object({
     // The CRD generator adds one `revisionN` marker per schema revision.
-    schema: z
-      .object({ pruned: z.boolean().optional().describe('Whether pruned spec fields are still missing.') })
-      .describe('Markers by which the operator detects that an older CRD has pruned this object.'),
+    schema: z.object({}).describe('Markers by which the operator detects an outdated CRD.'),
     observedGeneration: observedGenerationSchema,
     phase: z.string().describe('The most urgent state of the cluster, such as Running or Repairing.'),
     message: z.string().describe('The operation in progress, and what it is waiting for.'),

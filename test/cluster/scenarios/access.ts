@@ -49,7 +49,7 @@ export function accessControl(trial: Trial): Promise<void> {
           'kv',
           kubernetes.release,
           '--type=merge',
-          `--patch=${mode('open')}`,
+          `--patch=${mode('disabled')}`,
         ]);
         await kubernetes.kubectl(['delete', 'kvorumaccess', accessName, '--ignore-not-found']);
         await elsewhere.kubectl(['delete', 'namespace', namespace, '--wait=false']);

@@ -51,11 +51,10 @@ export async function backUp(kubernetes: Kubernetes, name: string, spec: object 
       name,
     );
     const summary = `${status?.phase ?? 'no status'}: ${status?.message ?? ''}`;
-    // `Good` is the phase of a completed backup in release 0.2.0.
-    if (['Completed', 'Good', 'Partial', 'Failed'].includes(status?.phase ?? '')) return summary;
+    if (['Completed', 'Partial', 'Failed'].includes(status?.phase ?? '')) return summary;
     throw new Error(summary);
   });
-  if (!/^(Completed|Good)/.test(phase)) throw new Error(`the backup is ${phase}`);
+  if (!phase.startsWith('Completed')) throw new Error(`the backup is ${phase}`);
 }
 
 async function apply(kubernetes: Kubernetes, object: object): Promise<void> {

@@ -8,7 +8,6 @@ import { applications } from './applications.js';
 import { backupProcedures } from './backup-procedures.js';
 import { misbehavingClients } from './misbehaving-clients.js';
 import { kubectlKvorum } from './command-line.js';
-import { earlierRelease } from './earlier-release.js';
 import { enableSecurity } from './enable-security.js';
 import { keyRotation, unauthenticatedPeers } from './cluster-key.js';
 import {
@@ -101,6 +100,4 @@ export const scenarios: Scenario[] = [
   { name: 'spec-changes', needs: [], run: changeEveryField },
   { name: 'no-cluster-key', needs: [], run: noClusterKey },
   { name: 'crd-downgrade', needs: [], run: crdDowngrade },
-  // Removes the cluster and installs a new one with the earlier release.
-  { name: 'earlier-release', needs: [], run: earlierRelease },
 ];

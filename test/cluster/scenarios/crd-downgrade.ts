@@ -1,4 +1,5 @@
-/** An older operator in another namespace downgrades the shared CRDs. */
+/** An administrator replaces the KvorumCluster CRD with an older one. */
+import type { ApiObject } from '../../../operator/kubernetes/api/api-objects.js';
 import { crdRevision } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { pause, waitFor } from '../commands.js';
 import { Kubernetes } from '../kubernetes.js';
@@ -6,6 +7,7 @@ import { Trial, type Row } from '../trial.js';
 import { backUp, createBackupTarget } from './backup-target.js';
 import { recordScenario } from './installation.js';
 
+const crdName = 'kvorumclusters.kvorum.dev';
 const timeoutMs = 300_000;
 /** An unprotected cluster accepts anonymous requests well within this time. */
 const observationMs = 20_000;
@@ -24,8 +26,7 @@ export function separateTrial({ kubernetes, installation, log }: Trial, suffix: 
 
 export async function uninstall({ kubernetes }: Trial, { wait = true } = {}): Promise<void> {
   const { namespace, release } = kubernetes;
-  const current = ['operator', 'view', 'admin'].map((role) => `kvorum:${namespace}:${release}:${role}`);
-  const shared = [...current, `${namespace}-${release}-operator`];
+  const shared = ['operator', 'view', 'admin'].map((role) => `kvorum:${namespace}:${release}:${role}`);
   await kubernetes.kubectl(['delete', 'clusterrole,clusterrolebinding', ...shared, '--ignore-not-found']);
   await kubernetes.kubectl(['delete', 'namespace', namespace, '--ignore-not-found', `--wait=${wait}`], {
     timeoutMs,
@@ -33,54 +34,29 @@ export async function uninstall({ kubernetes }: Trial, { wait = true } = {}): Pr
 }
 
 export function crdDowngrade(trial: Trial): Promise<void> {
-  return recordScenario(
-    trial,
-    'CRD downgrade by an older operator',
-    'authentication and backups unchanged',
-    async (row) => {
-      const [own, other] = [separateTrial(trial, 'current'), separateTrial(trial, 'older')];
-      try {
-        // An operator left by a previous scenario would restore the CRD that must stay outdated.
-        await uninstall(trial);
-        trial.resetLoad();
-        const upgrade = await installUpgraded(own);
-        const { image, chart } = trial.installation.earlier;
-        const tiny = settings('cluster.workers=1', 'cluster.replicationFactor=1', 'cluster.partitions=1');
-        await other.helmUpgrade(['--skip-crds', '--wait', ...settings(...small), ...tiny], image, chart);
-        await verify(row, own, 'installed');
-        await downgrade(other);
-        await verify(row, own, 'restarted');
-        await upgrade('rbac.clusterWide=false');
-        await downgradeWithoutPermission(row, own, other);
-        await upgrade();
-        await expectSpec(own);
-        await waitFor('Degraded=False', timeoutMs, async () =>
-          (await own.kubernetes.condition('Degraded'))?.status === 'False' ? true : undefined,
-        );
-      } finally {
-        await Promise.all([uninstall(own), uninstall(other)]);
-      }
-    },
-  );
+  return recordScenario(trial, 'CRD downgrade', 'authentication and backups unchanged', async (row) => {
+    const own = separateTrial(trial, 'crds');
+    try {
+      // An operator left by a previous scenario would restore the CRD that must stay outdated.
+      await uninstall(trial);
+      trial.resetLoad();
+      const upgrade = await install(own);
+      await downgrade(own.kubernetes);
+      await verify(row, own, 'reapplied');
+      await upgrade('rbac.clusterWide=false');
+      await downgradeWithoutPermission(row, own);
+      await verify(row, own, 'restored');
+    } finally {
+      await uninstall(own);
+    }
+  });
 }
 
-/**
- * Creates a cluster with the earlier release and its default security settings, then upgrades it.
- * Returns a function that repeats the last upgrade with additional values.
- */
-async function installUpgraded(own: Trial): Promise<(...values: string[]) => Promise<void>> {
+/** Installs a cluster with authentication and backups. Returns a function that upgrades it with more values. */
+async function install(own: Trial): Promise<(...values: string[]) => Promise<void>> {
   const { kubernetes, installation } = own;
-  const { earlier, image, chart } = installation;
+  const { image, chart } = installation;
   const target = await createBackupTarget(own);
-  await own.helmUpgrade(
-    ['--wait', '--force-conflicts', ...settings(...small)],
-    earlier.image,
-    earlier.chart,
-    [],
-  );
-  await own.helmUpgrade(settings(...small), image, chart, []);
-  await kubernetes.kubectl(['rollout', 'status', `deployment/${kubernetes.release}-operator`], { timeoutMs });
-  await waitForCrd(kubernetes, 'current');
   // Plaintext lets `anonymousPut` reach the authentication check.
   const secured = settings('cluster.clients.auth=enforce', 'cluster.clients.tls=optional');
   const backup = ['--set-json', `cluster.backup=${JSON.stringify(target)}`];
@@ -92,29 +68,34 @@ async function installUpgraded(own: Trial): Promise<(...values: string[]) => Pro
   return upgrade;
 }
 
-/** The operator can neither read nor restore the CRDs, restarts, and the object is written meanwhile. */
-async function downgradeWithoutPermission(row: Row, own: Trial, other: Trial): Promise<void> {
+/** The operator can neither read nor restore the CRD, and restarts while it is outdated. */
+async function downgradeWithoutPermission(row: Row, own: Trial): Promise<void> {
   const { kubernetes, installation } = own;
-  await downgrade(other);
-  await waitForCrd(kubernetes, 'outdated');
-  await restartOperator(kubernetes);
-  await kubernetes.kubectl(['annotate', 'kvorumcluster', kubernetes.release, 'example.com/written=true']);
-  await expectProtected(row, own, 'outdated');
-  const events = await kubernetes.kubectl(['get', 'events', '--field-selector=reason=Suspended']);
-  if (!events.includes('Suspended')) row.problems.push('there is no Suspended event');
-  const crds = `--filename=${installation.chart}/crds`;
-  await kubernetes.kubectl(['apply', '--server-side', '--force-conflicts', '--field-manager=helm', crds]);
-  await expectProtected(row, own, 'restored');
-  row.remarks.push(`after the write: ${(await kubernetes.condition('Degraded'))?.message ?? ''}`);
+  await kubernetes.kubectl(['rollout', 'status', `deployment/${kubernetes.release}-operator`], { timeoutMs });
+  await downgrade(kubernetes);
+  try {
+    await restartOperator(kubernetes);
+    await expectProtected(row, own, 'outdated');
+    const events = await kubernetes.kubectl(['get', 'events', '--field-selector=reason=Suspended']);
+    if (!events.includes('Suspended')) row.problems.push('there is no Suspended event');
+  } finally {
+    const crds = `--filename=${installation.chart}/crds`;
+    await kubernetes.kubectl(['apply', '--server-side', '--force-conflicts', '--field-manager=helm', crds]);
+  }
 }
 
-/** Restarts the older operator, and waits until it has replaced the CRD. */
-async function downgrade({ kubernetes }: Trial): Promise<void> {
-  const before = (await clusterCrd(kubernetes)).metadata.generation;
-  await restartOperator(kubernetes);
-  await waitFor('a change of the CRD', timeoutMs, async () =>
-    (await clusterCrd(kubernetes)).metadata.generation > before ? true : undefined,
-  );
+/** Removes the schema revision, its markers and `spec.clients.auth` from the installed CRD. */
+async function downgrade(kubernetes: Kubernetes): Promise<void> {
+  const removed = [
+    'title',
+    'properties/status/properties/schema',
+    'properties/spec/properties/clients/properties/auth',
+  ];
+  const patch = removed.map((path) => ({
+    op: 'remove',
+    path: `/spec/versions/0/schema/openAPIV3Schema/${path}`,
+  }));
+  await kubernetes.kubectl(['patch', 'crd', crdName, '--type=json', `--patch=${JSON.stringify(patch)}`]);
 }
 
 async function restartOperator(kubernetes: Kubernetes): Promise<void> {
@@ -123,26 +104,15 @@ async function restartOperator(kubernetes: Kubernetes): Promise<void> {
   await kubernetes.kubectl(['rollout', 'status', `deployment/${kubernetes.release}-operator`], { timeoutMs });
 }
 
-function clusterCrd(kubernetes: Kubernetes) {
-  return kubernetes.get<{ metadata: { generation: number } }>('crd', 'kvorumclusters.kvorum.dev');
-}
-
-async function waitForCrd(kubernetes: Kubernetes, state: 'current' | 'outdated'): Promise<void> {
-  await waitFor(`CRD ${state}`, timeoutMs, async () =>
-    crdRevision(await clusterCrd(kubernetes)) > 0 === (state === 'current') ? true : undefined,
-  );
-}
-
+/** Checks that the cluster stays protected, that the CRD becomes current, and that no field was lost. */
 async function verify(row: Row, own: Trial, step: string): Promise<void> {
+  const { kubernetes } = own;
   await expectProtected(row, own, step);
-  await waitForCrd(own.kubernetes, 'current');
-  await expectSpec(own);
-}
-
-async function expectSpec({ kubernetes }: Trial): Promise<void> {
-  const { spec } = await kubernetes.cluster();
-  if (!('backup' in spec && 'clients' in spec))
-    throw new Error(`the spec is pruned: ${JSON.stringify(spec)}`);
+  await waitFor('the current CRD', timeoutMs, async () =>
+    crdRevision(await kubernetes.get<ApiObject>('crd', crdName)) > 0 ? true : undefined,
+  );
+  const spec = JSON.stringify((await kubernetes.cluster()).spec);
+  if (!spec.includes('"auth":"enforce"')) row.problems.push(`${step}: the spec is pruned: ${spec}`);
 }
 
 /** Checks that anonymous writes are rejected throughout a period, and that a backup succeeds. */

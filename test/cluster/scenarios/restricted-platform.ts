@@ -7,7 +7,6 @@ import type { Kubernetes } from '../kubernetes.js';
 import type { Row, Trial } from '../trial.js';
 import { settings } from './crd-downgrade.js';
 import { expectRejection, inOwnNamespace, smallestCluster, timeoutMs } from './installation-methods.js';
-import { previousLoopbackVariable } from '../../support/previous-names.js';
 
 const firstId = 1_000_600_000;
 const installValues = settings(
@@ -22,7 +21,9 @@ const backupValues = settings(
 
 /** Spec changes that the API server must reject, by a part of the error message. */
 const unsafeOverrides = {
-  'the operator sets this variable': { extraEnv: [{ name: previousLoopbackVariable, value: 'true' }] },
+  'the operator sets this variable': {
+    extraEnv: [{ name: 'KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK', value: 'true' }],
+  },
   'choose another name': { extraVolumes: [{ name: 'data', emptyDir: {} }] },
   'hostPath is not allowed': { extraVolumes: [{ name: 'host', hostPath: { path: '/' } }] },
   'must be the name of a volume': { extraVolumeMounts: [{ name: 'absent', mountPath: '/mnt/absent' }] },

@@ -350,11 +350,6 @@ describeWith('helm')('the rendered chart', () => {
     expect(matching.map(({ verbs }) => verbs)).toEqual([['get']]);
   });
 
-  it('the Helm chart fails if the removed option plainStreams is true, and ignores it if it is false', () => {
-    expect(() => template('--set', 'cluster.plainStreams=true')).toThrow('no longer supported');
-    expect(template('--set', 'cluster.plainStreams=false')).toEqual(template());
-  });
-
   it('the Helm chart grants the operator minimal RBAC permissions, with no wildcards and no access to unrelated Secrets', () => {
     const roles = objects.filter(
       ({ kind, metadata }) => /^(Cluster)?Role$/.test(kind) && metadata.name.endsWith('operator'),

@@ -1,10 +1,9 @@
 /** Tests the chart's overrides, its backup objects, its aggregated roles and its use as a subchart. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from '@jest/globals';
-import { parseAllDocuments, parseDocument } from 'yaml';
+import { parseAllDocuments } from 'yaml';
 import type { Metadata, PodSpec } from '../../../operator/kubernetes/api/api-objects.js';
 import { desiredPod } from '../../../operator/kubernetes/objects/desired-pod.js';
 import { manifestErrors } from '../../support/chart-schemas.js';
@@ -49,7 +48,7 @@ function podsOf(objects: Rendered[]): PodSpec[] {
 }
 
 describeWith('helm')('the overrides of the chart', () => {
-  it('render no field by default that the CRD of release 0.2.0 lacks', () => {
+  it('are omitted from the KvorumCluster by default', () => {
     const spec = specOf(render({}));
     expect(Object.keys(spec).sort().join(' ')).toBe(
       'heartbeat image imagePullPolicy partitions paused rebalance replacementDelaySeconds resources storage workers',
@@ -90,25 +89,6 @@ describeWith('helm')('the overrides of the chart', () => {
   });
 
   it.each([
-    [{ supplementalGroups: [5] }, 1_000],
-    [{ runAsUser: null }, undefined],
-    [{ runAsUser: 'auto', supplementalGroups: [5] }, undefined],
-  ])('apply %j to the reused values of release 0.2.0', (securityContext, id) => {
-    const chart = mkdtempSync(path.join(tmpdir(), 'kvorum-chart-'));
-    try {
-      cpSync(ownChart, chart, { recursive: true });
-      const file = path.join(chart, 'values.yaml');
-      const defaults = parseDocument(readFileSync(file, 'utf8'));
-      for (const added of [['nameOverride'], ['cluster', 'pod', 'securityContext']]) defaults.deleteIn(added);
-      writeFileSync(file, defaults.toString());
-      const pods = podsOf(render({ cluster: { pod: { securityContext } } }, { chart }));
-      expect(pods.map((pod) => pod.securityContext?.fsGroup)).toEqual([id, id, id]);
-    } finally {
-      rmSync(chart, { recursive: true });
-    }
-  });
-
-  it.each([
     [{ image: { tag: '1', digest } }, `kvorum:1@${digest}`],
     [{ image: { tag: `1@${digest}` } }, `kvorum:1@${digest}`],
     [{ image: { tag: '1', repository: 'localhost/kvorum' } }, 'localhost/kvorum:1'],
@@ -133,7 +113,9 @@ describeWith('helm')('the overrides of the chart', () => {
     const schedule = { schedule: '17 3 * * *', retention: { daily: 7 }, testRestore: { interval: '7d' } };
     const objects = render({ cluster: { backup: { ...schedule, volume: { create: true } } } });
     expect(specOf(objects, 'KvorumBackupSchedule')).toEqual({ cluster: 'kv', ...schedule });
-    expect(specOf(objects).backup).toEqual({ target: { claim: { name: 'kv-backups' } } });
+    expect(specOf(objects).backup).toEqual({
+      target: { persistentVolumeClaim: { claimName: 'kv-backups' } },
+    });
     expect(ofKind(objects, 'PersistentVolumeClaim')).toMatchObject([
       { metadata: { name: 'kv-backups', annotations: { 'helm.sh/resource-policy': 'keep' } } },
     ]);

@@ -142,7 +142,7 @@ it('the operator rejects a KvorumAccess with an ambiguous key pattern, and inclu
 });
 
 it('the operator changes the authentication mode and the audit level without restarting workers', async () => {
-  const cluster = await created('observe');
+  const cluster = await created('permissive');
   const pods = () => cluster.pods().map(({ metadata }) => metadata.uid);
   const before = pods();
   for (const [auth, mode] of Object.entries({

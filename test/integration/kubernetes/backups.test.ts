@@ -190,18 +190,21 @@ describe('KvorumBackup', () => {
   });
 
   it.each([
-    ['Good', 'Good'],
-    ['Checking', 'Failed'],
-  ])('with the 0.2.0 phase %s is neither run again nor deleted, and ends as %s', async (phase, final) => {
-    create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
-    createWithStatus('old', { phase, id: '2025-1' }, 'nightly');
-    startReconciler();
-    await time.run(60_000);
-    expect(statusOf('old')?.phase).toBe(final);
-    expect(backups.requests).toEqual([]);
-    // Retention is applied only if there is a successful backup.
-    expect(backups.surveys).toMatchObject([phase === 'Good' ? { daily: 2 } : null]);
-  });
+    ['Completed', 'Completed'],
+    ['Verifying', 'Failed'],
+  ])(
+    'that a previous operator left in the phase %s is neither run again nor deleted, and ends as %s',
+    async (phase, final) => {
+      create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
+      createWithStatus('old', { phase, id: '2025-1' }, 'nightly');
+      startReconciler();
+      await time.run(60_000);
+      expect(statusOf('old')?.phase).toBe(final);
+      expect(backups.requests).toEqual([]);
+      // Retention is applied only if there is a successful backup.
+      expect(backups.surveys).toMatchObject([phase === 'Completed' ? { daily: 2 } : null]);
+    },
+  );
 
   it('is no longer tracked in memory after it is deleted', async () => {
     create('KvorumBackup', 'one', {});

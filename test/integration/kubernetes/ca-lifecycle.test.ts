@@ -88,15 +88,9 @@ async function expectRotation(cluster: ModelCluster, afterEachStep = () => undef
 }
 
 describe('the CA of a cluster', () => {
-  it('survives a reinstall, even if release 0.2.0 created it with an owner', async () => {
+  it('survives a reinstall', async () => {
     const cluster = await started();
     const [before] = bundle(cluster);
-    const paths = ['secrets/kv-tls-authority', 'configmaps/kv-ca'].map((name) => pathOf(name));
-    const { ownerReferences } = read(cluster, pathOf('secrets/kv-tls'))?.metadata ?? {};
-    expect(ownerReferences).toHaveLength(1);
-    for (const object of paths.flatMap((path) => read(cluster, path) ?? []))
-      cluster.api.update(object, ({ metadata }) => Object.assign(metadata, { ownerReferences }));
-    await cluster.time.run(15_000);
     remove(cluster, '/apis/kvorum.dev/v1alpha1/namespaces/default/kvorumclusters/kv');
     expect([certificateIn(cluster, 'kv-tls'), ...bundle(cluster)]).toEqual(['', before]);
     cluster.createCluster({ workers: 1, partitions: 1 });

@@ -55,11 +55,6 @@ function withDescription(description: string): object {
 
 const rejections: { what: string; spec: object; message: RegExp }[] = [
   {
-    what: 'both names of a field',
-    spec: { readMode: 'lease', reads: 'confirmed' },
-    message: /deprecated name of readMode/,
-  },
-  {
     what: 'fewer workers than replicas',
     spec: { workers: 3, replicationFactor: 5 },
     message: /workers must be at least replicationFactor/,

@@ -1,7 +1,7 @@
 /** The operator creates and maintains the Secret with the cluster key. */
 import { expect, it, jest } from '@jest/globals';
 import type { Secret } from '../../../operator/kubernetes/api/api-objects.js';
-import { requiresClusterKey } from '../../../operator/kubernetes/objects/cluster-key-volume.js';
+import { requiresClusterKey } from '../../support/cluster-builder.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
 import { ModelCluster } from './model-cluster.js';
 

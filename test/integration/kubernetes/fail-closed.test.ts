@@ -4,9 +4,9 @@ import type { ApiObject, StatefulSet } from '../../../operator/kubernetes/api/ap
 import type { ApiRequest } from '../../../operator/kubernetes/api/api-transport.js';
 import { testRestoreJob } from '../../../operator/kubernetes/backups/test-restore-job.js';
 import { desiredPvcServerObjects } from '../../../operator/kubernetes/objects/backup-pvc-servers.js';
-import { requiresClusterKey } from '../../../operator/kubernetes/objects/cluster-key-volume.js';
+import { parseSchedule } from '../../../operator/kubernetes/backups/backup-objects.js';
 import { parseRestore } from '../../../operator/kubernetes/restores/restore-objects.js';
-import { buildCluster } from '../../support/cluster-builder.js';
+import { buildCluster, requiresClusterKey } from '../../support/cluster-builder.js';
 import { failure } from '../../support/fake-api/fake-objects.js';
 import type { TransportFaults } from '../../support/fake-api/memory-transport.js';
 import type { ModelCluster } from './model-cluster.js';
@@ -65,7 +65,7 @@ describe('when the operator cannot read the Secret with the cluster key', () => 
     ],
   ];
 
-  describe.each([{}, open, { plainStreams: true }])('a new cluster with spec %j', (spec) => {
+  describe.each([{}, open])('a new cluster with spec %j', (spec) => {
     it.each(causes)('starts no pods and reports that %s', async (_cause, message, arrange) => {
       const cluster = newModel();
       cluster.createCluster({ backup, ...spec });
@@ -126,11 +126,6 @@ describe('a new cluster requires a token and TLS', () => {
       arrange: (c) => c.api.documents.set('/openid/v1/jwks', { keys: [null] }),
     },
     { when: 'a KvorumAccess is invalid', arrange: (cluster) => grantAccess(cluster, 'a', { rules: 7 }) },
-    {
-      when: 'the spec record cannot be written',
-      faults: { forbidden: ({ body }) => (body as ApiObject | undefined)?.metadata?.name === 'kv-spec' },
-      degraded: 'APIRequestRejected',
-    },
     { when: 'an unrelated pod has the labels of a worker', arrange: stray('debug', {}) },
     {
       when: 'a worker of an uninstalled release is terminating',
@@ -179,9 +174,12 @@ describe('a running cluster', () => {
     const cluster = await running();
     const pod = stored(cluster, 'api/v1/pods', 'kv-worker-0');
     // A real API server never returns this.
-    cluster.api.update(pod, (copy) => (copy.spec = { ...(pod.spec as object), containers: 7 }));
+    cluster.api.update(
+      pod,
+      (copy) => (copy.status = { ...(pod.status as object), conditions: [], containerStatuses: 7 }),
+    );
     await until(cluster, () => cluster.log.some((line) => line.includes('reconciliation failed')));
-    cluster.api.update(pod, (copy) => (copy.spec = pod.spec));
+    cluster.api.update(pod, (copy) => (copy.status = pod.status));
     cluster.patchSpec({ workers: 4 });
     await until(cluster, () => cluster.status.ready === '4/4');
     expect(cluster.operators).toHaveLength(1);
@@ -203,11 +201,10 @@ describe('a running cluster', () => {
     expect(requiresClusterKey(spec?.template?.spec)).toBe(true);
   });
 
-  it('defaults to requiring authentication and TLS if those settings are missing from the spec and its saved copy is corrupt', async () => {
+  it('defaults to requiring authentication and TLS if those settings are missing from the spec', async () => {
     const cluster = await running(open);
     killOperators(cluster);
     cluster.patchSpec({ clients: null });
-    cluster.api.update(stored(cluster, 'api/v1/configmaps', 'kv-spec'), (copy) => (copy.data = {}));
     cluster.startOperator();
     await until(cluster, () => policyOf(cluster)?.mode === 'enforce');
     expect(policyOf(cluster)?.tls).toBe('required');
@@ -265,4 +262,9 @@ it('the backup server pod and the test restore pod require the cluster key even 
     expect(key?.secret).toEqual({ secretName: 'kv-cluster-key', defaultMode: 0o440 });
     expect(pod?.automountServiceAccountToken).toBe(false);
   }
+});
+
+it('a backup retention policy is ignored entirely if any part of it is invalid', () => {
+  const schedule = { spec: { retention: { daily: 1, yearly: '10' } } } as ApiObject;
+  expect(parseSchedule(schedule).retention).toBeNull();
 });

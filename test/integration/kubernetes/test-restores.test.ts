@@ -133,10 +133,7 @@ describe('the scheduled test restore that verifies backups', () => {
     // No backup is named, so the Job selects the latest point and replays the log.
     expect(pod?.containers?.[0]?.args?.slice(0, 3)).toEqual(['--from', 's3://acme?region=eu', '--scratch']);
     expect(pod?.containers?.[0]?.env).toEqual(
-      expect.arrayContaining([
-        { name: 'KVORUM_SOURCE_CLUSTER', value: 'default/kv' },
-        { name: 'KVORUM_STORE', value: 'default/kv' },
-      ]),
+      expect.arrayContaining([{ name: 'KVORUM_SOURCE_CLUSTER', value: 'default/kv' }]),
     );
     // Space for one replica of all data: 60 GiB of volumes at a replication factor of 3.
     const volume = pod?.volumes?.find(({ name }) => name === 'scratch');

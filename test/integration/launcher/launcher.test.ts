@@ -153,7 +153,7 @@ describe('every entry point', () => {
     const pod: Record<string, string> = program.startsWith('node')
       ? { KUBERNETES_SERVICE_HOST: '10.0.0.1' }
       : {};
-    const { status, stderr } = run(program, given, { ...pod, KVORUM_PLAIN_STREAMS: 'true' });
+    const { status, stderr } = run(program, given, pod);
     expect([status, stderr]).toEqual([2, expect.stringContaining('--cluster-key-file must be given')]);
   });
 

@@ -70,8 +70,7 @@ export class ManualCluster {
 
   private start(name: string, program: string, settings: string[]): void {
     const log = openSync(path.join(this.directory, `${name}.log`), 'a');
-    // `--home` is the name of `--deployment-id` that release 0.2.0 also accepts.
-    const shared = ['--data-dir', this.of(name), '--cluster-id', this.clusterId, '--home', 'here'];
+    const shared = ['--data-dir', this.of(name), '--cluster-id', this.clusterId, '--deployment-id', 'here'];
     const command = [
       path.join(this.build, program),
       ...settings,

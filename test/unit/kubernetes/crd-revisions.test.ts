@@ -24,7 +24,7 @@ it('the status schema of the KvorumCluster CRD has one marker field for each rev
   const { kvorumclusters } = definitions;
   const markers = schemaOf(kvorumclusters).properties?.status?.properties?.schema?.properties ?? {};
   const expected = Array.from({ length: crdRevision(kvorumclusters) }, (_, index) => `revision${index + 1}`);
-  expect(Object.keys(markers)).toEqual(['pruned', ...expected]);
+  expect(Object.keys(markers)).toEqual(expected);
 });
 
 it.each(customResources)(

@@ -11,7 +11,6 @@ import { parseKvorumCluster, parseQuantity } from '../../../operator/kubernetes/
 import { workerSettings } from '../../../node/config.js';
 import { readConfiguration } from '../../../platform/configuration/configuration.js';
 import { buildCluster } from '../../support/cluster-builder.js';
-import { previousLoopbackVariable } from '../../support/previous-names.js';
 
 interface Container {
   command: string[];
@@ -152,17 +151,7 @@ describe('the Kubernetes objects that the operator generates for a cluster', () 
     const readFile = () => '';
     const read = readConfiguration(program, workerSettings, { commandArguments: [], environment, readFile });
     if (read.type !== 'values') throw new Error(JSON.stringify(read));
-    expect([...read.warnings, ...read.deprecations]).toEqual([]);
-    // A worker of release 0.2.0 reads only these names.
-    expect(environment).toMatchObject({
-      KVORUM_WAIT_FOR_ACCESS: 'true',
-      [previousLoopbackVariable]: 'true',
-      KVORUM_READS: 'confirmed',
-      KVORUM_HEARTBEAT: '300ms',
-      KVORUM_SUSPICION: '1200ms',
-      KVORUM_COPIES_MAX: '5',
-      KVORUM_LINGER: '5s',
-    });
+    expect(read.warnings).toEqual([]);
     expect(read.values).toMatchObject({
       id: 'kv-worker-0',
       clusterId: 'default/kv',
@@ -241,5 +230,12 @@ describe('the KvorumCluster spec', () => {
     { spec: { storage: 7, workers: 'four', pod: { labels: [1] } } },
   ])('parses %j without throwing', (object) => {
     expect(() => parseKvorumCluster((object ?? {}) as object, null)).not.toThrow();
+  });
+});
+
+it('the operator accepts a log archive retention of ten years written in seconds, as the CRD does', () => {
+  expect(buildCluster({ backup: { logArchive: { retention: '315360000s' } } })).toMatchObject({
+    problems: [],
+    spec: { backup: { log: { keepMs: 315_360_000_000 } } },
   });
 });

@@ -12,12 +12,6 @@ import { failedBackupStatus } from '../../../operator/kubernetes/backups/plan-ba
 import { findTestRestoreReport } from '../../../operator/kubernetes/backups/test-restore-job.js';
 import { certificateRequest } from '../../../operator/kubernetes/objects/certificate-request.js';
 import { parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
-import {
-  effectiveSpec,
-  emptyLastCompleteSpec,
-  parseLastCompleteSpec,
-  updateLastCompleteSpec,
-} from '../../../operator/kubernetes/objects/last-complete-spec.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { planStatus, isSameStatus } from '../../../operator/kubernetes/plans/plan-status.js';
 import {
@@ -41,10 +35,8 @@ const base = buildObservedState({ workers: [{}, {}, {}] });
 it('the operator handles any fuzzed KvorumCluster object without weakening its authentication and TLS modes', async () => {
   const example = exampleResource('kvorumclusters');
   expect(parseKvorumCluster({ ...example, metadata }, null).problems).toEqual([]);
-  const previous = updateLastCompleteSpec(emptyLastCompleteSpec, objectOf(JSON.stringify(example)), 1);
   const failures = await failedMutations(example, (text) => {
     const object = objectOf(text);
-    parseLastCompleteSpec(JSON.stringify(updateLastCompleteSpec(previous, object, 1)));
     const cluster = parseKvorumCluster(object, null);
     const observation = { ...base, cluster };
     const plan = planCluster(observation);
@@ -84,24 +76,6 @@ it.each([
 ] as const)('the operator computes a status for fuzzed %s', async (resource, statusFor) => {
   const check = (text: string) => JSON.stringify(statusFor(objectOf(text)));
   expect(await failedMutations(exampleResource(resource), check)).toEqual([]);
-});
-
-it('fuzzing the operator’s saved copy of the spec never weakens the authentication mode', async () => {
-  const record = {
-    ...emptyLastCompleteSpec,
-    uid: 'uid-kv',
-    generation: 1,
-    revision: 1,
-  };
-  const document = { ...record, spec: { clients: { auth: 'enforce' } }, retained: { 'backup.log': {} } };
-  const failures = await failedMutations(document, (text) => {
-    const object = objectOf('{}');
-    const updated = updateLastCompleteSpec(parseLastCompleteSpec(text), object, 1);
-    const spec = effectiveSpec(updated, object);
-    JSON.stringify([updated, spec]);
-    expect(parseKvorumCluster({ ...object, spec } as ApiObject, null).spec.auth).toBe('enforce');
-  });
-  expect(failures).toEqual([]);
 });
 
 it('a fuzzed ring ConfigMap is either accepted or rejected with a reason', async () => {

@@ -67,7 +67,6 @@ export function buildObservedState(overrides: StateDescription): ObservedState {
   return {
     cluster: buildCluster(overrides.spec ?? { workers: workers.length }),
     isSuspended: false,
-    retainedFields: [],
     statefulSet: replicas === null ? null : statefulSet(replicas, overrides.mark),
     pods: workers.flatMap((worker, ordinal) => podOf(worker, ordinal)),
     claims: overrides.claims ?? [],

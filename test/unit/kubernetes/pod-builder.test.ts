@@ -9,7 +9,6 @@ import { desiredPod } from '../../../operator/kubernetes/objects/desired-pod.js'
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { buildCluster } from '../../support/cluster-builder.js';
 import { buildObservedState } from './observed-state-builder.js';
-import { previousLoopbackVariable } from '../../support/previous-names.js';
 
 const kinds = ['worker', 'server', 'job'] as const;
 
@@ -147,15 +146,14 @@ describe('an unsafe override', () => {
   it('is rejected for every variable that the operator sets', () => {
     const backup = { credentials: { secretName: 's3' } };
     const spec = { backup, logLevel: 'warn', allowedHosts: ['a'], allowedOrigins: ['*'] };
-    const others = ['KVORUM_HOME', 'KVORUM_PLAIN_STREAMS', 'KVORUM_ACCESS', 'KVORUM_SUSPICION_MS'];
+    const others = ['KVORUM_DEPLOYMENT_ID', 'KVORUM_ACCESS_POLICY_FILE', 'KVORUM_HEARTBEAT_TIMEOUT_MS'];
     const names = [...variablesOf(podsOf(spec).worker), ...others];
     expect(names.filter((name) => problemsOf({ extraEnv: [{ name, value: 'x' }] }) === '')).toEqual([]);
   });
 
   it('cannot enable unauthenticated access through extraEnvFrom', () => {
     const { env } = containerOf(podsOf({ clients: { allowUnauthenticatedLoopback: false } }).worker);
-    for (const name of ['KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK', previousLoopbackVariable])
-      expect(env).toContainEqual({ name, value: 'false' });
+    expect(env).toContainEqual({ name: 'KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK', value: 'false' });
   });
 
   it.each<[object, RegExp]>([

@@ -170,6 +170,13 @@ describe('readConfiguration', () => {
     expect(outcome).toMatchObject({ warnings: ['KVORUM_PROT is not a known setting'] });
   });
 
+  it.each(['KVORUM_ACCESS', 'KVORUM_WAIT_FOR_ACCESS', 'KVORUM_LOCAL_DOOR', 'KVORUM_BACKUP_ENCRYPT_TO'])(
+    'rejects the unknown variable %s instead of running without the intended protection',
+    (name) => {
+      expect(problemsOf([], { [name]: 'x' })).toEqual([`${name} is not a known setting`]);
+    },
+  );
+
   it('generates help text', () => {
     const outcome = read(['--help']);
     if (outcome.type !== 'help') throw new Error('no help');

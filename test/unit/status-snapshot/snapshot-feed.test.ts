@@ -186,11 +186,6 @@ describe('the write statistics that the status page polls from workers', () => {
     expect(activities.slots()).toEqual([]);
   });
 
-  it('are accepted from a worker of release 0.2.0', () => {
-    const { bootId, ...others } = response('boot', 7, 1);
-    expect(parseWorkerActivity({ ...others, run: bootId })).toMatchObject({ run: 'boot' });
-  });
-
   it('are rejected if they are malformed', () => {
     const good = response('run', 7, 1);
     expect(parseWorkerActivity(good)).toMatchObject({ run: 'run', disk: { used: 10, free: 90 } });

@@ -10,9 +10,8 @@ import { accessObjectStatus } from '../../../dist/operator/kubernetes/schemas/ac
 import * as backup from '../../../dist/operator/kubernetes/schemas/backup.js';
 import { clusterSpec, clusterStatus } from '../../../dist/operator/kubernetes/schemas/cluster.js';
 import { clusterName } from '../../../dist/operator/kubernetes/schemas/fields.js';
-import { renamedFields } from '../../../dist/operator/kubernetes/schemas/renamed-fields.js';
 import { accessFields } from '../../../dist/platform/access/access-schema.js';
-import { mapSchema, toJsonSchema, withDeprecatedFields } from './json-schema.mjs';
+import { mapSchema, toJsonSchema } from './json-schema.mjs';
 
 const header = `# Generated from operator/kubernetes/schemas by \`npm run generate\`. Do not edit.
 # Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
@@ -126,10 +125,7 @@ function toStructural({ type, description, additionalProperties, ...keywords }) 
 function schemaOf(resource, revision) {
   const { names, description, name } = resource;
   const [spec, status] = ['spec', 'status'].map((part) =>
-    mapSchema(
-      withDeprecatedFields(toJsonSchema(resource[part]), part, renamedFields[names.plural] ?? []),
-      toStructural,
-    ),
+    mapSchema(toJsonSchema(resource[part]), toStructural),
   );
   // The markers of earlier revisions remain, because older operators write them.
   const markers = status.properties.schema?.properties;

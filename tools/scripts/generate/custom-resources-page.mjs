@@ -1,6 +1,5 @@
 // Generates docs/reference/custom-resources.md from the CRDs.
 import { parse } from 'yaml';
-import { renamedFields } from '../../../dist/operator/kubernetes/schemas/renamed-fields.js';
 import { statusSections } from './resource-status.mjs';
 import { code, prose, table, typeText } from './schema-tables.mjs';
 
@@ -14,11 +13,11 @@ The Helm chart creates the \`KvorumCluster\` from its [values](helm-values.md).`
 /** Fields that are bookkeeping of the operator, or that have their own section. */
 const omitted = ['status.schema', 'status.conditions'];
 
-/** Returns the current fields of an object schema and of all objects in it, parents first. */
+/** Returns the fields of an object schema and of all objects in it, parents first. */
 function fieldsOf(parent, parentPath) {
   return Object.entries(parent.properties ?? {}).flatMap(([name, schema]) => {
     const path = `${parentPath}.${name}`;
-    if (omitted.includes(path) || schema.description?.startsWith('Deprecated:')) return [];
+    if (omitted.includes(path)) return [];
     const children = schema.items ? fieldsOf(schema.items, `${path}[]`) : fieldsOf(schema, path);
     return [{ path, schema, isRequired: parent.required?.includes(name) }, ...children];
   });
@@ -34,7 +33,6 @@ function resourceSection({ names, versions: [version] }) {
   const spec = fieldsOf(properties.spec, 'spec');
   const rules = [properties.spec, ...spec.map(({ schema }) => schema.items ?? schema)]
     .flatMap((schema) => schema['x-kubernetes-validations'] ?? [])
-    .filter(({ message }) => !message.includes('deprecated'))
     .map(({ message }) => `- ${prose(message)}.`);
   const row = (field, ...cells) => [
     code(field.path),
@@ -57,28 +55,9 @@ function resourceSection({ names, versions: [version] }) {
   ];
 }
 
-function deprecatedSection(resources) {
-  const rows = resources.flatMap(({ names }) =>
-    (renamedFields[names.plural] ?? []).map(({ path, previous, values = {} }) => {
-      const spellings = Object.entries(values).map(([value, old]) => `${code(old)} for ${code(value)}`);
-      return [
-        names.kind,
-        code(path),
-        path.endsWith(`.${previous}`) ? '' : code(previous),
-        spellings.join(', '),
-      ];
-    }),
-  );
-  return [
-    '## Deprecated fields',
-    'The names of release 0.2.0 are still accepted, and the Helm chart still writes them. Set a field under only one name.',
-    table(['Resource', 'Field', 'Deprecated name', 'Deprecated values'], rows),
-  ];
-}
-
 /** Returns the page, given the text of each CRD. */
 export function customResourcesPage(definitions) {
   const resources = definitions.map((text) => parse(text).spec);
-  const parts = [resources.flatMap(resourceSection), statusSections, deprecatedSection(resources)];
+  const parts = [resources.flatMap(resourceSection), statusSections];
   return `${[introduction, ...parts.flat()].join('\n\n')}\n`;
 }

@@ -12,8 +12,7 @@ These are the values of the chart in [charts/kvorum](../../charts/kvorum). See [
 A value of \`null\` selects the default that its description states, and unknown values are rejected.
 \`global.imageRegistry\` replaces the registry of the image, and \`global.imagePullSecrets\` adds pull Secrets.
 
-The fields of \`cluster.backup\`, \`cluster.restore\` and \`cluster.access\` are described in [Custom resources](custom-resources.md).
-The [deprecated field names](custom-resources.md#deprecated-fields) are also accepted under \`cluster\`, as is \`cluster.clients.ownNamespace\` for \`grantNamespaceAccess\`.`;
+The fields of \`cluster.backup\`, \`cluster.restore\` and \`cluster.access\` are described in [Custom resources](custom-resources.md).`;
 
 /** Returns the path and comment of each key. A key without a comment shares that of the preceding sibling. */
 function keysOf(text) {

@@ -73,7 +73,7 @@ const clusterConditions = [
     'Secured',
     'Peers need the cluster key, and clients need a token and TLS.',
     '`AuthAndTLSEnforced`',
-    '`ClientAuthNotEnforced`, `ClientTLSNotRequired`, `PolicyPending`, `NoCertificate`, `NoClusterKey`, `InsecurePeersAllowed`, `Starting`',
+    '`ClientAuthNotEnforced`, `ClientTLSNotRequired`, `PolicyPending`, `NoCertificate`, `NoClusterKey`, `Starting`',
   ],
   [
     'BackupHealthy',
@@ -91,8 +91,6 @@ const degradedReasons = {
   DiskFull: `A worker rejects writes because its volume is full. See ${runbook('KvorumDiskFull')}.`,
   UnderReplicated: `Some partitions lack a replica. See ${runbook('KvorumUnderReplicated')}.`,
   ConfigurationRejected: `A policy or certificate is invalid. See ${runbook('KvorumConfigurationRejected')}.`,
-  FieldsPruned:
-    'An [outdated CRD](../how-to/upgrade-and-rollback.md#crd-upgrades) removed fields from the spec.',
   APIRequestRejected: 'The API server rejected a change, such as a volume expansion.',
   BackupBlocked:
     'The pod that serves a backup PVC does not start, or a Secret with S3 credentials is missing.',
