@@ -6,16 +6,13 @@
 /**
  * Commands handled by the launcher. They have their own options and exit codes, and no connection options.
  */
-const launchers: Record<string, () => Promise<unknown>> = {
-  start: () => import('./local/main.js'),
-  restore: () => import('./local/restore.js'),
-};
+const launchers = new Map<string, () => Promise<unknown>>([
+  ['start', () => import('./local/main.js')],
+  ['restore-cluster', () => import('./local/restore.js')],
+]);
 const [, , first = '', second = ''] = process.argv;
-if (first === 'help' && second === 'start') process.argv.splice(2, 2, second, '--help');
-/** With `--data-dir`, `restore` creates a new cluster. Otherwise it restores keys into a running one. */
-const hasDataDirectory = process.argv.some((word) => /^--data-dir(=|$)/.test(word));
-const name = process.argv[2] ?? '';
-const launch = name === 'restore' && !hasDataDirectory ? undefined : launchers[name];
+if (first === 'help' && launchers.has(second)) process.argv.splice(2, 2, second, '--help');
+const launch = launchers.get(process.argv[2] ?? '');
 
 if (launch !== undefined) {
   process.argv.splice(2, 1);

@@ -185,7 +185,8 @@ export function validateLimits(limits: Limits): string[] {
   require(limits.fenceTimeoutMs >
     limits.readLeaseDurationMs +
       limits.readLeaseMarginMs, 'fenceTimeoutMs must be above readLeaseDurationMs + readLeaseMarginMs');
-  require(limits.requestDeadlineMs > limits.fenceTimeoutMs, 'requestDeadlineMs must be above fenceTimeoutMs');
+  require(limits.requestDeadlineMs >
+    limits.fenceTimeoutMs, `requestDeadlineMs must be above the fencing timeout of ${limits.fenceTimeoutMs} ms`);
   // A worker retries a write with an idempotency key internally until the request deadline.
   require(Math.min(limits.idempotencyTtlMs, limits.idempotencyMinTtlMs) >=
     limits.requestDeadlineMs, 'idempotencyTtlMs and idempotencyMinTtlMs must be at least requestDeadlineMs');

@@ -1,6 +1,7 @@
 /** Generates shell completions from the CLI's command and option definitions. */
 import type { Command } from 'commander';
 import { flagNames } from '../../platform/configuration/setting-name.js';
+import { publicSettingKeys, type Settings } from '../../platform/configuration/setting.js';
 import { UsageError } from '../exit-codes.js';
 import { writeData } from '../output.js';
 import type { CommandActionFactory } from './command-definition.js';
@@ -26,7 +27,7 @@ interface Completions {
 const hiddenFromKubectl = new Set([
   'start',
   'unquarantine',
-  'restore',
+  'restore-cluster',
   'completion',
   '--kube',
   '--endpoint',
@@ -40,8 +41,12 @@ async function completionScript(program: Command, shell: string): Promise<string
   // Imported lazily, because these modules have many dependencies.
   const { launcherSettings } = await import('../local/config.js');
   const { restoreSettings } = await import('../local/restore-settings.js');
-  const optionsOf = (settings: object) => Object.keys(settings).flatMap((key) => flagNames(key).slice(0, 1));
-  const launcherOptions = { start: optionsOf(launcherSettings), restore: optionsOf(restoreSettings) };
+  const optionsOf = (settings: Settings) =>
+    publicSettingKeys(settings).flatMap((key) => flagNames(key).slice(0, 1));
+  const launcherOptions = {
+    start: optionsOf(launcherSettings),
+    'restore-cluster': optionsOf(restoreSettings),
+  };
   const { commands, first } = collectCompletions(program, launcherOptions);
   const cases = commands.map(({ names, words }) => `    ${names.join('|')}) fitting="${words.join(' ')}" ;;`);
   const caseBranches = [...cases, `    *) fitting="${first.join(' ')}" ;;`].join('\n');
@@ -54,7 +59,7 @@ async function completionScript(program: Command, shell: string): Promise<string
  * Returns completions in kubectl's plugin format: the matching words, then `:4` to disable file completion.
  */
 function kubectlCompletion(program: Command, typed: readonly string[]): string {
-  const { commands, first } = collectCompletions(program, { start: [], restore: [] });
+  const { commands, first } = collectCompletions(program, { start: [], 'restore-cluster': [] });
   const [partial = ''] = typed.slice(-1);
   const command = commands.find(({ names }) => typed.slice(0, -1).some((word) => names.includes(word)));
   const matches = (command?.words ?? first).filter(
@@ -66,7 +71,7 @@ function kubectlCompletion(program: Command, typed: readonly string[]): string {
 /**
  * Collects the subcommand names and options that shell completion offers.
  *
- * @param launcherOptions - Additional options by subcommand name. They belong to subcommands such as `start`,
+ * @param launcherOptions - Options by subcommand name. They belong to subcommands such as `start`,
  *   whose options are parsed by a separate program and are therefore not defined in `program`.
  */
 function collectCompletions(program: Command, launcherOptions: Record<string, string[]>): Completions {
@@ -75,11 +80,9 @@ function collectCompletions(program: Command, launcherOptions: Record<string, st
   const commands = visible.map((command) => {
     const name = command.name();
     const own = [...longOptions(command), ...(name === 'completion' ? shells : [])];
-    const fromLauncher = launcherOptions[name] ?? [];
     return {
       names: [name, ...command.aliases()],
-      // `restore` has both CLI options and launcher options.
-      words: name === 'start' ? fromLauncher : [...new Set([...own, ...fromLauncher, ...shared])],
+      words: launcherOptions[name] ?? [...new Set([...own, ...shared])],
     };
   });
   return { commands, first: [...visible.map((command) => command.name()), ...shared] };

@@ -36,7 +36,8 @@ interface RestoreKeysOptions extends KubeOptions, WaitOptions {
 }
 
 function restore(prefix: string | undefined, options: RestoreKeysOptions): Promise<CommandOutcome> {
-  const wholeCluster = options.kube === true ? 'install the chart with cluster.restore' : 'use --data-dir';
+  const wholeCluster =
+    options.kube === true ? 'install the chart with cluster.restore' : 'run `kvorum restore-cluster`';
   if (prefix === undefined)
     throw new UsageError(
       `specify a key prefix, such as users/ or '' for all keys, or ${wholeCluster} to restore into a new cluster`,
@@ -47,7 +48,7 @@ function restore(prefix: string | undefined, options: RestoreKeysOptions): Promi
   return restoreKeys(prefix, options);
 }
 
-/** Creates a KvorumRestore. Defaults are omitted from its spec, so that the CRD of release 0.2.0 accepts it. */
+/** Creates a KvorumRestore. */
 async function restoreOnKubernetes(prefix: string, options: RestoreKeysOptions): Promise<CommandOutcome> {
   const { at, backup: backupID, sourceCluster, onConflict, dryRun, wait = true } = options;
   if (options.backupIdentity !== undefined)
@@ -55,9 +56,8 @@ async function restoreOnKubernetes(prefix: string, options: RestoreKeysOptions):
       '--backup-identity requires --from; the operator uses the Secret CLUSTER-backup-identity',
     );
   const spec = {
-    ...{ prefix: validateArgumentText(prefix), backupID, sourceCluster, dryRun },
+    ...{ prefix: validateArgumentText(prefix), backupID, sourceCluster, onConflict, dryRun },
     targetTime: at === undefined ? undefined : new Date(at).toISOString(),
-    onConflict: onConflict === 'skip' ? undefined : onConflict,
   };
   const cluster = await selectKubeCluster('restore', options);
   const { createRestore } = await import('../kubernetes/operations.js');
@@ -164,18 +164,15 @@ function showProgress(done: number, partitions: number): void {
   process.stderr.write(`\r\u001b[K${isComplete ? '' : `kvorum: ${done} of ${partitions} partitions`}`);
 }
 
-const fullRestoreHelp = `
-To restore a whole backup into a new local cluster:
-  kvorum restore --from TARGET --data-dir NEW-DIR
-    --workers <N>               number of workers (default: 4)
-    --replication-factor <N>    number of replicas per partition (default: one per worker, up to 3)`;
+const clusterRestoreHint =
+  'To restore a backup into a new local cluster, run: kvorum restore-cluster --from TARGET --data-dir DIR';
 
-/** Registers `restore`. With `--data-dir`, `main.ts` passes the command to the launcher instead. */
+/** Registers `restore`. */
 export function addRestoreCommand(program: Command, action: CommandActionFactory): void {
   const atHelp = 'point in time to restore, such as 2026-12-18T02:45Z (default: the latest backup)';
   program
     .command('restore')
-    .description('restore keys from a backup; with --data-dir, restore a whole cluster')
+    .description('restore keys from a backup into a running cluster')
     .argument('[PREFIX]', "prefix of the keys to restore; '' for all keys")
     .option(
       '--from <TARGET>',
@@ -195,6 +192,12 @@ export function addRestoreCommand(program: Command, action: CommandActionFactory
     .option('--wait', 'wait until the KvorumRestore has finished (default)')
     .option('--no-wait', 'exit after creating the KvorumRestore')
     .addOption(createWaitTimeoutOption())
-    .addHelpText('after', fullRestoreHelp)
+    .addOption(new Option('--data-dir [DIR]').hideHelp())
+    .on('option:data-dir', () => {
+      throw new UsageError(
+        `restore does not accept --data-dir, and nothing was restored. ${clusterRestoreHint}`,
+      );
+    })
+    .addHelpText('after', `\n${clusterRestoreHint}`)
     .action(action('write', restore));
 }

@@ -1,6 +1,6 @@
 /**
- * The CLI commands `start` and `unquarantine`. Both run the Kvorum server code, which is not included in the
- * CLI's npm package.
+ * The CLI commands `start`, `restore-cluster` and `unquarantine`. They run the Kvorum server code, which is not
+ * included in the CLI's npm package.
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
@@ -10,16 +10,25 @@ import { runSubprocess } from '../subprocess.js';
 import type { CommandActionFactory } from './command-definition.js';
 
 const unquarantineProgram = path.resolve(import.meta.dirname, '../../node/unquarantine-main.js');
-const misplacedStart = 'start must be the first argument: kvorum start [OPTIONS]';
 
-/** Registers `start` and `unquarantine`. */
+/** The summaries of the commands that `main.ts` passes to the launcher. */
+const launcherCommands = {
+  start: 'start a local cluster',
+  'restore-cluster': 'restore a backup into a new local cluster',
+};
+
+/** Registers `start`, `restore-cluster` and `unquarantine`. */
 export function addServerCommands(program: Command, action: CommandActionFactory): void {
-  // `main.ts` passes `kvorum start` to the launcher. This action runs only if options precede the command.
-  program
-    .command('start')
-    .description('start a local cluster; see `kvorum start --help` for its options')
-    .allowExcessArguments()
-    .action(action('read', () => Promise.reject(new UsageError(misplacedStart))));
+  for (const [name, summary] of Object.entries(launcherCommands)) {
+    // The action runs only if options precede the command.
+    const misplaced = `${name} works only locally and must be the first argument: kvorum ${name} [OPTIONS]`;
+    program
+      .command(name)
+      .description(`${summary}; see \`kvorum ${name} --help\` for its options`)
+      .allowExcessArguments()
+      .allowUnknownOption()
+      .action(action('read', () => Promise.reject(new UsageError(misplaced))));
+  }
   program
     .command('unquarantine')
     .description("return a worker's quarantined data to service; run it on the worker's host or in its pod")

@@ -10,4 +10,8 @@ esac
 if [ "$1 $2" = 'kvorum start' ]; then
   export KVORUM_HOST="${KVORUM_HOST:-0.0.0.0}" KVORUM_DATA_DIR="${KVORUM_DATA_DIR:-/data}"
 fi
+# Restore into the directory that `start` uses.
+if [ "$1 $2" = 'kvorum restore-cluster' ]; then
+  export KVORUM_DATA_DIR="${KVORUM_DATA_DIR:-/data}"
+fi
 exec "$@"

@@ -1,4 +1,4 @@
-/** The settings of `kvorum restore`. */
+/** The settings of `kvorum restore-cluster`. */
 import { parseTarget } from '../../core/backup/target-spec.js';
 import {
   backupDecryptionKeySetting,
@@ -50,7 +50,7 @@ export const restoreSettings = {
 export type RestoreSettingValues = SettingValues<typeof restoreSettings>;
 
 const program = {
-  name: 'kvorum-restore',
+  name: 'kvorum restore-cluster',
   description: 'Creates a new local cluster from a backup.',
   commonOptions: Object.keys(restoreSettings).filter((key) => !(key in limitSettings)),
   epilog: `

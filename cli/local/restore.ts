@@ -1,7 +1,7 @@
 /**
- * Entry point of `kvorum restore`, which creates a new data directory from a backup. It starts a regular
- * local cluster that performs the restore, and stops it once every partition is available. An interrupted
- * restore is resumed by rerunning the command or by running `npm start` on the directory.
+ * Entry point of `kvorum restore-cluster`, which creates a new data directory from a backup. It starts a
+ * regular local cluster that performs the restore, and stops it once every partition is available. An
+ * interrupted restore is resumed by rerunning the command or by running `npm start` on the directory.
  */
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
@@ -62,14 +62,14 @@ async function openDataDirectory(): Promise<DataDirectory> {
   } catch (error) {
     if (!(error instanceof StartupError)) throw error;
     notifyParent(error.message);
-    process.stderr.write(`kvorum-restore: ${error.message}\n`);
+    process.stderr.write(`kvorum restore-cluster: ${error.message}\n`);
     return process.exit(configurationExitCode);
   }
 }
 
 /** Checks that the options select a backup unambiguously. If not, exits before anything has been created. */
 async function checkBackupExists(spec: string): Promise<void> {
-  const report = (text: string) => process.stderr.write(`kvorum-restore: ${text}\n`);
+  const report = (text: string) => process.stderr.write(`kvorum restore-cluster: ${text}\n`);
   try {
     const description = await preflightRestore(spec, (warning) => report(`warning: ${warning}`));
     process.stdout.write(`restoring ${description}\n`);
@@ -95,7 +95,7 @@ function formatSuccess(): string {
 }
 
 /**
- * Creates the progress display of `kvorum restore`, which prints what the restore is waiting for. The display
+ * Creates the progress display, which prints what the restore is waiting for. The display
  * also stops the cluster when the restore completes or fails.
  */
 function createProgressDisplay(): StatusDisplay {

@@ -1,7 +1,7 @@
 /** Parses command-line options and generates help text from a table of settings, using commander. */
 import { Command, CommanderError, Option } from 'commander';
 import { flagNames } from './setting-name.js';
-import type { Setting, Settings } from './setting.js';
+import { publicSettingKeys, type Setting, type Settings } from './setting.js';
 
 export interface ProgramDescription {
   /** The command name. */
@@ -30,8 +30,8 @@ export function parseCommandLine(
   commandArguments: readonly string[],
 ): CommandLine {
   const showsAll = commandArguments.includes('--help-all');
-  const commonOptions =
-    showsAll || program.commonOptions === undefined ? Object.keys(settings) : program.commonOptions;
+  const publicKeys = publicSettingKeys(settings);
+  const commonOptions = showsAll || program.commonOptions === undefined ? publicKeys : program.commonOptions;
   let printed = '';
   const command = new Command(program.name)
     .description(program.description)
@@ -46,7 +46,7 @@ export function parseCommandLine(
   for (const [key, setting] of Object.entries(settings)) {
     addSetting(command, key, setting, !commonOptions.includes(key));
   }
-  const more = Object.keys(settings).length - commonOptions.length;
+  const more = publicKeys.length - commonOptions.length;
   if (more > 0) command.option('--help-all', `show all options, including ${more} advanced ones`);
   command.addHelpText('after', formatEpilog(program));
   try {

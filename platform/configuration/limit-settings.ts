@@ -79,6 +79,30 @@ const minimums: Partial<Record<keyof Limits, number>> = {
   diskReserveBytes: 16 * 1024 * 1024,
 };
 
+/** Protocol tuning for tests and benchmarks. These settings may change or be removed in any release. */
+const internalLimits = new Set<keyof Limits>([
+  'readLeaseDurationMs',
+  'readLeaseRenewIntervalMs',
+  'readLeaseIdleTimeoutMs',
+  'readLeaseMarginMs',
+  'idleHeartbeatIntervalMs',
+  'probeTimeoutMs',
+  'maxFailedProbes',
+  'peerIdleTimeoutMs',
+  'peerConnectTimeoutMs',
+  'ringUpdateTimeoutMs',
+  'fenceTimeoutMs',
+  'syncStallTimeoutMs',
+  'reconfigurationBatchWaitMs',
+  'writePauseTimeoutMs',
+  'tickIntervalMs',
+  'maxLogBytesPerPartition',
+  'maxUncommittedEntries',
+  'applyDelayMs',
+  'maxApplyLagBytes',
+  'maxApplyLagEntries',
+]);
+
 const group = 'Timeouts and limits:';
 
 function limitSetting(key: keyof Limits): Setting<number> {
@@ -92,7 +116,10 @@ function limitSetting(key: keyof Limits): Setting<number> {
 const limitKeys = Object.keys(defaultLimits) as (keyof Limits)[];
 
 export const limitSettings = Object.fromEntries(
-  limitKeys.map((key) => [key, limitSetting(key)]),
+  limitKeys.map((key): [string, Setting<number>] => [
+    key,
+    { ...limitSetting(key), isInternal: internalLimits.has(key) },
+  ]),
 ) as LimitSettings;
 
 /**

@@ -30,6 +30,8 @@ export interface Setting<T> {
   defaultValue: T;
   /** The allowed values of a numeric setting, for the generated reference. */
   range?: NumericRange | undefined;
+  /** If true, the setting is accepted, but omitted from the help, completions and the reference. */
+  isInternal?: boolean;
 }
 
 export type Settings = Record<string, Setting<unknown>>;
@@ -39,6 +41,11 @@ export type SettingValues<S extends Settings> = { [K in keyof S]: S[K] extends S
 export function defaultValues<S extends Settings>(settings: S): SettingValues<S> {
   const values = Object.entries(settings).map(([key, { defaultValue }]) => [key, defaultValue]);
   return Object.fromEntries(values) as SettingValues<S>;
+}
+
+/** Returns the keys of the settings that are not internal. */
+export function publicSettingKeys(settings: Settings): string[] {
+  return Object.keys(settings).filter((key) => settings[key]?.isInternal !== true);
 }
 
 export interface NumericRange {

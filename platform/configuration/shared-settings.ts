@@ -73,7 +73,7 @@ export const readModeSetting = enumSetting({
 
 /**
  * Internal controller setting that specifies, as JSON, the backup from which to create a new cluster. Users
- * do not set it directly; the `kvorum restore` command does.
+ * do not set it directly; the `kvorum restore-cluster` command does.
  */
 export const restoreSetting = stringSetting({
   description: 'backup from which to create a new cluster, as JSON; ignored if the cluster exists',

@@ -21,6 +21,25 @@ describe('the kvorum CLI', () => {
     expect(completed('kvorum', 'st')).toBe('start status');
     expect(completed('kvorum', 'set', 'key', '--if')).toBe('--if-absent --if-match');
     expect(completed('kvorum', 'start', '--work')).toBe('--workers');
+    expect(completed('kvorum', 'start', '--fence')).toBe('');
+    expect(completed('kvorum', 'restore-cluster', '--data')).toBe('--data-dir');
+    expect(completed('kvorum', 'restore', '--data')).toBe('');
+  });
+
+  it.each([
+    ['restore --from backups --data-dir new', 'run: kvorum restore-cluster'],
+    ['restore --workers 1 --data-dir=new', 'run: kvorum restore-cluster'],
+    ['restore users/ --data-dir new', 'run: kvorum restore-cluster'],
+    ['restore-cluster --from backups', '--data-dir is required'],
+    ['--kube restore-cluster --from backups', 'works only locally'],
+    ['constructor', 'unknown command'],
+  ])('`%s` exits with 2 and prints "%s"', async (line, message) => {
+    const { code, stderr } = await kvorum(line.split(' '));
+    expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining(message) });
+  });
+
+  it('`help restore-cluster` lists the options of the command', async () => {
+    expect((await kvorum(['help', 'restore-cluster'])).stdout.toString()).toContain('--data-dir <DIR>');
   });
 
   it('exits with 3 if a value cannot be written to stdout completely', async () => {

@@ -124,7 +124,7 @@ describe.each([...plainBackups, ...encryptedBackups])('%s', (name) => {
     const { folder, record, environment, succeed } = await unpack(name);
     await succeed('verify', folder, '--all');
     const restore = (data: string) =>
-      succeed('restore', '--from', folder, '--data-dir', data, '--workers', '1');
+      succeed('restore-cluster', '--from', folder, '--data-dir', data, '--workers', '1');
     await expectFullState(await start(['--workers', '1'], null, restore, environment), record);
   });
 });

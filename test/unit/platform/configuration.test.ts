@@ -186,6 +186,11 @@ describe('readConfiguration', () => {
     expect(outcome.text).not.toContain('--replacement-delay-ms');
   });
 
+  it.each(['--help', '--help-all'])('accepts an internal setting that %s omits', (option) => {
+    expect(read([option])).toEqual({ type: 'help', text: expect.not.stringContaining('--fence-timeout') });
+    expect(valuesOf(['--fence-timeout', '2s']).fenceTimeoutMs).toBe(2_000);
+  });
+
   it('shows common settings for --help and all settings for --help-all', () => {
     const program = { name: 'kvorum', description: '', commonOptions: ['port'], version: '1.2.3' };
     const textOf = (option: string) => {

@@ -54,12 +54,14 @@ function minimumCell({ placeholder, range: { min } }) {
 
 /** Returns the file name and text of the configuration reference. */
 export function configurationReference(root) {
-  const limits = Object.entries(limitSettings).map(([key, one]) => [
-    flagCell(key, one),
-    defaultCell(one),
-    minimumCell(one),
-    helpSentence(one.description),
-  ]);
+  const limits = Object.entries(limitSettings)
+    .filter(([, one]) => !one.isInternal)
+    .map(([key, one]) => [
+      flagCell(key, one),
+      defaultCell(one),
+      minimumCell(one),
+      helpSentence(one.description),
+    ]);
   return pageWithSections(root, 'docs/reference/configuration.md', {
     'local cluster': settingsTable(launcherSettings),
     'local restore': settingsTable(restoreSettings),
