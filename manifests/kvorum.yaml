@@ -10,8 +10,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '9'
-    kvorum.dev/schema-digest: 686d74f0e41832b1
+    kvorum.dev/schema-revision: '10'
+    kvorum.dev/schema-digest: 622ff038496c0813
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -66,7 +66,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 9
+          title: KvorumCluster, schema revision 10
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -242,12 +242,6 @@ spec:
                       default: 67108864
                       minimum: 65536
                       maximum: 1099511627776
-                    maxConcurrentCopies:
-                      type: integer
-                      description: 'Deprecated: use maxConcurrentTransfers.'
-                      format: int32
-                      minimum: 1
-                      maximum: 1000
                 paused:
                   type: boolean
                   description: If true, no objects are changed and no workers restarted. Failover and repair continue.
@@ -284,14 +278,11 @@ spec:
                       type: string
                       description: 'Authentication mode. enforce (default): only requests that a KvorumAccess grants are allowed. permissive:
                         all requests are allowed, and metrics and the audit log report those that enforce would reject.
-                        disabled: all requests are allowed. Deprecated values: open (use disabled), observe (use
-                        permissive).'
+                        disabled: all requests are allowed.'
                       enum:
                         - disabled
                         - permissive
                         - enforce
-                        - open
-                        - observe
                     audit:
                       type: string
                       description: 'Requests that workers write to the audit log, unless auth is disabled: none, denied (default), writes
@@ -369,24 +360,9 @@ spec:
                       type: boolean
                       description: If true (default), requests to a pod's loopback address, such as those of kubectl port-forward, need
                         neither a token nor TLS. Set it to false if a service mesh forwards traffic to that address.
-                    names:
-                      type: array
-                      description: 'Deprecated: use extraSANs.'
-                      maxItems: 32
-                      items:
-                        type: string
-                        maxLength: 253
-                        pattern: ^(\*\.)?[A-Za-z0-9_.:-]+$
-                    localDoor:
-                      type: boolean
-                      description: 'Deprecated: use allowUnauthenticatedLoopback.'
                   x-kubernetes-validations:
                     - rule: "!has(self.tlsSecretName) || !(has(self.issuerRef) || has(self.caSecretName) && self.caSecretName != '')"
                       message: tlsSecretName cannot be combined with issuerRef or caSecretName
-                    - rule: '!(has(self.extraSANs) && has(self.names))'
-                      message: names is the deprecated name of extraSANs; set only one of them
-                    - rule: '!(has(self.allowUnauthenticatedLoopback) && has(self.localDoor))'
-                      message: localDoor is the deprecated name of allowUnauthenticatedLoopback; set only one of them
                 readMode:
                   type: string
                   description: 'How a primary keeps reads linearizable. lease (default): it serves reads under a read lease. quorum: it
@@ -442,26 +418,9 @@ spec:
                               maxLength: 512
                           required:
                             - claimName
-                        claim:
-                          type: object
-                          description: 'Deprecated: use persistentVolumeClaim.'
-                          properties:
-                            name:
-                              type: string
-                              description: Name of a PVC in the same namespace. Any access mode works.
-                              minLength: 1
-                              maxLength: 253
-                            folder:
-                              type: string
-                              description: Directory within the volume. Defaults to its root.
-                              maxLength: 512
-                          required:
-                            - name
                       x-kubernetes-validations:
-                        - rule: '!has(self.s3) || !(has(self.persistentVolumeClaim) || has(self.claim))'
+                        - rule: '!has(self.s3) || !has(self.persistentVolumeClaim)'
                           message: backup.target must specify either s3 or persistentVolumeClaim, not both
-                        - rule: '!(has(self.persistentVolumeClaim) && has(self.claim))'
-                          message: claim is the deprecated name of persistentVolumeClaim; set only one of them
                     credentials:
                       type: object
                       description: Credentials for an S3 target.
@@ -584,23 +543,6 @@ spec:
                           type: object
                           description: Affinity rules.
                           x-kubernetes-preserve-unknown-fields: true
-                    log:
-                      type: object
-                      description: 'Deprecated: use logArchive.'
-                      properties:
-                        every:
-                          type: string
-                          description: Interval between restore points, which is the recovery point objective. Defaults to 60s.
-                          maxLength: 16
-                          pattern: ^[0-9]+(s|m|h)$
-                        keep:
-                          type: string
-                          description: How far back point-in-time recovery is possible. Defaults to 7d. With 0s, only backups can be restored.
-                          maxLength: 16
-                          pattern: ^[0-9]+(s|m|h|d)$
-                  x-kubernetes-validations:
-                    - rule: '!(has(self.logArchive) && has(self.log))'
-                      message: log is the deprecated name of logArchive; set only one of them
                 restore:
                   type: object
                   description: Creates the cluster from a backup. It has no effect on an existing cluster, so it is safe to leave it set.
@@ -683,85 +625,6 @@ spec:
                       description: The point in time to restore, such as 2026-12-18T14:03:00Z. Defaults to the latest recovery point.
                       maxLength: 40
                       format: date-time
-                    target:
-                      type: object
-                      description: 'Deprecated: use source.'
-                      properties:
-                        s3:
-                          type: object
-                          description: An Amazon S3 or S3-compatible bucket.
-                          properties:
-                            bucket:
-                              type: string
-                              description: Name of the bucket.
-                              minLength: 3
-                              maxLength: 63
-                            prefix:
-                              type: string
-                              description: Prefix of all object names.
-                              maxLength: 512
-                            region:
-                              type: string
-                              description: Region of the bucket, such as eu-central-1.
-                              maxLength: 64
-                            endpoint:
-                              type: string
-                              description: URL of an S3-compatible server. Defaults to AWS.
-                              maxLength: 512
-                          required:
-                            - bucket
-                        claim:
-                          type: object
-                          description: The volume that contains the backups.
-                          properties:
-                            name:
-                              type: string
-                              description: Name of a PVC in the same namespace. Any access mode works.
-                              minLength: 1
-                              maxLength: 253
-                            folder:
-                              type: string
-                              description: Directory within the volume. Defaults to its root.
-                              maxLength: 512
-                          required:
-                            - name
-                      x-kubernetes-validations:
-                        - rule: has(self.s3) != has(self.claim)
-                          message: restore.source must specify exactly one of s3 and persistentVolumeClaim
-                    identity:
-                      type: object
-                      description: 'Deprecated: use decryptionKey.'
-                      properties:
-                        secretName:
-                          type: string
-                          description: Name of a Secret that contains the age private key, under any key.
-                          maxLength: 253
-                      required:
-                        - secretName
-                    store:
-                      type: string
-                      description: 'Deprecated: use sourceCluster.'
-                      maxLength: 128
-                    backup:
-                      type: string
-                      description: 'Deprecated: use backupID.'
-                      maxLength: 512
-                    at:
-                      type: string
-                      description: 'Deprecated: use targetTime.'
-                      maxLength: 40
-                      format: date-time
-                  x-kubernetes-validations:
-                    - rule: '!(has(self.source) && has(self.target))'
-                      message: target is the deprecated name of source; set only one of them
-                    - rule: '!(has(self.decryptionKey) && has(self.identity))'
-                      message: identity is the deprecated name of decryptionKey; set only one of them
-                    - rule: '!(has(self.sourceCluster) && has(self.store))'
-                      message: store is the deprecated name of sourceCluster; set only one of them
-                    - rule: '!(has(self.backupID) && has(self.backup))'
-                      message: backup is the deprecated name of backupID; set only one of them
-                    - rule: '!(has(self.targetTime) && has(self.at))'
-                      message: at is the deprecated name of targetTime; set only one of them
                 logLevel:
                   type: string
                   description: Log level of the workers and backup pods. Defaults to info.
@@ -784,17 +647,14 @@ spec:
                         minLength: 1
                         maxLength: 128
                         x-kubernetes-validations:
-                          - rule: "!self.matches('^(KVORUM_ID|KVORUM_CLUSTER_ID|KVORUM_DEPLOYMENT_ID|KVORUM_HOME|KVORUM_DATA_DIR|KVORUM_CONFIG|KVOR\
-                              UM_HOST|KVORUM_PORT|KVORUM_PEER_PORT|KVORUM_OPS_PORT|KVORUM_CLUSTER_KEY_FILE|KVORUM_ACCES\
-                              S_POLICY_FILE|KVORUM_ACCESS|KVORUM_WAIT_FOR_ACCESS_POLICY|KVORUM_WAIT_FOR_ACCESS|KVORUM_A\
-                              LLOW_UNAUTHENTICATED_LOOPBACK|KVORUM_LOCAL_DOOR|KVORUM_AUDIT_LEVEL|KVORUM_AUDIT|KVORUM_AL\
-                              LOWED_HOSTS|KVORUM_ALLOWED_ORIGINS|KVORUM_TLS|KVORUM_TLS_CERT|KVORUM_TLS_KEY|KVORUM_BACKU\
-                              P_CREDENTIALS|KVORUM_BACKUP_IDENTITY|KVORUM_READ_MODE|KVORUM_READS|KVORUM_SHUTDOWN_DELAY|\
-                              KVORUM_SHUTDOWN_DELAY_MS|KVORUM_LINGER|KVORUM_LINGER_MS|KVORUM_LOG_LEVEL|KVORUM_LOG_FORMA\
-                              T|KVORUM_HEARTBEAT_INTERVAL|KVORUM_HEARTBEAT_INTERVAL_MS|KVORUM_HEARTBEAT|KVORUM_HEARTBEA\
-                              T_MS|KVORUM_HEARTBEAT_TIMEOUT|KVORUM_HEARTBEAT_TIMEOUT_MS|KVORUM_SUSPICION|KVORUM_SUSPICI\
-                              ON_MS|KVORUM_MAX_CONCURRENT_TRANSFERS|KVORUM_COPIES_MAX|KVORUM_MAX_TRANSFER_RATE|KVORUM_C\
-                              OPY_BYTES_PER_SECOND_MAX|KVORUM_PLAIN_STREAMS)$')"
+                          - rule: "!self.matches('^(KVORUM_ID|KVORUM_CLUSTER_ID|KVORUM_DEPLOYMENT_ID|KVORUM_DATA_DIR|KVORUM_CONFIG|KVORUM_HOST|KVOR\
+                              UM_PORT|KVORUM_PEER_PORT|KVORUM_OPS_PORT|KVORUM_CLUSTER_KEY_FILE|KVORUM_ACCESS_POLICY_FIL\
+                              E|KVORUM_WAIT_FOR_ACCESS_POLICY|KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK|KVORUM_AUDIT_LEVEL|\
+                              KVORUM_ALLOWED_HOSTS|KVORUM_ALLOWED_ORIGINS|KVORUM_TLS|KVORUM_TLS_CERT|KVORUM_TLS_KEY|KVO\
+                              RUM_BACKUP_CREDENTIALS|KVORUM_BACKUP_IDENTITY|KVORUM_READ_MODE|KVORUM_SHUTDOWN_DELAY|KVOR\
+                              UM_SHUTDOWN_DELAY_MS|KVORUM_LOG_LEVEL|KVORUM_LOG_FORMAT|KVORUM_HEARTBEAT_INTERVAL|KVORUM_\
+                              HEARTBEAT_INTERVAL_MS|KVORUM_HEARTBEAT_TIMEOUT|KVORUM_HEARTBEAT_TIMEOUT_MS|KVORUM_MAX_CON\
+                              CURRENT_TRANSFERS|KVORUM_MAX_TRANSFER_RATE)$')"
                             message: the operator sets this variable; use the corresponding field of the spec, if there is one
                       value:
                         type: string
@@ -1217,17 +1077,6 @@ spec:
                   description: DNS domain of the Kubernetes cluster, for the certificate. Defaults to cluster.local.
                   maxLength: 253
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
-                acceptLoss:
-                  type: string
-                  description: 'Deprecated: use acceptDataLoss.'
-                  maxLength: 9
-                  pattern: ^([0-9a-f]{4}-[0-9a-f]{4})?$
-                reads:
-                  type: string
-                  description: 'Deprecated: use readMode.'
-                  enum:
-                    - lease
-                    - confirmed
               x-kubernetes-validations:
                 - rule: '!has(self.replicationFactor) || self.workers >= self.replicationFactor'
                   message: workers must be at least replicationFactor, because each replica of a partition needs its own worker
@@ -1245,21 +1094,14 @@ spec:
                   message: heartbeat.timeoutMs must be at least twice heartbeat.intervalMs, to tolerate one late heartbeat
                 - rule: self.replacementDelaySeconds * 1000 > self.heartbeat.timeoutMs
                   message: replacementDelaySeconds must be longer than heartbeat.timeoutMs
-                - rule: '!(has(self.acceptDataLoss) && has(self.acceptLoss))'
-                  message: acceptLoss is the deprecated name of acceptDataLoss; set only one of them
-                - rule: '!(has(self.readMode) && has(self.reads))'
-                  message: reads is the deprecated name of readMode; set only one of them
             status:
               type: object
               description: The observed state of the cluster.
               properties:
                 schema:
                   type: object
-                  description: Markers by which the operator detects that an older CRD has pruned this object.
+                  description: Markers by which the operator detects an outdated CRD.
                   properties:
-                    pruned:
-                      type: boolean
-                      description: Whether pruned spec fields are still missing.
                     revision1:
                       type: boolean
                     revision2:
@@ -1277,6 +1119,8 @@ spec:
                     revision8:
                       type: boolean
                     revision9:
+                      type: boolean
+                    revision10:
                       type: boolean
                 observedGeneration:
                   type: integer
@@ -1664,8 +1508,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumbackups.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '4'
-    kvorum.dev/schema-digest: daec151bb8f40d97
+    kvorum.dev/schema-revision: '5'
+    kvorum.dev/schema-digest: 7ca39d7cedf0ea94
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -1706,7 +1550,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumBackup, schema revision 4
+          title: KvorumBackup, schema revision 5
           type: object
           description: A backup of a KvorumCluster. Deleting this object leaves the backup to the retention policy.
           required:
@@ -1736,25 +1580,11 @@ spec:
                     object exists.
                   maxLength: 40
                   format: date-time
-                deadline:
-                  type: string
-                  description: 'Deprecated: use timeout.'
-                  maxLength: 16
-                  pattern: ^[0-9]+(ms|s|m|h)$
-                keepUntil:
-                  type: string
-                  description: 'Deprecated: use retainUntil.'
-                  maxLength: 40
-                  format: date-time
               required:
                 - cluster
               x-kubernetes-validations:
                 - rule: self == oldSelf
                   message: the spec of a KvorumBackup cannot be changed; create a new object
-                - rule: '!(has(self.timeout) && has(self.deadline))'
-                  message: deadline is the deprecated name of timeout; set only one of them
-                - rule: '!(has(self.retainUntil) && has(self.keepUntil))'
-                  message: keepUntil is the deprecated name of retainUntil; set only one of them
             status:
               type: object
               properties:
@@ -1822,12 +1652,6 @@ spec:
                 size:
                   type: string
                   description: Amount of data written.
-                instant:
-                  type: string
-                  description: 'Deprecated: use recoveryPoint.'
-                endedAt:
-                  type: string
-                  description: 'Deprecated: use completedAt.'
               default:
                 message: No operator has processed this object. Check that spec.cluster names a running KvorumCluster in the same
                   namespace.
@@ -1839,8 +1663,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumbackupschedules.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '4'
-    kvorum.dev/schema-digest: 60caf825298b8231
+    kvorum.dev/schema-revision: '5'
+    kvorum.dev/schema-digest: 765d1a7b29c8f72f
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -1878,7 +1702,7 @@ spec:
           jsonPath: .status.message
       schema:
         openAPIV3Schema:
-          title: KvorumBackupSchedule, schema revision 4
+          title: KvorumBackupSchedule, schema revision 5
           type: object
           description: Creates KvorumBackup objects on a schedule, and deletes expired backups.
           required:
@@ -1977,81 +1801,11 @@ spec:
                           maxLength: 253
                       required:
                         - secretName
-                    every:
-                      type: string
-                      description: 'Deprecated: use interval.'
-                      maxLength: 6
-                      pattern: ^[1-9][0-9]*(h|d)$
-                    identity:
-                      type: object
-                      description: 'Deprecated: use decryptionKey.'
-                      properties:
-                        secretName:
-                          type: string
-                          description: Name of a Secret that contains the age private key, under any key.
-                          maxLength: 253
-                      required:
-                        - secretName
-                  x-kubernetes-validations:
-                    - rule: (has(self.interval) || has(self.every))
-                      message: interval is required
-                    - rule: '!(has(self.interval) && has(self.every))'
-                      message: every is the deprecated name of interval; set only one of them
-                    - rule: '!(has(self.decryptionKey) && has(self.identity))'
-                      message: identity is the deprecated name of decryptionKey; set only one of them
-                deadline:
-                  type: string
-                  description: 'Deprecated: use timeout.'
-                  maxLength: 16
-                  pattern: ^[0-9]+(ms|s|m|h)$
-                keep:
-                  type: object
-                  description: 'Deprecated: use retention.'
-                  properties:
-                    last:
-                      type: integer
-                      description: Number of most recent successful backups to retain.
-                      format: int32
-                      minimum: 0
-                      maximum: 1000
-                    hourly:
-                      type: integer
-                      description: Number of hours for which one backup each is retained.
-                      format: int32
-                      minimum: 0
-                      maximum: 1000
-                    daily:
-                      type: integer
-                      description: Number of days for which one backup each is retained.
-                      format: int32
-                      minimum: 0
-                      maximum: 1000
-                    weekly:
-                      type: integer
-                      description: Number of weeks for which one backup each is retained.
-                      format: int32
-                      minimum: 0
-                      maximum: 1000
-                    monthly:
-                      type: integer
-                      description: Number of months for which one backup each is retained.
-                      format: int32
-                      minimum: 0
-                      maximum: 1000
-                    yearly:
-                      type: integer
-                      description: Number of years for which one backup each is retained.
-                      format: int32
-                      minimum: 0
-                      maximum: 1000
+                  required:
+                    - interval
               required:
                 - cluster
                 - schedule
-              x-kubernetes-validations:
-                - rule: '!(has(self.timeout) && has(self.deadline))'
-                  message: deadline is the deprecated name of timeout; set only one of them
-                - rule: '!(has(self.retention) && has(self.keep))'
-                  message: keep is the deprecated name of retention; set only one of them
             status:
               type: object
               properties:
@@ -2076,18 +1830,6 @@ spec:
                 testMessage:
                   type: string
                   description: The result of the last test restore.
-                lastTime:
-                  type: string
-                  description: 'Deprecated: use lastScheduleTime.'
-                nextTime:
-                  type: string
-                  description: 'Deprecated: use nextScheduleTime.'
-                testTriedTime:
-                  type: string
-                  description: 'Deprecated: use lastTestTime.'
-                testedTime:
-                  type: string
-                  description: 'Deprecated: use lastSuccessfulTestTime.'
               default:
                 message: No operator has processed this object. Check that spec.cluster names a running KvorumCluster in the same
                   namespace.
@@ -2099,8 +1841,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumrestores.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '5'
-    kvorum.dev/schema-digest: ccb30245de5c637e
+    kvorum.dev/schema-revision: '6'
+    kvorum.dev/schema-digest: f67c33b3d7c93728
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -2138,7 +1880,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumRestore, schema revision 5
+          title: KvorumRestore, schema revision 6
           type: object
           description: Restores keys from a backup into a running KvorumCluster.
           required:
@@ -2184,42 +1926,14 @@ spec:
                 dryRun:
                   type: boolean
                   description: If true, reports the result without writing any keys.
-                at:
-                  type: string
-                  description: 'Deprecated: use targetTime.'
-                  maxLength: 40
-                  format: date-time
-                backup:
-                  type: string
-                  description: 'Deprecated: use backupID.'
-                  maxLength: 512
-                store:
-                  type: string
-                  description: 'Deprecated: use sourceCluster.'
-                  maxLength: 128
-                existing:
-                  type: string
-                  description: 'Deprecated: use onConflict.'
-                  maxLength: 9
-                  enum:
-                    - keep
-                    - replace
               required:
                 - cluster
                 - prefix
               x-kubernetes-validations:
                 - rule: self == oldSelf
                   message: the spec of a KvorumRestore cannot be changed; create a new object
-                - rule: '!((has(self.targetTime) || has(self.at)) && (has(self.backupID) || has(self.backup)))'
+                - rule: '!(has(self.targetTime) && has(self.backupID))'
                   message: specify either targetTime or backupID, not both
-                - rule: '!(has(self.targetTime) && has(self.at))'
-                  message: at is the deprecated name of targetTime; set only one of them
-                - rule: '!(has(self.backupID) && has(self.backup))'
-                  message: backup is the deprecated name of backupID; set only one of them
-                - rule: '!(has(self.sourceCluster) && has(self.store))'
-                  message: store is the deprecated name of sourceCluster; set only one of them
-                - rule: '!(has(self.onConflict) && has(self.existing))'
-                  message: existing is the deprecated name of onConflict; set only one of them
             status:
               type: object
               properties:
@@ -2307,27 +2021,6 @@ spec:
                 expired:
                   type: integer
                   description: Keys that were not restored because their TTL has expired.
-                  format: int64
-                  minimum: 0
-                instant:
-                  type: string
-                  description: 'Deprecated: use recoveryPoint.'
-                endedAt:
-                  type: string
-                  description: 'Deprecated: use completedAt.'
-                equal:
-                  type: integer
-                  description: 'Deprecated: use unchanged.'
-                  format: int64
-                  minimum: 0
-                kept:
-                  type: integer
-                  description: 'Deprecated: use skipped.'
-                  format: int64
-                  minimum: 0
-                ended:
-                  type: integer
-                  description: 'Deprecated: use expired.'
                   format: int64
                   minimum: 0
               default:

@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumrestores.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '5'
-    kvorum.dev/schema-digest: ccb30245de5c637e
+    kvorum.dev/schema-revision: '6'
+    kvorum.dev/schema-digest: f67c33b3d7c93728
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -44,7 +44,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumRestore, schema revision 5
+          title: KvorumRestore, schema revision 6
           type: object
           description: Restores keys from a backup into a running KvorumCluster.
           required:
@@ -90,42 +90,14 @@ spec:
                 dryRun:
                   type: boolean
                   description: If true, reports the result without writing any keys.
-                at:
-                  type: string
-                  description: 'Deprecated: use targetTime.'
-                  maxLength: 40
-                  format: date-time
-                backup:
-                  type: string
-                  description: 'Deprecated: use backupID.'
-                  maxLength: 512
-                store:
-                  type: string
-                  description: 'Deprecated: use sourceCluster.'
-                  maxLength: 128
-                existing:
-                  type: string
-                  description: 'Deprecated: use onConflict.'
-                  maxLength: 9
-                  enum:
-                    - keep
-                    - replace
               required:
                 - cluster
                 - prefix
               x-kubernetes-validations:
                 - rule: self == oldSelf
                   message: the spec of a KvorumRestore cannot be changed; create a new object
-                - rule: '!((has(self.targetTime) || has(self.at)) && (has(self.backupID) || has(self.backup)))'
+                - rule: '!(has(self.targetTime) && has(self.backupID))'
                   message: specify either targetTime or backupID, not both
-                - rule: '!(has(self.targetTime) && has(self.at))'
-                  message: at is the deprecated name of targetTime; set only one of them
-                - rule: '!(has(self.backupID) && has(self.backup))'
-                  message: backup is the deprecated name of backupID; set only one of them
-                - rule: '!(has(self.sourceCluster) && has(self.store))'
-                  message: store is the deprecated name of sourceCluster; set only one of them
-                - rule: '!(has(self.onConflict) && has(self.existing))'
-                  message: existing is the deprecated name of onConflict; set only one of them
             status:
               type: object
               properties:
@@ -213,27 +185,6 @@ spec:
                 expired:
                   type: integer
                   description: Keys that were not restored because their TTL has expired.
-                  format: int64
-                  minimum: 0
-                instant:
-                  type: string
-                  description: 'Deprecated: use recoveryPoint.'
-                endedAt:
-                  type: string
-                  description: 'Deprecated: use completedAt.'
-                equal:
-                  type: integer
-                  description: 'Deprecated: use unchanged.'
-                  format: int64
-                  minimum: 0
-                kept:
-                  type: integer
-                  description: 'Deprecated: use skipped.'
-                  format: int64
-                  minimum: 0
-                ended:
-                  type: integer
-                  description: 'Deprecated: use expired.'
                   format: int64
                   minimum: 0
               default:

@@ -72,7 +72,7 @@ it('the operator enforces authentication by default on a new cluster', async () 
 });
 
 it('the operator ignores KvorumAccess objects when authentication is disabled', async () => {
-  const cluster = await created('open');
+  const cluster = await created('disabled');
   allow(cluster, 'carts');
   await cluster.time.run(spreadMs);
   expect(enforced(cluster)).toMatchObject({ mode: 'disabled', grants: [], issuers: [] });
