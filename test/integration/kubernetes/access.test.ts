@@ -145,14 +145,10 @@ it('the operator changes the authentication mode and the audit level without res
   const cluster = await created('permissive');
   const pods = () => cluster.pods().map(({ metadata }) => metadata.uid);
   const before = pods();
-  for (const [auth, mode] of Object.entries({
-    enforce: 'enforce',
-    open: 'disabled',
-    observe: 'permissive',
-  })) {
+  for (const auth of ['enforce', 'disabled', 'permissive']) {
     cluster.patchSpec({ clients: { auth } });
     await cluster.time.run(spreadMs);
-    expect(enforced(cluster).mode).toBe(mode);
+    expect(enforced(cluster).mode).toBe(auth);
   }
   cluster.patchSpec({ clients: { audit: 'none' } });
   await cluster.time.run(spreadMs);
