@@ -80,7 +80,8 @@ describe('the client library with a real cluster', () => {
     random.mockRestore();
     const held = lease(kv, { ttl });
     try {
-      await Promise.all(Array.from({ length: keys }, (_, key) => held.put(String(key), 'up')));
+      for (let first = 0; first < keys; first += 100)
+        await Promise.all(Array.from({ length: 100 }, (_, at) => held.put(String(first + at), 'up')));
       await kv.put('not renewed', '', { ttl });
       await killWorkers(cluster, (kills) => kills === 1);
       // These updates race with the renewals, until the other keys have outlived their first TTL.

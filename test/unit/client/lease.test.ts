@@ -131,6 +131,14 @@ describe('renewal', () => {
     expect([await outcomeOf(held.revoke(), 1_000), await count(other)]).toEqual([undefined, 0]);
   });
 
+  it('recovers after concurrent batches have used up the retry budget', async () => {
+    await putKeys(2_000);
+    network = () => respond(502, '<html>');
+    await advance(10_000);
+    network = store.fetch;
+    await expectKeptAlive(2_000);
+  });
+
   it('fails over from a worker that reaches no partition', async () => {
     await putKeys(2);
     let isolated: string | undefined;
