@@ -86,6 +86,7 @@ export default {
     project('exclusive', exclusive),
   ],
   globalSetup: '<rootDir>/tools/scripts/test/jest-setup.mjs',
+  globalTeardown: '<rootDir>/tools/scripts/test/jest-teardown.mjs',
   maxWorkers: Math.max(2, Math.floor(availableParallelism() / 2)),
   testTimeout: 60_000,
   coverageProvider: 'v8',

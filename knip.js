@@ -17,6 +17,7 @@ export default {
         // Scripts import these from dist/.
         'tools/monitoring/generated-files.ts',
         'test/support/optional-dependencies.ts',
+        'test/system/process/shared-cluster.ts',
       ],
       project: ['**/*.{ts,tsx,mjs,cjs}'],
       // These packages are used through their file paths.

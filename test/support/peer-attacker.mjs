@@ -78,12 +78,14 @@ function forged() {
   return encodeRing({ ...ring, version: ring.version + 1_000, epochCounter: epoch, partitions: each });
 }
 
-/** Sends the handshake and the payload in one write, then waits briefly for a response. */
+/** Sends the handshake and the payload in one write, and waits until the worker closes the connection. */
 async function visit(socket, hello, payload) {
   socket.on('error', () => undefined).on('data', (chunk) => (receivedBytes += chunk.length));
   const frames = [encode(helloCodec, hello), ...(payload === undefined ? [] : [payload])].map(framed);
   socket.write(Buffer.concat([preamble('stream'), ...frames]));
-  await new Promise((resolve) => setTimeout(resolve, 700));
+  // A worker that accepts the connection reads the frames before the end of the stream.
+  socket.once('data', () => socket.end());
+  await new Promise((resolve) => socket.once('close', resolve).setTimeout(10_000, resolve));
   socket.destroy();
   attempts += 1;
 }

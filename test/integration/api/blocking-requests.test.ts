@@ -5,7 +5,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { once } from 'node:events';
 import { validateResponse, parseProblem } from './openapi-validator.js';
-import type { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
 import { until } from '../../support/until.js';
 
@@ -20,13 +19,7 @@ beforeEach(() => {
   api.store.writes.length = 0;
 });
 
-async function watching(): Promise<MemoryStore['watches'][number]> {
-  for (;;) {
-    const [watch] = api.store.watches;
-    if (watch !== undefined) return watch;
-    await new Promise((resolve) => setTimeout(resolve, 2));
-  }
-}
+const watching = () => until(() => api.store.watches[0]);
 
 const lock = (query: string, headers: Record<string, string> = { 'If-None-Match': '*' }) =>
   api.fetch(`/v1/kv/lock?${query}`, { method: 'PUT', body: 'me', headers });

@@ -3,7 +3,6 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, jest } from '@je
 import { once } from 'node:events';
 import { Change } from '../../../node/cluster/watch/change.js';
 import { validateResponse, kvPath, parseProblem } from './openapi-validator.js';
-import type { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
 import { until } from '../../support/until.js';
 
@@ -275,13 +274,7 @@ describe('a long poll that waits to claim a job from a queue', () => {
     return new Change({ ...content, key: Buffer.from('{jobs}/1') }, false, isClaimed);
   };
 
-  async function watching(): Promise<MemoryStore['watches'][number]> {
-    for (;;) {
-      const [watch] = api.store.watches;
-      if (watch !== undefined) return watch;
-      await new Promise((resolve) => setTimeout(resolve, 2));
-    }
-  }
+  const watching = () => until(() => api.store.watches[0]);
 
   it('delivers exactly one newly enqueued job to each waiting client', async () => {
     const replies = [claim(waiting), claim(waiting)];

@@ -13,6 +13,7 @@ import {
 } from '../../../operator/kubernetes/api/resource-paths.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { realCluster, targets, type Target } from './api-targets.js';
+import { until } from '../../support/until.js';
 
 // A generous timeout, so that a busy host does not fail the tests.
 jest.setTimeout(120_000);
@@ -102,18 +103,16 @@ if (realCluster !== undefined) {
         metadata: { name: 'kv' },
         spec: {},
       };
-      const end = Date.now() + 20_000;
-      for (;;) {
+      await until('the CRD to be served', async () => {
         const created = await transport.request({
           method: 'POST',
           path: collectionPath('kvorumclusters', namespace),
           body,
         });
-        if (created.type === 'done') break;
-        if (Date.now() > end) throw new Error(describeApiFailure(created));
-        await new Promise((resolve) => setTimeout(resolve, 200));
-      }
-    }, 30_000);
+        if (created.type !== 'done') throw new Error(describeApiFailure(created));
+        return true;
+      });
+    });
     afterAll(() => target.close());
 
     const patch = (spec: object, suffix = '') =>

@@ -5,13 +5,13 @@ import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { ProcessCluster } from '../../system/process/cluster.js';
+import { longTimeouts, ProcessCluster } from '../../system/process/cluster.js';
 import { until } from '../../support/until.js';
 
 jest.setTimeout(240_000);
 
 const workers = ['worker-1', 'worker-2', 'worker-3'];
-const small = ['--workers', '3', '--partitions', '8'];
+const small = ['--workers', '3', '--partitions', '8', ...longTimeouts];
 const keys = Array.from({ length: 12 }, (_, index) => `key-${index}`);
 let directory = '';
 const started: ProcessCluster[] = [];

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { freePorts } from '../../system/process/free-ports.js';
-import { isAlive, ProcessCluster } from '../../system/process/cluster.js';
+import { isAlive, longTimeouts, ProcessCluster } from '../../system/process/cluster.js';
 import { testKeyText } from '../../support/cluster-keys.js';
 import { until } from '../../support/until.js';
 
@@ -26,7 +26,7 @@ afterEach(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-const small = ['--workers', '3', '--partitions', '8'];
+const small = ['--workers', '3', '--partitions', '8', ...longTimeouts];
 
 async function start(options: string[] = small, environment: Record<string, string> = {}) {
   const launcher = await ProcessCluster.spawn(directory, options, environment);

@@ -4,13 +4,14 @@
  * copy. If mounting is not permitted, it copies the files instead, which only simulates a process crash.
  */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { once } from 'node:events';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { expectAcknowledgedWrites, writerProgram, type Acks } from './crash-assertions.js';
 import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
+import { until } from '../../support/until.js';
 
 const diskBytes = 96 * 1024 * 1024;
 const cuts = 4;
@@ -71,10 +72,16 @@ describe('a simulated power loss', () => {
 
   it('loses no acknowledged write', async () => {
     const isDisk = attachNew('live');
-    const cut = (name: string) => {
-      if (isDisk) run('cp', '--sparse=always', inDirectory('live.img'), inDirectory(`${name}.img`));
-      else cpSync(inDirectory('live'), inDirectory(name), { recursive: true });
-    };
+    // SIGSTOP does not interrupt a sync in progress, so a copy is valid only if its source has not changed.
+    const cut = (name: string) =>
+      until('a copy that matches its source', () => {
+        const suffix = isDisk ? '.img' : '';
+        const [source, copy] = [inDirectory(`live${suffix}`), inDirectory(name + suffix)];
+        rmSync(copy, { recursive: true, force: true });
+        run('cp', isDisk ? '--sparse=always' : '-R', source, copy);
+        run('diff', '-rq', source, copy);
+        return true;
+      });
     const child = spawn(process.execPath, [writerProgram, 'write', inDirectory('live/data')], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
@@ -88,22 +95,20 @@ describe('a simulated power loss', () => {
       acks.set(Number(partition), Number(seq));
       count += 1;
       if (count % acksBetween !== 0) continue;
-      writeFileSync(inDirectory(`live/unsynced-${atCut.length}`), 'to be lost');
       child.kill('SIGSTOP');
-      cut(`cut-${atCut.length}`);
+      writeFileSync(inDirectory(`live/unsynced-${atCut.length}`), 'to be lost');
+      await cut(`cut-${atCut.length}`);
       atCut.push(new Map(acks));
       if (atCut.length === cuts) break;
       child.kill('SIGCONT');
     }
     expect(atCut).toHaveLength(cuts);
     for (const [index, known] of atCut.entries()) {
-      if (isDisk) {
-        attach(`cut-${index}`);
-        // The test is only meaningful if the copy lacks unsynced data.
-        const unsynced = inDirectory(`cut-${index}/unsynced-${index}`);
-        expect(existsSync(unsynced) && statSync(unsynced).size > 0).toBe(false);
-      }
+      if (isDisk) attach(`cut-${index}`);
       await expectAcknowledgedWrites(inDirectory(`cut-${index}/data`), known);
     }
+    // The test is only meaningful if a copy lacks unsynced data. The kernel may write back some of it early.
+    const markers = atCut.map((_, index) => inDirectory(`cut-${index}/unsynced-${index}`));
+    expect(markers.some((file) => !existsSync(file) || statSync(file).size === 0)).toBe(isDisk);
   }, 120_000);
 });

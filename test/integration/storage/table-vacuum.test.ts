@@ -14,6 +14,7 @@ import {
   removeTempDirectory,
   submitDone,
 } from './temp-directory.js';
+import { until } from '../../support/until.js';
 
 const mebibyte = 1024 * 1024;
 const value = 'v'.repeat(mebibyte);
@@ -176,8 +177,7 @@ describe('reclaiming free space in the table file', () => {
       await apply(store, 1, [one]);
     }
     await checkpoint(store);
-    while (store.space().emptyInTableBytes > 8 * mebibyte || fileMebibytes() > 9)
-      await new Promise((resolve) => setTimeout(resolve, 100));
+    await until(() => store.space().emptyInTableBytes <= 8 * mebibyte && fileMebibytes() <= 9);
     expect(store.table.get(1, bytesOf('key-79'))).toBeNull();
     await store.close();
   });

@@ -4,7 +4,7 @@
  */
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser, Page } from 'playwright-core';
-import { ProcessCluster } from '../process/cluster.js';
+import { longTimeouts, ProcessCluster } from '../process/cluster.js';
 import { launchChromium, WatchedPage } from './chromium.js';
 import { describeWith } from '../../support/conditional-tests.js';
 import { until } from '../../support/until.js';
@@ -18,7 +18,7 @@ let cluster: ProcessCluster;
 const open: WatchedPage[] = [];
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '16']);
+  cluster = await ProcessCluster.start([...longTimeouts, '--workers', '3', '--partitions', '16']);
   browser = await launchChromium();
   await put('users/42', '{"name":"Ada","id":12345678901234567890}', 'application/json');
   await put('markup', markup, 'text/html');

@@ -14,7 +14,10 @@ let cluster: ProcessCluster;
 const open: WatchedPage[] = [];
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.start(['--partitions', '64', '--replacement-delay', '4s', '--no-restart']);
+  cluster = await ProcessCluster.start([
+    ...['--partitions', '64', '--no-restart', '--replacement-delay', '8s'],
+    ...['--heartbeat-timeout', '7s', '--peer-idle-timeout', '30s'],
+  ]);
   browser = await launchChromium();
   await write();
 });
@@ -138,6 +141,14 @@ describeWith('chromium')('the status page', () => {
     await page.evaluate('globalThis.neverReloaded = true');
     const { primary } = await cluster.explain('key-1');
     const row = page.locator('tr', { has: page.getByRole('button', { name: primary }) });
+    // Operations can finish between two checks, so the page records each one that it displays.
+    await page.evaluate(`{
+      globalThis.operations = new Set();
+      new MutationObserver(() => {
+        for (const { dataset, textContent } of document.querySelectorAll('.work'))
+          operations.add(dataset.kind + ': ' + textContent);
+      }).observe(document.body, { subtree: true, childList: true, characterData: true });
+    }`);
     process.kill(await cluster.pidOf(primary), 'SIGKILL');
     await row.getByText('unreachable', { exact: true }).waitFor({ timeout: waitMs });
     const events = page.getByRole('region', { name: 'Events', exact: true });
@@ -146,17 +157,16 @@ describeWith('chromium')('the status page', () => {
       .getByText(/^(Warning: )?\d+ partitions? failed over in \d+ ms$/)
       .first()
       .waitFor({ timeout: waitMs });
-    await page
-      .getByRole('region', { name: 'In progress' })
-      .getByText(`${primary} is unavailable`)
-      .waitFor({ timeout: waitMs });
-    await page.locator('.work[data-kind="copy"]').first().waitFor({ timeout: waitMs });
+    await cluster.settled([primary]);
     await events
       .getByText(/^All 64 partitions are fully replicated after /)
       .first()
       .waitFor({ timeout: waitMs });
     await page.locator('body[data-condition="healthy"]').waitFor({ timeout: waitMs });
-    expect(await row.locator('td.replicas').innerText()).toBe('0');
+    await row.locator('td.replicas', { hasText: /^0$/ }).waitFor({ timeout: waitMs });
+    const operations = await page.evaluate<string[]>('[...operations]');
+    expect(operations).toContainEqual(expect.stringContaining(`${primary} is unavailable`));
+    expect(operations).toContainEqual(expect.stringMatching(/^copy: /));
     await write();
     // A flat line has no height and counts as hidden, so wait for the path to have a second point.
     const line = page.locator('.chart .p50[d*="L"]');

@@ -8,7 +8,7 @@ import { bytes, claim, connect, deleteKeys, type Collection } from '@kvorum/clie
 import { encodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
 import { exportedRows } from '../client/exported-rows.js';
-import { ProcessCluster } from '../process/cluster.js';
+import { longTimeouts, ProcessCluster } from '../process/cluster.js';
 import { LogArchiveHarness } from '../../integration/storage/log-archive-harness.js';
 import { kvorum, program, type CommandResult, type CommandOptions } from './command.js';
 import { FakeKubernetes } from './fake-kubernetes.js';
@@ -23,7 +23,14 @@ let cluster: ProcessCluster;
 let store: Collection<string>;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '8', '--no-restart']);
+  cluster = await ProcessCluster.start([
+    ...longTimeouts,
+    '--workers',
+    '3',
+    '--partitions',
+    '8',
+    '--no-restart',
+  ]);
   store = connect([0, 1, 2].map((index) => cluster.workerUrl(index)));
 });
 
@@ -147,7 +154,7 @@ describe('the kvorum CLI with a real cluster', () => {
     const script = `test -n "$KVORUM_LOCK_TOKEN" && exit 7`;
     expect(await codeOf('lock', 'job', '--', 'sh', '-c', script)).toBe(7);
     expect(await codeOf('lock', 'job', '--', 'no-such-command')).toBe(2);
-    const lockHolder = codeOf('lock', 'job', '--ttl', '2s', '--', 'sleep', '60');
+    const lockHolder = codeOf('lock', 'job', '--ttl', '30s', '--', 'sleep', '200');
     await until('it is held', () => store.get('job'));
     expect(await codeOf('lock', 'job', '--timeout', '1s', '--', 'true')).toBe(1);
     await store.delete('job');
@@ -401,6 +408,7 @@ describe('the kvorum CLI with a real cluster', () => {
     }
     const runJson = async (...args: string[]) => {
       const { code, stdout } = await run([...args, '-o', 'json']);
+      if (stdout.length === 0) throw new Error(`${args[0]} exited with code ${code} and no output`);
       return { code, ...(JSON.parse(stdout.toString()) as StatusOutput) };
     };
     expect(await runJson('status', '--controller', cluster.controller)).toMatchObject({
@@ -411,7 +419,8 @@ describe('the kvorum CLI with a real cluster', () => {
     expect(await runJson('explain', 'key')).toMatchObject({ code: 0, findings: [] });
     process.kill(await cluster.pidOf('worker-3'), 'SIGKILL');
     const log = [{ nextStep: 'tail -n 20 kvorum-data/logs/worker-3.log' }];
-    await until('the data loss is reported', async () => {
+    await until('the failover', async () => (await cluster.status()).workers[2]?.primaries === 0);
+    await until('the findings', async () => {
       const [status, explained] = await Promise.all([runJson('status'), runJson('explain', 'key')]);
       return status.findings.length > 0 && explained.findings.length > 0;
     });

@@ -13,6 +13,7 @@ import {
   consume,
   type Collection,
 } from '@kvorum/client';
+import { until } from '../../support/until.js';
 
 export interface Applications {
   store: Collection<string>;
@@ -145,8 +146,7 @@ async function doJobs(store: Collection<string>, isOver: () => boolean): Promise
   });
   let appended = 0;
   for (; !isOver(); appended += 1) await enqueue(store, queue, String(appended));
-  while ((await count(store, { prefix: queue })) > 0)
-    await new Promise((resolve) => setTimeout(resolve, 500));
+  await until('an empty queue', async () => (await count(store, { prefix: queue })) === 0, 300_000);
   ending.abort();
   await working;
   if (done.size !== appended) problems.push(`${done.size} of ${appended} jobs were done`);

@@ -1,16 +1,16 @@
 /** Assertions for the client cases. They need no test runner, so the cases can run in every runtime. */
-import type { Collection } from '@kvorum/client';
+import { inspect, type Collection } from '@kvorum/client';
 
 export interface ClientCase {
   name: string;
   run: (kv: Collection<string>) => Promise<void>;
 }
 
-/**
- * TTL in seconds for a key or claim that a case uses before it waits for the TTL to pass. It must outlast
- * several consecutive writes on a busy host.
- */
-export const shortTtl = 4;
+/** Returns the remaining TTL of a key in minutes, rounded up; undefined if it has none. */
+export async function minutesLeft(kv: Collection<string>, key: string): Promise<number | undefined> {
+  const seconds = (await inspect(kv, key))?.expiresIn;
+  return seconds === undefined ? undefined : Math.ceil(seconds / 60 - 0.001);
+}
 
 type Thrown = abstract new (...given: never[]) => Error;
 

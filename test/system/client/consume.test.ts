@@ -18,6 +18,7 @@ const queue = '{jobs}/';
 
 afterEach(() => {
   jest.restoreAllMocks();
+  jest.useRealTimers();
 });
 
 it('aborting a `claim` call in flight releases the claimed job without counting a delivery attempt', async () => {
@@ -58,6 +59,7 @@ it('`consume` stays below the listener limit of an AbortSignal at any concurrenc
 });
 
 it('`consume` reports a job whose claim expired before it could be deleted', async () => {
+  jest.useFakeTimers();
   const store = new MemoryStore();
   const direct = connect('http://store', { fetch: store.fetch });
   const fetch: Fetch = async (url, init) => {
@@ -73,7 +75,8 @@ it('`consume` reports a job whose claim expired before it could be deleted', asy
     signal: stopping.signal,
     onError: (_: unknown, job?: object) => failed.push(job),
   };
-  await consume(connect('http://store', { fetch }), queue, () => stopping.abort(), options);
+  const consuming = consume(connect('http://store', { fetch }), queue, () => stopping.abort(), options);
+  await Promise.all([consuming, jest.advanceTimersByTimeAsync(5_000)]);
   expect(failed).toMatchObject([{ key, attempt: 1, deadLettered: false }]);
 });
 

@@ -14,13 +14,7 @@ import {
   transaction,
   undo,
 } from '@kvorum/client';
-import { equal, shortTtl, throws, type ClientCase } from './case-checks.js';
-
-/** Returns the remaining TTL of a key in minutes, rounded up; undefined if it has none. */
-async function minutesLeft(kv: Parameters<typeof inspect>[0], key: string): Promise<number | undefined> {
-  const seconds = (await inspect(kv, key))?.expiresIn;
-  return seconds === undefined ? undefined : Math.ceil(seconds / 60 - 0.001);
-}
+import { equal, minutesLeft, throws, type ClientCase } from './case-checks.js';
 
 export const expiryCases: readonly ClientCase[] = [
   {
@@ -50,12 +44,12 @@ export const expiryCases: readonly ClientCase[] = [
   {
     name: 'preserves the expiry time when it changes a value',
     async run(kv) {
-      await kv.put('session', 'ada', { ttl: shortTtl });
+      await kv.put('session', 'ada', { ttl: 600 });
       await kv.put('session', 'bob', { ttl: 'keep' });
       await kv.put('settled', 'ada');
       await kv.put('settled', 'bob', { ttl: 'keep' });
       equal((await kv.get('session'))?.value, 'bob');
-      while ((await kv.get('session')) !== undefined) await new Promise((resolve) => setTimeout(resolve, 50));
+      equal([await minutesLeft(kv, 'session'), await minutesLeft(kv, 'settled')], [10, undefined]);
       equal((await kv.get('settled'))?.value, 'bob');
     },
   },

@@ -8,7 +8,7 @@ import {
   lease,
   LockLostError,
 } from '@kvorum/client';
-import { equal, shortTtl, throws, type ClientCase } from './case-checks.js';
+import { equal, throws, type ClientCase } from './case-checks.js';
 
 export const leaseCases: readonly ClientCase[] = [
   {
@@ -50,7 +50,7 @@ export const leaseCases: readonly ClientCase[] = [
   {
     name: 'loses a lease instead of renewing a key that another client has overwritten',
     async run(kv) {
-      const held = lease(kv, { ttl: shortTtl });
+      const held = lease(kv, { ttl: 15 });
       const lost = new Promise((resolve) => held.signal.addEventListener('abort', resolve));
       await held.put('a', 'first');
       await kv.put('a', 'second', { ttl: 600 });

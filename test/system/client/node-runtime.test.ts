@@ -5,11 +5,11 @@ import http from 'node:http';
 import https from 'node:https';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { AccessError, bytes, connect, InvalidRequestError, type Fetch } from '@kvorum/client';
 import { CertificateDirectory } from '../../support/certificates.js';
+import { until } from '../../support/until.js';
 
 let files: CertificateDirectory;
 const cleanups: (() => void)[] = [];
@@ -98,7 +98,10 @@ describe('token files', () => {
     const kv = connect(url);
     await kv.get('key');
     files.write('token', 'second');
-    while (state.tokens.at(-1) !== 'second') await sleep(50).then(() => kv.get('key'));
+    await until('a request with the new token', async () => {
+      await kv.get('key');
+      return state.tokens.at(-1) === 'second';
+    });
     expect(new Set(state.tokens)).toEqual(new Set(['first', 'second']));
   });
 

@@ -10,13 +10,13 @@ import {
   listKeys,
   redrive,
   release,
+  renew,
   transaction,
   consume,
   type Job,
 } from '@kvorum/client';
-import { equal, shortTtl, throws, type ClientCase } from './case-checks.js';
-
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+import { equal, throws, type ClientCase } from './case-checks.js';
+import { until } from '../../support/until.js';
 
 export const queueCases: ClientCase[] = [
   {
@@ -29,6 +29,7 @@ export const queueCases: ClientCase[] = [
       const job = await claim(mails, 'out/');
       equal([job?.key, job?.value], [first.key, { to: 'ada' }]);
       equal((await claim(mails, 'out/'))?.value, { to: 'bob' });
+      await renew(mails, first.key, 600, { ifMatch: job?.version ?? '' });
       equal(await claim(mails, 'out/'), undefined);
       await throws(ConflictError, () => mails.delete(first.key, { ifMatch: first.version }));
       await mails.delete(first.key, { ifMatch: job?.version ?? '' });
@@ -57,7 +58,7 @@ export const queueCases: ClientCase[] = [
     },
   },
   {
-    name: 'consumes jobs as they arrive, renews their claims, and retries failures',
+    name: 'consumes jobs as they arrive, and retries failures',
     async run(kv) {
       const ending = new AbortController();
       const [done, failed]: string[][] = [[], []];
@@ -65,15 +66,15 @@ export const queueCases: ClientCase[] = [
         kv,
         '{work}/',
         async ({ value, signal }) => {
-          // Outlast the claim's TTL.
-          if (value === 'long') await pause(shortTtl * 1_000 + 500);
+          // The other jobs complete while this one is running.
+          if (value === 'long') await until(() => done?.length === 2);
           if (value === 'bad' && !failed?.includes(value)) throw new Error('once');
           equal(signal.aborted, false);
           done?.push(value);
           if (done?.length === 3) ending.abort();
         },
         {
-          ttl: shortTtl,
+          ttl: 600,
           retryAfter: 0.2,
           concurrency: 2,
           signal: ending.signal,

@@ -9,9 +9,8 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { connect, count, json, lease, list, watch } from '@kvorum/client';
 import { kvorum } from '../cli/command.js';
-import { ProcessCluster } from '../process/cluster.js';
+import { longTimeouts, ProcessCluster } from '../process/cluster.js';
 import { runApplications } from './applications.js';
-import { clientCases, runCase } from './cases.js';
 import { TruncatingProxies } from './truncating-proxies.js';
 import { exportedRows } from './exported-rows.js';
 import { killWorkers } from './worker-killer.js';
@@ -30,7 +29,7 @@ let urls: string[];
 jest.setTimeout(540_000 + 60 * writes);
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.start(['--partitions', '64', '--restart-delay', '500']);
+  cluster = await ProcessCluster.start([...longTimeouts, '--partitions', '16', '--restart-delay', '500']);
   urls = [0, 1, 2, 3].map((index) => cluster.workerUrl(index));
 });
 
@@ -42,10 +41,6 @@ afterAll(async () => {
 });
 
 describe('the client library with a real cluster', () => {
-  it.each(clientCases.map((one, number) => ({ ...one, number })))('$name', async ({ number, ...one }) => {
-    await expect(runCase(one, connect(urls), number)).resolves.toBeUndefined();
-  });
-
   it.each(documentsWithCode)('runs the examples in %s verbatim', async (document) => {
     const toCluster = (code: string) =>
       code.replaceAll(/localhost:740(\d)/g, (_, worker) => `127.0.0.1:${cluster.port + Number(worker)}`);

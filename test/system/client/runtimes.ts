@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { build } from 'esbuild';
 import { launchChromium } from '../browser/chromium.js';
-import { ProcessCluster } from '../process/cluster.js';
+import { longTimeouts, ProcessCluster } from '../process/cluster.js';
 
 type Result = { passed: number; failures: string[] } | { missing: string };
 
@@ -92,7 +92,7 @@ function pageServer(bundle: string, store: URL) {
 
 const programs = process.argv.length > 2 ? process.argv.slice(2) : ['node', 'deno', 'bun', 'chromium'];
 const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-runtimes-'));
-const cluster = await ProcessCluster.start(['--workers', '3']);
+const cluster = await ProcessCluster.start([...longTimeouts, '--workers', '3']);
 const sum = { passed: 0, failed: 0, skipped: 0 };
 try {
   const bundle = await bundleInto(directory);

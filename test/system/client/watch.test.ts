@@ -271,7 +271,9 @@ describe('a lock', () => {
   });
 
   it('is reported as lost before another client can acquire it', async () => {
+    jest.useFakeTimers();
     let isCut = false;
+    let entryAtLoss: unknown;
     const { kv, far } = twoWays((_url, deliver) =>
       isCut ? Promise.reject(new Error('the connection broke')) : deliver(),
     );
@@ -281,10 +283,12 @@ describe('a lock', () => {
       async ({ signal }) => {
         isCut = true;
         await new Promise((resolve) => signal.addEventListener('abort', resolve));
-        return kv.get('lock').then((entry) => expect(entry).toBeDefined());
+        entryAtLoss = await kv.get('lock');
       },
       { ttl: 4 },
-    );
-    await expect(locked).rejects.toMatchObject({ name: 'LockLostError' });
+    ).catch((error: unknown) => error);
+    await jest.advanceTimersByTimeAsync(60_000);
+    expect(await locked).toMatchObject({ name: 'LockLostError' });
+    expect(entryAtLoss).toBeDefined();
   });
 });

@@ -1,9 +1,6 @@
 /** Fault injection for client tests: kills workers and waits for them to restart. */
-import { sleep, type ProcessCluster } from '../process/cluster.js';
+import type { ProcessCluster } from '../process/cluster.js';
 import { until } from '../../support/until.js';
-
-/** Pause between kills, during which clients use all workers. */
-const betweenKillsMs = 1_000;
 
 /** Kills the workers in turn until `isOver` returns true, waiting for the cluster to settle each time. */
 export async function killWorkers(
@@ -16,6 +13,5 @@ export async function killWorkers(
     process.kill(pid, 'SIGKILL');
     await cluster.waitForRestart(worker, pid);
     await cluster.settled();
-    await sleep(betweenKillsMs);
   }
 }

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { readRepositoryFile } from '../../support/code-blocks.js';
 import { describeWith } from '../../support/conditional-tests.js';
-import { ProcessCluster } from '../process/cluster.js';
+import { longTimeouts, ProcessCluster } from '../process/cluster.js';
 import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
@@ -54,7 +54,7 @@ describeWith('opentofu')('OpenTofu', () => {
 
   beforeAll(async () => {
     cwd = mkdtempSync(path.join(tmpdir(), 'kvorum-tofu-'));
-    cluster = await ProcessCluster.start(['--partitions', '4', '--no-restart']);
+    cluster = await ProcessCluster.start([...longTimeouts, '--partitions', '4', '--no-restart']);
     ({ primary } = await cluster.explain(encodeURIComponent(lockKey)));
     url = cluster.workerUrl(primary === 'worker-1' ? 1 : 0);
     const backend = /```hcl\n(.*?)```/s.exec(readRepositoryFile('docs/how-to/terraform.md'))?.[1] ?? '';

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { until } from '../../support/until.js';
 
 jest.setTimeout(600_000);
@@ -31,7 +31,7 @@ const whole = grant('admin', admin, '*') + grant('shop', shop, 'shop/*');
 
 beforeAll(async () => {
   writeFileSync(file, whole);
-  cluster = await ProcessCluster.start(['--workers', '3', '--access-policy-file', file]);
+  cluster = await ProcessCluster.start([...longTimeouts, '--workers', '3', '--access-policy-file', file]);
 });
 afterAll(async () => {
   await cluster.stop();

@@ -15,7 +15,7 @@ import { listBackups } from '../../support/backup-listing.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { listRestorePoints, readRestorePoint } from '../../../backup/read/restore-points.js';
 import { verifyTarget, type VerifyOptions } from '../../../backup/verify/verify-target.js';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { fixturesOf, unpackFixture, type FixtureRecord } from '../../support/release-fixtures.js';
 import { createTempDirectory, removeTempDirectory } from '../../integration/storage/temp-directory.js';
 import { preflightRestore } from '../../../backup/verify/restore-preflight.js';
@@ -68,7 +68,11 @@ it('a partial backup can be restored by name, and its missing partitions are emp
       output: expect.stringContaining('1 of 4 partitions are missing and will be empty: 0') as unknown,
     });
   };
-  const cluster = await ProcessCluster.start(['--workers', '1', '--partitions', '4'], null, restore);
+  const cluster = await ProcessCluster.start(
+    [...longTimeouts, '--workers', '1', '--partitions', '4'],
+    null,
+    restore,
+  );
   try {
     const urlOf = (key: string) => `${cluster.workerUrl(0)}/v1/kv?key=${encodeURIComponent(key)}`;
     const isLost = (key: string) => partitionOf(Buffer.from(key), 4) === 0;

@@ -10,7 +10,7 @@ import { listBackups } from '../../support/backup-listing.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { loadEncryptionKeys, withBackupEncryption } from '../../../backup/targets/encrypted-target.js';
 import { toImportRows } from '../../../backup/read/import-rows.js';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
@@ -28,6 +28,7 @@ beforeAll(async () => {
   await writeFile(keyFile, data);
   const [recipient = ''] = /age1\w+/.exec(data) ?? [];
   cluster = await ProcessCluster.start([
+    ...longTimeouts,
     ...['--workers', '3', '--partitions', '8'],
     ...['--backup-recipients', recipient],
   ]);

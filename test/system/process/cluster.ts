@@ -31,6 +31,15 @@ export interface Placement {
 const portsUsed = 120;
 const launcher = path.resolve(import.meta.dirname, '../../../cli/local/main.js');
 
+/**
+ * Options that keep a slow process on a busy host from being declared dead. A killed process is still detected
+ * immediately, because its port refuses connections. Tests that pause a worker need the defaults.
+ */
+export const longTimeouts: readonly string[] = [
+  ...['--heartbeat-timeout', '30s', '--peer-idle-timeout', '30s'],
+  ...['--probe-timeout', '5s', '--peer-connect-timeout', '5s'],
+];
+
 export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
@@ -164,6 +173,21 @@ export class ProcessCluster {
   /** Waits until the worker is connected with a process ID other than `ended`. */
   async waitForRestart(worker: string, ended: number): Promise<void> {
     await until(`${worker} is back`, async () => (await this.pidOf(worker)) !== ended);
+  }
+
+  /** Kills a worker, and delays its restart until `action` has finished by pausing the launcher. */
+  async whileKilled(worker: string, action: () => Promise<void>): Promise<void> {
+    const pid = await this.pidOf(worker);
+    this.processes.leader.kill('SIGSTOP');
+    try {
+      process.kill(pid, 'SIGKILL');
+      await until(`${worker} to exit`, async () =>
+        (await this.status()).workers.every((one) => one.pid !== pid),
+      );
+      await action();
+    } finally {
+      this.processes.leader.kill('SIGCONT');
+    }
   }
 
   /** Returns a key's placement, from the first worker other than `avoid` that responds. */

@@ -1,6 +1,6 @@
 /** Tests a cluster that is configured to confirm every read with a quorum. */
 import { afterEach, expect, it, jest } from '@jest/globals';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 
 jest.setTimeout(120_000);
 let cluster: ProcessCluster | null = null;
@@ -11,7 +11,15 @@ afterEach(async () => {
 });
 
 it('with --read-mode quorum, every read is confirmed by a quorum instead of a read lease', async () => {
-  cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '8', '--read-mode', 'quorum']);
+  cluster = await ProcessCluster.start([
+    ...longTimeouts,
+    '--workers',
+    '3',
+    '--partitions',
+    '8',
+    '--read-mode',
+    'quorum',
+  ]);
   const urls = [0, 1, 2].map((index) => cluster?.workerUrl(index) ?? '');
   const keys = Array.from({ length: 10 }, (_, index) => `/v1/kv/key-${index}`);
   for (const key of keys) await fetch(`${urls[0]}${key}`, { method: 'PUT', body: key });

@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { checkVersions } from '../../simulation/checkers/version-witness.js';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { Recorder } from './recorder.js';
 import { until } from '../../support/until.js';
 
@@ -17,8 +17,7 @@ let recorder: Recorder;
 let urls: string[];
 
 beforeAll(async () => {
-  // The restart delay leaves time to replace a worker's files while it is down.
-  running = await ProcessCluster.start(['--partitions', '64', '--restart-delay', '3000']);
+  running = await ProcessCluster.start([...longTimeouts, '--partitions', '16', '--restart-delay', '200ms']);
   recorder = new Recorder((await running.status()).partitions.total);
   urls = [0, 1, 2, 3].map((index) => running.workerUrl(index));
 });
@@ -79,10 +78,7 @@ describe('a multi-process cluster', () => {
   it('rebuilds a worker whose data directory was deleted', async () => {
     await write();
     const { primary } = await running.explain('key-0');
-    const pid = await running.pidOf(primary);
-    process.kill(pid, 'SIGKILL');
-    await rm(directoryOf(primary), { recursive: true });
-    await running.waitForRestart(primary, pid);
+    await running.whileKilled(primary, () => rm(directoryOf(primary), { recursive: true }));
     await running.settled();
     await readAll();
   });
@@ -91,21 +87,17 @@ describe('a multi-process cluster', () => {
     const { primary } = await running.explain('key-0');
     const directory = directoryOf(primary);
     const copy = `${running.directory}-older`;
-    const first = await running.pidOf(primary);
-    process.kill(first, 'SIGKILL');
-    await cp(directory, copy, { recursive: true });
-    await running.waitForRestart(primary, first);
+    await running.whileKilled(primary, () => cp(directory, copy, { recursive: true }));
     await running.settled();
     await write();
-    const second = await running.pidOf(primary);
-    process.kill(second, 'SIGKILL');
-    await rm(directory, { recursive: true });
-    await cp(copy, directory, { recursive: true });
+    await running.whileKilled(primary, async () => {
+      await rm(directory, { recursive: true });
+      await cp(copy, directory, { recursive: true });
+    });
     await rm(copy, { recursive: true });
     await until('the stale files are quarantined', () =>
       readdirSync(directory).some((name) => name.includes('disowned')),
     );
-    await running.waitForRestart(primary, second);
     await running.settled();
     await readAll();
     const { workers } = await running.status();

@@ -3,13 +3,13 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it, jest } from '@jest/globals';
 import { connect, count } from '@kvorum/client';
 import { parse } from 'yaml';
 import { readRepositoryFile, shellBlocks } from '../../support/code-blocks.js';
 import { itWith } from '../../support/conditional-tests.js';
 import { program as kvorum } from '../cli/command.js';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { freePorts } from './free-ports.js';
 import { runInShell } from './interactive-shell.js';
 import { until } from '../../support/until.js';
@@ -22,8 +22,12 @@ let cluster: ProcessCluster;
 let urls: string[];
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.start(['--partitions', '8', '--restart-delay', '500']);
+  cluster = await ProcessCluster.start([...longTimeouts, '--partitions', '8', '--restart-delay', '500']);
   urls = [0, 1, 2, 3].map((index) => cluster.workerUrl(index));
+});
+
+beforeEach(async () => {
+  await cluster.settled();
 });
 
 afterEach(() => {
@@ -81,7 +85,6 @@ async function servers(name: string, environment: Record<string, string> = {}): 
 }
 
 async function killPrimaryOf(key: string): Promise<void> {
-  await cluster.settled();
   const { primary } = await cluster.explain(encodeURIComponent(key));
   process.kill(await cluster.pidOf(primary), 'SIGKILL');
 }
@@ -122,7 +125,6 @@ itWith('bash', 'curl')(
       .map((block) => block.commands.replaceAll('localhost:3000', server));
     const cwd = mkdtempSync(path.join(tmpdir(), 'kvorum-tutorial-'));
     try {
-      await cluster.settled();
       const terminal = { shell: 'bash', cwd, port: cluster.port, environment: {} } as const;
       const { stdout } = await runInShell(terminal, commands.join('')).ended;
       expect(stdout).toMatch(/welcome\nada\n.*"expiresIn".*ada\n/s);

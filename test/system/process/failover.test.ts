@@ -19,7 +19,7 @@ let urls: string[];
 beforeAll(async () => {
   // A killed process stays down for this delay.
   const delay = `${controllerAwaySeconds}s`;
-  running = await ProcessCluster.start(['--partitions', '64', '--restart-delay', delay]);
+  running = await ProcessCluster.start(['--partitions', '16', '--restart-delay', delay]);
   recorder = new Recorder((await running.status()).partitions.total);
   urls = [0, 1, 2, 3].map((index) => running.workerUrl(index));
 });
@@ -65,11 +65,17 @@ describe('a multi-process cluster', () => {
     const pid = await running.pidOf(primary);
     await failuresDuring(urls, async () => {
       process.kill(pid, 'SIGSTOP');
-      await sleep(5_000);
+      await until('a failover', async (observe) => {
+        const { workers } = observe(await running.status());
+        return workers.find(({ id }) => id === primary)?.primaries === 0;
+      });
+      await until('a write that the paused worker misses', async () => {
+        const [url = ''] = await urlsWithout(primary);
+        return [200, 201].includes((await recorder.put(url, 'key-1')).status);
+      });
       process.kill(pid, 'SIGCONT');
-      await sleep(2_000);
+      await running.settled();
     });
-    await running.settled();
   });
 
   it('fails over and returns to full replication after a primary is killed', async () => {

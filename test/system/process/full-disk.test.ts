@@ -6,7 +6,7 @@ import { afterEach, expect, it, jest } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { defaultVacuumDelayMs } from '../../../node/storage/open-local-store.js';
 import { checkVersions } from '../../simulation/checkers/version-witness.js';
-import { ProcessCluster, sleep } from './cluster.js';
+import { longTimeouts, ProcessCluster, sleep } from './cluster.js';
 import { Recorder } from './recorder.js';
 import { SmallDisks } from './small-disks.js';
 import { describeWith } from '../../support/conditional-tests.js';
@@ -31,9 +31,9 @@ interface Fixture {
   urls: string[];
 }
 
-async function start(): Promise<Fixture> {
+async function start(timeouts = longTimeouts): Promise<Fixture> {
   const disks = new SmallDisks(workers, diskBytes);
-  const options = ['--workers', '3', '--partitions', '16', '--no-restart'];
+  const options = ['--workers', '3', '--partitions', '16', '--no-restart', ...timeouts];
   cluster = await ProcessCluster.start(options, disks);
   const recorder = new Recorder((await cluster.status()).partitions.total, 'x'.repeat(valueBytes));
   const urls = workers.map((_, index) => cluster?.workerUrl(index) ?? '');
@@ -100,7 +100,7 @@ describeWith('small disks')('workers with full disks', () => {
         return full?.diskFull === true && full.primaries === 0;
       });
       handedOverAt = performance.now();
-      await sleep(2_000);
+      await recorder.moreWrites(100);
       disks.freeSpace(primary);
       await until('the worker has free space again', async () => {
         const full = (await running.status()).workers.find(({ id }) => id === primary);
@@ -154,7 +154,7 @@ describeWith('small disks')('workers with full disks', () => {
   });
 
   it('a cluster whose disks are all full accepts deletes that free space, even while one worker is paused', async () => {
-    const fixture = await start();
+    const fixture = await start([]);
     const { running, recorder, urls } = fixture;
     const filled = await fillByWriting(fixture);
     expect(await putStatuses(fixture)).toEqual(keys.map(() => 507));
@@ -202,16 +202,12 @@ async function fillByWriting({ recorder, urls }: Fixture): Promise<string[]> {
 }
 
 async function deleted({ urls }: Fixture, key: string): Promise<void> {
-  let status = 0;
   let mayBeDeleted = false;
-  await until(
-    () => `${key} is deleted: ${status}`,
-    async () => {
-      const reply = await fetch(`${urls[0]}/v1/kv/${key}`, { method: 'DELETE' });
-      status = reply.status;
-      // An attempt with an unknown outcome may have deleted the key, in which case every retry returns 404.
-      mayBeDeleted ||= status === 504;
-      return status === 204 || (status === 404 && mayBeDeleted);
-    },
-  );
+  await until(`the deletion of ${key}`, async (observe) => {
+    const reply = await fetch(`${urls[0]}/v1/kv/${key}`, { method: 'DELETE' }).catch(() => null);
+    const status = observe(reply?.status ?? 'connection error');
+    // An attempt with an unknown outcome may have deleted the key, in which case every retry returns 404.
+    mayBeDeleted ||= reply === null || status === 504;
+    return status === 204 || (status === 404 && mayBeDeleted);
+  });
 }

@@ -1,6 +1,6 @@
 /** Tests that a cluster started with `nohup` or as a service outlives the terminal that started it. */
 import { afterEach, expect, it, jest } from '@jest/globals';
-import { isAlive, ProcessCluster } from './cluster.js';
+import { isAlive, longTimeouts, ProcessCluster } from './cluster.js';
 
 jest.setTimeout(120_000);
 let cluster: ProcessCluster | null = null;
@@ -11,7 +11,7 @@ afterEach(async () => {
 });
 
 it('a cluster ignores SIGHUP when it is not attached to a terminal', async () => {
-  cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '8']);
+  cluster = await ProcessCluster.start([...longTimeouts, '--workers', '3', '--partitions', '8']);
   const pids = [cluster.processes.pid, ...(await cluster.serverPids())];
   expect(pids).toHaveLength(5);
   cluster.processes.signal('SIGHUP');

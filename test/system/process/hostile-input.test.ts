@@ -5,7 +5,7 @@
 import { Agent, request } from 'node:http';
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import { failedMutations, hostileValues } from '../../support/json-mutations.js';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 
 jest.setTimeout(600_000);
 const agent = new Agent({ keepAlive: true });
@@ -13,7 +13,14 @@ let cluster: ProcessCluster;
 let sent = 0;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '8', '--no-restart']);
+  cluster = await ProcessCluster.start([
+    ...longTimeouts,
+    '--workers',
+    '3',
+    '--partitions',
+    '8',
+    '--no-restart',
+  ]);
 });
 afterAll(() => {
   agent.destroy();

@@ -1,7 +1,7 @@
 /** Tests a cluster that listens only on IPv6. */
 import { afterEach, expect, jest } from '@jest/globals';
 import { itWith } from '../../support/conditional-tests.js';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { until } from '../../support/until.js';
 
 jest.setTimeout(120_000);
@@ -13,7 +13,15 @@ afterEach(async () => {
 });
 
 itWith('ipv6')('a cluster starts on an IPv6 address and serves requests on every worker', async () => {
-  cluster = await ProcessCluster.start(['--host', '::1', '--workers', '3', '--partitions', '8']);
+  cluster = await ProcessCluster.start([
+    ...longTimeouts,
+    '--host',
+    '::1',
+    '--workers',
+    '3',
+    '--partitions',
+    '8',
+  ]);
   const put = await fetch(`${cluster.workerUrl(0)}/v1/kv/a`, { method: 'PUT', body: 'hello' });
   expect(put.status).toBe(201);
   expect(await (await fetch(`${cluster.workerUrl(2)}/v1/kv/a`)).text()).toBe('hello');

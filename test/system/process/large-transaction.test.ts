@@ -1,12 +1,20 @@
 /** A primary must reject a transaction before it loads enough stored values to exhaust its memory. */
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
+import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
 let cluster: ProcessCluster;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.start(['--workers', '1', '--partitions', '4', '--no-restart']);
+  cluster = await ProcessCluster.start([
+    ...longTimeouts,
+    '--workers',
+    '1',
+    '--partitions',
+    '4',
+    '--no-restart',
+  ]);
 });
 afterAll(() => cluster.stop());
 
@@ -17,13 +25,11 @@ async function statusOf(method: string, path: string, body: string): Promise<num
 }
 
 /** Retries a request for as long as it returns one of the given statuses. */
-async function statusAfter(transient: number[], ...request: Parameters<typeof statusOf>): Promise<number> {
-  const deadline = Date.now() + 60_000;
-  for (;;) {
-    const status = await statusOf(...request);
-    if (!transient.includes(status) || Date.now() > deadline) return status;
-    await new Promise((resolve) => setTimeout(resolve, 250));
-  }
+function statusAfter(transient: number[], ...request: Parameters<typeof statusOf>): Promise<number> {
+  return until(`a status other than ${transient.join(', ')}`, async (observe) => {
+    const status = observe(await statusOf(...request));
+    return !transient.includes(status) && status;
+  });
 }
 
 it('a transaction is rejected if its conditions refer to more than 128 MiB of stored values', async () => {

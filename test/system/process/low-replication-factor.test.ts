@@ -3,7 +3,7 @@
  * does not claim to tolerate a worker failure until it does.
  */
 import { afterEach, expect, it, jest } from '@jest/globals';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { Recorder } from './recorder.js';
 import { underLoad } from './under-load.js';
 import { until } from '../../support/until.js';
@@ -19,7 +19,7 @@ afterEach(async () => {
 });
 
 it('a cluster grows from one replica to three under load, and reports its fault tolerance accurately', async () => {
-  const running = await ProcessCluster.start(['--workers', '1', '--partitions', '64']);
+  const running = await ProcessCluster.start([...longTimeouts, '--workers', '1', '--partitions', '16']);
   cluster = running;
   const { message, partitions } = await running.status();
   expect(message).toBe('only 1 replica of each partition');
@@ -37,7 +37,7 @@ it('a cluster grows from one replica to three under load, and reports its fault 
     return isServed && workers.every(({ state }) => state === 'ready');
   };
   // Omits `--workers`, so the launcher's default applies.
-  await running.spawnLauncher([]);
+  await running.spawnLauncher(longTimeouts);
   await until('an available cluster', isUsable);
   const urls = [0, 1, 2, 3].map((index) => running.workerUrl(index));
   let wasAnnouncedEarly = false;

@@ -4,9 +4,9 @@
  *
  * `KVORUM_MODEL_RUNS` sets the number of sequences, and `KVORUM_TEST_SEED` the seed.
  */
-import { afterAll, beforeAll, expect, it } from '@jest/globals';
+import { beforeAll, expect, it } from '@jest/globals';
 import fc from 'fast-check';
-import { ProcessCluster } from './cluster.js';
+import { sharedCluster, type SharedCluster } from './shared-cluster.js';
 import { routes, type Outcome, type Request } from './model/messages.js';
 import { runSequence } from './model/run-sequence.js';
 import { sequences } from './model/steps.js';
@@ -16,24 +16,21 @@ const seed = Number(process.env.KVORUM_TEST_SEED ?? 1);
 const lanes = 8;
 const timeoutMs = 180_000 + runs * 4_000;
 
-let cluster: ProcessCluster;
+let cluster: SharedCluster;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '4']);
+  cluster = await sharedCluster();
 }, 300_000);
-
-afterAll(() => cluster.stop());
 
 it(
   'random HTTP requests have the same outcomes on a real cluster as in the reference model',
   async () => {
-    const workerUrls = [0, 1, 2].map((index) => cluster.workerUrl(index));
     const seen = new Set<string>();
     const observe = ({ operation }: Request, { status }: Outcome) =>
       void seen.add(`${operation} ${status < 300 ? 'succeeded' : status}`);
     let started = 0;
     const property = fc.asyncProperty(sequences, (steps) =>
-      runSequence(workerUrls, `s${(started += 1)}:`, steps, observe),
+      runSequence(cluster.urls, `${cluster.prefix}s${(started += 1)}:`, steps, observe),
     );
     const options = {
       numRuns: Math.ceil(runs / lanes),

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, jest } from '@jest/globals';
 import { connect } from '@kvorum/client';
 import type { Dependency } from '../../support/optional-dependencies.js';
 import { itWith } from '../../support/conditional-tests.js';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { withRotatingCredentials } from './rotating-credentials.js';
 import { until } from '../../support/until.js';
 
@@ -47,7 +47,7 @@ let cluster: ProcessCluster;
 let urls: string[];
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.start(['--partitions', '8', '--restart-delay', '500']);
+  cluster = await ProcessCluster.start([...longTimeouts, '--partitions', '8', '--restart-delay', '500']);
   urls = [0, 1, 2, 3].map((index) => cluster.workerUrl(index));
 });
 

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, jest } from '@jest/globals';
 import { readRepositoryFile, repositoryRoot, shellBlocks } from '../../support/code-blocks.js';
 import { isAvailable } from '../../support/optional-dependencies.js';
 import { itWith } from '../../support/conditional-tests.js';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { runInShell } from './interactive-shell.js';
 
 /** docs/reference/cli.md is covered by `test/system/cli`, and docs/how-to/backup.md by `backup-procedures`. */
@@ -39,7 +39,7 @@ let cluster: ProcessCluster;
 jest.setTimeout(300_000);
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.start(['--partitions', '8', '--no-restart']);
+  cluster = await ProcessCluster.start([...longTimeouts, '--partitions', '8', '--no-restart']);
 });
 
 afterAll(async () => {

@@ -10,7 +10,7 @@ import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { listRestorePoints } from '../../../backup/read/restore-points.js';
 import { openTarget } from '../../../backup/targets/open-target.js';
 import type { RecoveryTarget } from '../../../core/backup/select-recovery-point.js';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { until } from '../../support/until.js';
 
 export const fileKinds = [
@@ -44,6 +44,7 @@ export async function startArchiving(directory: string, ...options: string[]): P
     '0 0 1 1 *',
   ];
   const cluster = await ProcessCluster.start([
+    ...longTimeouts,
     '--workers',
     '1',
     '--partitions',

@@ -4,7 +4,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, wri
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 
 jest.setTimeout(300_000);
 
@@ -16,7 +16,7 @@ let output = '';
 let cluster: ProcessCluster;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.start(['--partitions', '8']);
+  cluster = await ProcessCluster.start([...longTimeouts, '--partitions', '8']);
   // Stubs out docker and podman: an image build takes minutes, and other tests cover it.
   const programs = path.join(directory, 'programs');
   mkdirSync(programs);

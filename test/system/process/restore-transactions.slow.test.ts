@@ -12,7 +12,7 @@ import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { rangeOfPrefix, type KeyRange } from '../../../core/protocol/model/key-range.js';
 import { commitRecordRange, intentRange } from '../../../core/protocol/model/transaction-records.js';
 import { openPointInTime } from '../../support/backup-listing.js';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
@@ -77,7 +77,14 @@ function archiveTo(target: string): string[] {
 
 it('a cluster that is restored in the middle of transfers finishes each of them or none of its parts', async () => {
   const [target, laterTarget] = [path.join(directory, 'first'), path.join(directory, 'second')];
-  const lost = await ProcessCluster.start(['--workers', '3', '--partitions', '8', ...archiveTo(target)]);
+  const lost = await ProcessCluster.start([
+    ...longTimeouts,
+    '--workers',
+    '3',
+    '--partitions',
+    '8',
+    ...archiveTo(target),
+  ]);
   clusters.push(lost);
   const once = { 'Idempotency-Key': 'once' };
   const repeated = {
@@ -117,7 +124,11 @@ it('a cluster that is restored in the middle of transfers finishes each of them 
       '2',
     ]);
   };
-  const restored = await ProcessCluster.start(['--workers', '2', ...archiveTo(laterTarget)], null, restore);
+  const restored = await ProcessCluster.start(
+    [...longTimeouts, '--workers', '2', ...archiveTo(laterTarget)],
+    null,
+    restore,
+  );
   clusters.push(restored);
   const readBalances = async () => {
     const { rows } = await transact(restored, { read: accounts });

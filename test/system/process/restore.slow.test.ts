@@ -10,7 +10,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { parseRestorePointFileName } from '../../../core/backup/target-layout.js';
 import { decryptionKeyVariable } from '../../../platform/configuration/backup-decryption-key-setting.js';
-import { ProcessCluster, sleep } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { ConsistentCutWorkload, epochOf } from './consistent-cut-workload.js';
 import { testKeyPair } from '../../support/age-key-pair.js';
 import { until } from '../../support/until.js';
@@ -45,18 +45,22 @@ function runUntil(
 ): Promise<{ code: number | null; output: string }> {
   // Passed explicitly, because Jest gives each test file its own copy of `process.env`.
   const { env } = process;
-  const child = spawn(process.execPath, [path.join(programs, program), ...options], { stdio: 'pipe', env });
+  // The program kills itself, because it could finish before a signal from this process arrives.
+  const hook = `const write = process.stdout.write.bind(process.stdout);
+    process.stdout.write = (text) => ${String(word)}.test(text) ? process.kill(process.pid, 'SIGKILL') : write(text);`;
+  const preload = word === null ? [] : [`--import=data:text/javascript,${encodeURIComponent(hook)}`];
+  const child = spawn(process.execPath, [...preload, path.join(programs, program), ...options], {
+    stdio: 'pipe',
+    env,
+  });
   let output = '';
-  const append = (text: unknown) => {
-    output += String(text);
-    if (word?.test(output) === true) child.kill('SIGKILL');
-  };
+  const append = (text: unknown) => (output += String(text));
   for (const output of [child.stdout, child.stderr]) output.on('data', append);
   return new Promise((resolve) => child.once('close', (code) => resolve({ code, output })));
 }
 
 async function start(fill?: (data: string) => Promise<void>, ...options: string[]): Promise<ProcessCluster> {
-  const cluster = await ProcessCluster.start([...shape, ...options], null, fill);
+  const cluster = await ProcessCluster.start([...longTimeouts, ...shape, ...options], null, fill);
   started.push(cluster);
   return cluster;
 }
@@ -64,14 +68,17 @@ async function start(fill?: (data: string) => Promise<void>, ...options: string[
 const backup = (cluster: ProcessCluster) =>
   run('cli/main.js', 'backup', '--to', path.join(directory, 'backups'), '--controller', cluster.controller);
 
-/** Restores the backup with a command that is killed three times and rerun, then starts the cluster. */
+/** Restores the backup with a command that is killed up to three times and rerun, then starts the cluster. */
 async function restored(): Promise<ProcessCluster> {
   return start(async (data) => {
     const key = ['--backup-identity', path.join(directory, 'key.txt')];
     const from = ['--from', path.join(directory, 'backups'), '--data-dir', data, '--workers', '4', ...key];
-    for (const word of [/locate the backup/, /to load/, /majority/])
-      expect(await runUntil(word, 'cli/local/restore.js', ...from)).toMatchObject({ code: null });
-    const { code, output } = await run('cli/local/restore.js', ...from);
+    const restore = (word: RegExp | null) => runUntil(word, 'cli/local/restore.js', ...from);
+    let result = await restore(/locate the backup|to load/);
+    expect(result).toMatchObject({ code: null });
+    // The command samples its progress, so it may complete without reporting a short phase.
+    for (const word of [/to load/, /majority/, null]) if (result.code === null) result = await restore(word);
+    const { code, output } = result;
     expect([code, output]).toEqual([0, expect.stringContaining('Restored the cluster into')]);
   });
 }
@@ -80,6 +87,11 @@ async function put(url: string, key: string, value: string, headers = {}): Promi
   const reply = await fetch(`${url}/v1/kv/${key}`, { method: 'PUT', body: value, headers });
   await reply.arrayBuffer();
   return reply;
+}
+
+async function moreWrites(workload: ConsistentCutWorkload, count: number): Promise<void> {
+  const target = workload.count + count;
+  await until(`${count} more writes`, () => workload.count >= target);
 }
 
 describe('restore after total cluster loss', () => {
@@ -93,11 +105,11 @@ describe('restore after total cluster loss', () => {
     await put(url, 'ending?ttl=20', 'for a while');
     const workload = new ConsistentCutWorkload(urls);
     workload.start();
-    await until('200 writes', () => workload.count > 200);
+    await moreWrites(workload, 200);
     const startedAt = performance.now();
     const created = await backup(lost);
     const endedAt = performance.now();
-    await sleep(1_000);
+    await moreWrites(workload, 100);
     await workload.stop();
     expect(created).toMatchObject({ code: 0 });
     const watched = await fetch(`${url}/v1/watch?prefix=client&wait=0`);
@@ -158,7 +170,7 @@ describe('restore after total cluster loss', () => {
     const before = new Date().toISOString();
     await markedAfter(Date.now());
     await put(url, 'page', 'wrong');
-    await sleep(1_000);
+    await moreWrites(workload, 100);
     await workload.stop();
     const stoppedAt = performance.now();
     await markedAfter(Date.now());

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import type { AgentFetch } from '../../../cli/connection/http-agent-fetch.js';
 import { fetchWithCa } from '../../../cli/connection/custom-ca-fetch.js';
 import { createCa } from '../../../platform/tls/built-in-ca.js';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { until } from '../../support/until.js';
 
 jest.setTimeout(600_000);
@@ -17,7 +17,15 @@ let ca: string;
 let request: (worker: number, target: string) => ReturnType<AgentFetch>;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.start(['--workers', '3', '--partitions', '8', '--no-restart', '--tls']);
+  cluster = await ProcessCluster.start([
+    ...longTimeouts,
+    '--workers',
+    '3',
+    '--partitions',
+    '8',
+    '--no-restart',
+    '--tls',
+  ]);
   ca = path.join(cluster.directory, 'tls/ca.crt');
   const fetch = fetchWithCa(ca);
   const rest = { method: 'GET', headers: {}, redirect: 'manual', cache: 'no-store' } as const;

@@ -1,7 +1,7 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
@@ -53,7 +53,13 @@ beforeAll(async () => {
   await new Promise<void>((resolve) => receiver.listen(0, '127.0.0.1', resolve));
   const { port } = receiver.address() as AddressInfo;
   const endpoint = `http://127.0.0.1:${port}/v1/traces`;
-  cluster = await ProcessCluster.start(['--partitions', '16', '--traces-endpoint', endpoint]);
+  cluster = await ProcessCluster.start([
+    ...longTimeouts,
+    '--partitions',
+    '16',
+    '--traces-endpoint',
+    endpoint,
+  ]);
 }, 300_000);
 
 afterAll(async () => {

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { connect, count, history, json, snapshot, transaction, watch, type Collection } from '@kvorum/client';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { generateToken, hashToken } from '../../../platform/access/static-token.js';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
@@ -44,7 +44,14 @@ beforeAll(async () => {
   const limited = policy('limited', { rules: allKeys, limits: { requestsPerSecond: 3 } });
   writeFileSync(file, policy('admin', { rules: allKeys }) + policy('shop', { rules: shopRules }) + limited);
   const access = ['--access-policy-file', file, '--audit-level', 'writes'];
-  cluster = await ProcessCluster.start(['--workers', '3', '--partitions', `${partitions}`, ...access]);
+  cluster = await ProcessCluster.start([
+    ...longTimeouts,
+    '--workers',
+    '3',
+    '--partitions',
+    `${partitions}`,
+    ...access,
+  ]);
   kv = client();
 });
 

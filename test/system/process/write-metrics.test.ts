@@ -1,6 +1,6 @@
 /** Checks that every kind of write counts toward the quorum latency and the request rate of the dashboard. */
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import { ProcessCluster } from './cluster.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
 
 const workers = 3;
 const quorumWrites = 'kvorum_quorum_write_duration_seconds_count';
@@ -9,7 +9,7 @@ let cluster: ProcessCluster;
 jest.setTimeout(120_000);
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.start(['--workers', String(workers), '--partitions', '8']);
+  cluster = await ProcessCluster.start([...longTimeouts, '--workers', String(workers), '--partitions', '8']);
 });
 
 afterAll(() => cluster.stop());

@@ -1,7 +1,12 @@
 // Jest global setup: updates dist/, from which tests start worker threads and child processes. In watch mode
-// it runs before every test run.
+// it runs before every test run. It also lets suites request the shared cluster.
+import { pathToFileURL } from 'node:url';
 import { buildIfStale } from '../bootstrap/build.mjs';
 
-export default function setup({ rootDir }) {
-  return buildIfStale(rootDir);
+export default async function setup({ rootDir }) {
+  await buildIfStale(rootDir);
+  const { serveSharedCluster } = await import(
+    pathToFileURL(`${rootDir}/dist/test/system/process/shared-cluster.js`).href
+  );
+  globalThis.stopSharedCluster = await serveSharedCluster();
 }
