@@ -74,6 +74,7 @@ export class KvService {
     this.context = {
       ...{ store, limits, clock, timers },
       claimWaiters: new BlockedClaimRequests({ store, clock, timers }),
+      batchValues: { bytes: 0 },
       write: (caller, operation, done) => this.write(caller, operation, done),
       run: (operation, command, caller, done) => {
         const startedAt = clock.now();

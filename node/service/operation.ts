@@ -52,6 +52,8 @@ export interface OperationContext {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly claimWaiters: BlockedClaimRequests;
+  /** The total size of the values that unfinished batches have read. */
+  readonly batchValues: { bytes: number };
   /** Submits a write to the store as part of the caller's trace. */
   write(caller: Caller, operation: WriteOperation, done: WriteCallback): void;
   /**

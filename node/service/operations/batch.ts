@@ -13,6 +13,10 @@ import { notAppliedOutcome } from '../../../core/replication/primary/request-adm
 export const batchItemsMax = 1_000;
 /** Maximum size in bytes of a batch's request body, and also of all the values in its response. */
 export const batchBytesMax = 8 * 1024 * 1024;
+/** Maximum total size of the values that all unfinished batches hold. */
+const totalValueBytesMax = 8 * batchBytesMax;
+/** A batch may always hold this many bytes, so that large batches cannot block small ones. */
+const smallBatchBytes = 16 * 1024;
 
 export type BatchItem = GetCommand | PutCommand | DeleteCommand | RenewCommand;
 
@@ -57,11 +61,18 @@ export const batchOperation: Operation<BatchCommand, BatchResult> = {
 
   run({ items }, caller, context, done) {
     const results: BatchItemResult[] = [];
+    const { batchValues } = context;
     let valueBytes = 0;
+    let heldBytes = 0;
     const retained = (result: BatchItemResult): BatchItemResult => {
       if (result.type !== 'found') return result;
-      valueBytes += result.row.value.length;
+      const { length } = result.row.value;
+      valueBytes += length;
       if (valueBytes > batchBytesMax) return { type: 'responseFull' };
+      if (valueBytes > smallBatchBytes && batchValues.bytes + length > totalValueBytesMax)
+        return notAppliedOutcome('overloaded', 'this worker has too many large batches in flight');
+      heldBytes += length;
+      batchValues.bytes += length;
       // The store reuses the memory of a value after its callback returns.
       return { ...result, row: { ...result.row, value: new Uint8Array(result.row.value) } };
     };
@@ -74,7 +85,10 @@ export const batchOperation: Operation<BatchCommand, BatchResult> = {
           results[index] = retained(result);
           onItemDone();
         }),
-      done: () => done({ type: 'completed', results }),
+      done: () => {
+        batchValues.bytes -= heldBytes;
+        done({ type: 'completed', results });
+      },
     }).start();
   },
 };

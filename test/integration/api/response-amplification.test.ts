@@ -37,6 +37,46 @@ describe('the error of a single-key request', () => {
   });
 });
 
+describe('concurrent batches', () => {
+  let api: RunningApi;
+  beforeAll(async () => {
+    api = await new RunningApi().start();
+  });
+  afterAll(() => api.stop());
+
+  async function statusOfReading(keys: string[]): Promise<number> {
+    const body = JSON.stringify(keys.map((key) => ({ op: 'get', key })));
+    const response = await api.fetch('/v1/batch', { method: 'POST', body });
+    await response.arrayBuffer();
+    return response.status;
+  }
+
+  it('share a limit on the values that they hold, which exempts small batches', async () => {
+    await api.put('large', 'x'.repeat(1024 * 1024));
+    await api.put('small', 'x');
+    const read = api.store.read.bind(api.store);
+    const unfinished = [];
+    for (let count = 0; count < 8; count += 1) {
+      // The ninth read starts after the batch holds eight values, and is withheld.
+      let reads = 0;
+      const withheld = new Promise<() => void>((resolve) => {
+        api.store.read = (operation, done) => {
+          reads += 1;
+          if (reads === 9) resolve(() => read(operation, done));
+          else read(operation, done);
+        };
+      });
+      unfinished.push({ status: statusOfReading(Array<string>(9).fill('large')), resume: await withheld });
+    }
+    expect([await statusOfReading(['large']), await statusOfReading(['small'])]).toEqual([429, 200]);
+    for (const { status, resume } of unfinished) {
+      resume();
+      expect(await status).toBe(200);
+    }
+    expect(await statusOfReading(['large'])).toBe(200);
+  });
+});
+
 describe('an unread multiplexed response', () => {
   const createEndpoint = () => new MultiplexEndpoint({} as Route, { now: () => 0 } as Clock);
 
