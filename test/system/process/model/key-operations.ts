@@ -154,7 +154,7 @@ function applyTransaction({ transaction = {} }: Request, store: ReferenceStore):
   const versionOf = ({ key }: Row) => versions.get(placementOf(key));
   const isTagged = versions.size === 1;
   const outcomes = writes.map((row): Outcome => {
-    const rows = row.ttl === 'keep' ? [rowOf(store, row.key)] : undefined;
+    const rows = row.ttl === 'keep' || row.op === 'increment' ? [rowOf(store, row.key)] : undefined;
     return { rows, ...applyWrite(store, row, versionOf(row)), op: row.op };
   });
   const failure = outcomes.find(({ status }) => status > 404);

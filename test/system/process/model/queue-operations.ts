@@ -2,7 +2,7 @@
 import { applyOnce } from './idempotency.js';
 import { remainderOf, tagOf, type Operation, type Outcome } from './messages.js';
 import { shortSeconds, Version, type Entry, type ReferenceStore } from './reference-store.js';
-import { ttlExpired, matches, rowOf } from './writes.js';
+import { ttlExpired, matches } from './writes.js';
 
 export const deadLetterInfix = '~dead/';
 
@@ -66,8 +66,7 @@ const release: Operation = {
     const identity = ['release', mode === '' ? '0' : mode, ifMatch];
     return applyOnce(store, { scope: key, idempotencyKey, identity }, () => {
       const job = store.get(key);
-      if (job === undefined || !matches(ifMatch, job))
-        return { status: 412, version: job?.version, rows: [rowOf(store, key)] };
+      if (job === undefined || !matches(ifMatch, job)) return { status: 412, version: job?.version };
       const { attempts = 0, hold: { policy } = {} } = job;
       const isImmediate = mode === '' || mode === 'cancel';
       if (isImmediate && job.hold === undefined) return { status: 200, key, version: job.version };

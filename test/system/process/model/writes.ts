@@ -77,7 +77,7 @@ function increment(store: ReferenceStore, row: Row, version: Version): Outcome {
   const current = store.get(key);
   const text = current === undefined ? '0' : (current.content.value ?? '');
   const sum = /^-?\d+\n?$/.test(text) ? Number(text) + by : NaN;
-  if (!(sum >= min && sum <= max)) return { status: 409, rows: [rowOf(store, key)] };
+  if (!(sum >= min && sum <= max)) return { status: 409 };
   const ttl = current === undefined ? (row.ttl as number | undefined) : current.ttl;
   const content = { value: String(sum), contentType: current?.content.contentType };
   store.set(key, { content, version, ttl });
@@ -113,11 +113,7 @@ export function applySingleWrite(store: ReferenceStore, row: Row, idempotencyKey
   return applyOnce(store, { scope: key, idempotencyKey, identity, replay }, () => {
     const current = store.get(key);
     if (meetsCondition(row, current)) return applyWrite(store, row);
-    return {
-      status: 412,
-      version: current?.version,
-      rows: op === 'increment' ? [rowOf(store, key)] : undefined,
-    };
+    return { status: 412, version: current?.version };
   });
 }
 
