@@ -49,7 +49,6 @@ import {
 } from '../platform/configuration/backup-decryption-key-setting.js';
 import { LoopbackAuthBypass } from '../platform/http/loopback-auth-bypass.js';
 import { SystemClock } from '../platform/time/clock.js';
-import { formatBootId, localCapabilities } from '../core/protocol/model/boot-id.js';
 import { checksum } from '../platform/checksum.js';
 import { EndOfTickScheduler } from '../platform/time/end-of-tick.js';
 import { listenOnAddress } from '../platform/listen.js';
@@ -76,6 +75,7 @@ import { Ticker } from '../platform/time/ticker.js';
 import { startTracer } from '../platform/traces/start-tracer.js';
 import type { Tracer } from '../platform/traces/tracer.js';
 import type { RingRecord } from '../core/ring/ring-record.js';
+import { rejectObsoleteFiles, storePaths } from './storage/local-store-directory.js';
 
 /**
  * Time allowed at shutdown for finishing responses, such as large values to slow clients, in milliseconds.
@@ -127,20 +127,22 @@ try {
 
 async function run(): Promise<void> {
   for (const warning of configuration.warnings) logger.warn('setting ignored', { warning });
+  rejectObsoleteFiles(storePaths(dataDir));
   prepareDataDirectory(dataDir, /^(lock|log|table)\.db(-wal|-shm)?$/);
   const keys = watchKeyFile(values.clusterKeyFile, logger);
   const clock = new SystemClock();
   const endOfTick = new EndOfTickScheduler();
   const metrics = new Metrics({ enabled: values.metrics, perPartition: values.metricsPerPartition });
   registerProcessMetrics(metrics, logCounts);
-  const runId = formatBootId(randomId(), values.deploymentId, localCapabilities);
+  const runId = randomId();
+  const identity = { id, clusterId, deploymentId: values.deploymentId, runId };
   const tracer = await startWorkerTracer();
   const onCorruption = (partition: number | null): void => worker.foundCorruption(partition);
   const store = await openStore(runId, endOfTick, onCorruption);
   const { storeId, bootCount } = store.recovered;
   const streamMetrics = new StreamMetrics(metrics);
   const streams = {
-    self: { role: 'worker' as const, clusterId, id, storeId, bootCount, runId, pid: process.pid },
+    self: { role: 'worker' as const, ...identity, storeId, bootCount, pid: process.pid },
     keys,
     settings: createStreamSettings(limits, clock, endOfTick, streamMetrics.traffic),
     connectTimeoutMs: limits.peerConnectTimeoutMs,
@@ -154,9 +156,7 @@ async function run(): Promise<void> {
   const peers: TcpPeerConnections = new TcpPeerConnections(streams, () => inbox);
   const controllers: TcpControllerConnections = new TcpControllerConnections(logger, () => inbox);
   const worker: Worker = new Worker({
-    id,
-    clusterId,
-    runId,
+    ...identity,
     limits,
     reads: values.readMode,
     recovered: store.recovered,

@@ -200,7 +200,7 @@ export interface WorkerNetworkHandlers {
   peerConnected(peer: PeerBootRecord): void;
   peerDisconnected(peer: WorkerId): void;
   peerMessages(peer: WorkerId, messages: PeerMessage[]): void;
-  controllerConnected(controller: string, runId: string): void;
+  controllerConnected(controller: string): void;
   controllerDisconnected(controller: string): void;
   controllerRequest(controller: string, request: ControlRequest): void;
 }
@@ -367,6 +367,8 @@ export interface KeyRestoreHandler {
 export interface WorkerOptions {
   id: WorkerId;
   clusterId: string;
+  /** The deployment ID, which distinguishes the cluster from its clones, or '' if there is none. */
+  deploymentId: string;
   /** Unique ID of this start (boot) of the worker process. */
   runId: string;
   limits: Limits;

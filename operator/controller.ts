@@ -6,7 +6,7 @@
 import type { LogFields } from '../core/log-event.js';
 import { buildClusterStatus, type ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { ConsistentCut } from '../core/backup/consistent-cut.js';
-import type { ControlEffect, ControlEvent } from '../core/control/control-event.js';
+import type { ControlEffect, ControlEvent, WorkerHandshake } from '../core/control/control-event.js';
 import { ControllerStateMachine } from '../core/control/controller-state-machine.js';
 import type { ControllerStatusInput } from '../core/control/status/controller-status-input.js';
 import type { Limits } from '../core/limits.js';
@@ -46,7 +46,7 @@ export interface ControllerOptions {
   /**
    * Identifies this installation of the cluster. The ID is not stored on the workers' disks, so a cluster
    * that is started elsewhere from copies of those disks has a different one. See
-   * `core/protocol/model/boot-id.ts`.
+   * `core/protocol/model/negotiation.ts`.
    */
   deploymentId: string;
   /**
@@ -200,7 +200,7 @@ export class Controller implements ControllerInbox {
     this.step({ type: 'access', policy: document });
   }
 
-  workerConnected(worker: WorkerId, identity: { storeId: string; bootCount: number }): void {
+  workerConnected(worker: WorkerId, identity: WorkerHandshake): void {
     this.step({ type: 'connected', worker, ...identity });
   }
 

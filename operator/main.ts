@@ -31,7 +31,6 @@ import { StatusPage, type StatusPageOptions } from './status-page/status-page.js
 import { createStatusServer, type StatusSource } from './status-server.js';
 import { SystemTimers } from './system-timers.js';
 import { EndOfTickScheduler } from '../platform/time/end-of-tick.js';
-import { formatBootId, localCapabilities } from '../core/protocol/model/boot-id.js';
 import { listenOnAddress } from '../platform/listen.js';
 import { createLogger, createLogCounts, type Logger } from '../platform/logger.js';
 import { registerProcessMetrics, packageVersion } from '../platform/metrics/process-collector.js';
@@ -45,7 +44,7 @@ import {
   exitWithStartupError,
   stopOnSignals,
 } from '../platform/process-lifecycle.js';
-import { prepareDataDirectory } from '../platform/data-directory.js';
+import { rejectObsoleteRingStore, prepareDataDirectory } from '../platform/data-directory.js';
 import { randomId } from '../platform/random.js';
 import { StartupError } from '../platform/startup-error.js';
 import { Shutdown } from '../platform/shutdown.js';
@@ -94,7 +93,7 @@ type ConnectionOptions = Pick<DialerOptions, 'keys' | 'logger'> & { limits: Limi
 
 /** Creates the manager of a controller's TCP connections to the workers. */
 function connectWorkers(
-  self: { id: string; clusterId: string; runId: string },
+  self: { id: string; clusterId: string; deploymentId: string; runId: string },
   { keys, limits, logger, metrics }: ConnectionOptions,
   inbox: () => ControllerInbox,
 ): TcpWorkerConnections {
@@ -113,16 +112,18 @@ function connectWorkers(
 async function runLocally(configuration: ControllerConfiguration, logger: Logger) {
   const { clusterId, dataDir, values, limits, warnings } = configuration;
   for (const warning of warnings) logger.warn('setting ignored', { warning });
+  rejectObsoleteRingStore(dataDir);
   prepareDataDirectory(dataDir, /^ring\.json/);
   const metrics = createMetrics(values);
-  const runId = formatBootId(randomId(), values.deploymentId, localCapabilities);
+  const runId = randomId();
   const id = `controller-${runId.slice(0, 8)}`;
 
   const keys = watchKeyFile(values.clusterKeyFile, logger);
   const options = { keys, limits, logger, metrics: new StreamMetrics(metrics) };
-  const connections = connectWorkers({ id, clusterId, runId }, options, () => controller);
+  const identity = { id, clusterId, deploymentId: values.deploymentId };
+  const connections = connectWorkers({ ...identity, runId }, options, () => controller);
   const controller: Controller = new Controller({
-    ...{ id, clusterId, deploymentId: values.deploymentId },
+    ...identity,
     limits,
     partitionCount: values.partitions,
     replicationFactor: values.replicationFactor === 0 ? null : values.replicationFactor,
@@ -283,8 +284,12 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
     limits,
     // Each controller that the operator starts gets its own connections.
     createConnections: (id, cluster, limits, inbox, keys) => {
-      const runId = formatBootId(randomId(), cluster.deploymentId, localCapabilities);
-      const self = { id, clusterId: clusterIdOf(cluster), runId };
+      const self = {
+        id,
+        clusterId: clusterIdOf(cluster),
+        deploymentId: cluster.deploymentId,
+        runId: randomId(),
+      };
       return connectWorkers(self, { keys, limits, logger, metrics: streamMetrics }, inbox);
     },
     watchProcess: watchProcessExit,

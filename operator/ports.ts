@@ -8,6 +8,7 @@ import type {
   ProbeOutcome,
   RingUpdateOutcome,
   ExpectedWorker,
+  WorkerHandshake,
 } from '../core/control/control-event.js';
 import type { ControlRequest, WorkerReport } from '../core/protocol/messages/control-message.js';
 import type { RingMetadata } from '../core/ring/ring-metadata.js';
@@ -70,7 +71,7 @@ export interface WorkerConnections {
 /** The callbacks through which adapters deliver events to the controller. */
 export interface ControllerInbox {
   workersExpected(workers: ExpectedWorker[]): void;
-  workerConnected(worker: WorkerId, identity: { storeId: string; bootCount: number }): void;
+  workerConnected(worker: WorkerId, identity: WorkerHandshake): void;
   workerDisconnected(worker: WorkerId): void;
   /** Delivers a worker's report. `via` is the worker that relayed it, or null if it arrived directly. */
   workerReport(worker: WorkerId, report: WorkerReport, via: WorkerId | null): void;

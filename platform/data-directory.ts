@@ -1,7 +1,9 @@
 /** Creates a process's data directory if needed, and checks that it is writable. */
-import { accessSync, constants, existsSync, mkdirSync, readdirSync } from 'node:fs';
+import { accessSync, constants, existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { StartupError } from './startup-error.js';
+import { obsoleteFormatMessage } from '../core/ring/data-format.js';
+import { ObsoleteRingError, parseRingJson } from '../core/ring/ring-json.js';
 
 const reasons: Record<string, string> = {
   EACCES: 'permission denied',
@@ -61,4 +63,19 @@ export function toDataDirectoryError(failedPath: string, error: unknown): Startu
   const { code = '', message } = error as NodeJS.ErrnoException;
   const text = `${failedPath} cannot be used: ${reasons[code] ?? message}; ${remedy}`;
   return new StartupError(text, { cause: error });
+}
+
+/**
+ * Rejects a controller's data directory if its ring predates the oldest supported data format. Call it before
+ * anything is written there. A missing or corrupt ring is left for the ring store to report.
+ *
+ * @throws StartupError, whose message explains how to move the data.
+ */
+export function rejectObsoleteRingStore(directory: string): void {
+  const file = path.join(directory, 'ring.json');
+  try {
+    parseRingJson((JSON.parse(readFileSync(file, 'utf8')) as { ring: unknown }).ring);
+  } catch (error) {
+    if (error instanceof ObsoleteRingError) throw new StartupError(obsoleteFormatMessage(file));
+  }
 }

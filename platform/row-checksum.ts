@@ -21,7 +21,6 @@ export interface StoredIdempotencyRecord {
   seq: number;
   kind: 'put' | 'delete';
   created: boolean;
-  digest: number;
   logTime: number;
   /**
    * The binary-encoded result of the write, if the write was a transaction. Each character of the string
@@ -69,6 +68,6 @@ export function idempotencyRecordChecksum(
 ): number {
   const start = startChecksum(partition, record.epoch, record.seq, record.created ? 1 : 0);
   const result = record.result === undefined ? '' : ` ${record.result}`;
-  const text = `${record.kind} ${record.digest} ${record.logTime} ${record.idempotencyKey}${result}`;
+  const text = `${record.kind} ${record.logTime} ${record.idempotencyKey}${result}`;
   return crc32(text, start);
 }

@@ -15,7 +15,6 @@ const schema = {
   subject: 'The pointer',
   format: 1,
   checks: { name: (name: unknown) => typeof name === 'string' && isSafePath(name) && !name.includes('/') },
-  uncheckedMembers: [],
 };
 
 /**

@@ -5,7 +5,7 @@
  * a `tail` file ('KVpt') stores log entries.
  */
 export const backupFileKinds = { partition: 0x4b567062, tail: 0x4b567074 } as const;
-export const schemaVersion = 1;
+export const schemaVersion = 2;
 
 /**
  * SQL condition that hides internal keys (expiry times, job claims) from the `entries` views of backup files.
@@ -16,7 +16,6 @@ const idempotencyColumns = `epoch INTEGER NOT NULL,
   idempotency_key TEXT NOT NULL,
   kind TEXT NOT NULL,
   created INTEGER NOT NULL,
-  digest INTEGER NOT NULL,
   log_time REAL NOT NULL,
   -- Set only for a transaction.
   result BLOB`;

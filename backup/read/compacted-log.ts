@@ -39,7 +39,7 @@ CREATE TABLE ranges (partition INTEGER, after_seq INTEGER, through_seq INTEGER);
 CREATE TABLE changes (partition INTEGER, key BLOB, epoch INTEGER, seq INTEGER, log_time REAL, kind TEXT,
   content_type TEXT, value BLOB, PRIMARY KEY (partition, key));
 CREATE TABLE replies (partition INTEGER, seq INTEGER, epoch INTEGER, idempotency_key TEXT, kind TEXT,
-  created INTEGER, digest INTEGER, log_time REAL, result BLOB);`;
+  created INTEGER, log_time REAL, result BLOB);`;
 
 const requestedRangeSql = `CROSS JOIN wanted ON wanted.partition = found.partition
   WHERE found.seq > wanted.after_seq AND found.seq <= wanted.through_seq`;
@@ -65,7 +65,7 @@ INSERT INTO changes SELECT found.partition, found.key, found.epoch, found.seq, f
   WHERE excluded.seq > changes.seq;`;
 const mergeIdempotencyRecordsSql = `
 INSERT INTO replies SELECT found.partition, found.seq, found.epoch, found.idempotency_key, found.kind,
-  found.created, found.digest, found.log_time, found.result FROM part.replies AS found ${requestedRangeSql}
+  found.created, found.log_time, found.result FROM part.replies AS found ${requestedRangeSql}
   AND found.log_time >= wanted.log_time - ?`;
 
 /**

@@ -33,14 +33,13 @@ type IdempotencyColumns = [
   idempotencyKey: string,
   kind: 'put' | 'delete',
   created: number,
-  digest: number,
   logTime: number,
   result: Uint8Array | null,
 ];
 
 /** The range of all keys, including internal keys, which start with a zero byte. */
 const allKeys: KeyRange = { start: Uint8Array.of(0), end: null };
-const idempotencyColumns = 'seq, epoch, idempotency_key, kind, created, digest, log_time, result';
+const idempotencyColumns = 'seq, epoch, idempotency_key, kind, created, log_time, result';
 
 export class RestoredPartition {
   readonly partition: number;
@@ -222,8 +221,8 @@ export class RestoredPartition {
   }
 
   private toIdempotencyRecord(columns: IdempotencyColumns): StoredIdempotencyRecord {
-    const [seq, epoch, idempotencyKey, kind, created, digest, logTime, result] = columns;
-    const fields = { idempotencyKey, epoch, seq, kind, created: created === 1, digest, logTime };
+    const [seq, epoch, idempotencyKey, kind, created, logTime, result] = columns;
+    const fields = { idempotencyKey, epoch, seq, kind, created: created === 1, logTime };
     const record = result === null ? fields : { ...fields, result: Buffer.from(result).toString('latin1') };
     return { ...record, checksum: idempotencyRecordChecksum(this.partition, record) };
   }

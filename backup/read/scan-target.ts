@@ -2,7 +2,7 @@
 import { basename, dirname } from 'node:path/posix';
 import type { StoredBackup } from '../../core/backup/select-recovery-point.js';
 import { parseManifest, type Manifest } from '../../core/backup/manifest.js';
-import { InvalidMetadataError } from '../../core/backup/metadata-encoding.js';
+import { ObsoleteMetadataError, InvalidMetadataError } from '../../core/backup/metadata-encoding.js';
 import * as names from '../../core/backup/target-layout.js';
 import { parentTimelineDirectory, type RestorePointFile } from '../../core/backup/recovery-window.js';
 import type { BackupTargetContents, UnreadableBackup } from '../../core/backup/timelines.js';
@@ -150,6 +150,7 @@ async function readBackup(
     if (!isMisplaced(directory, files, manifest)) return { directory, manifest };
     return unreadable(`The manifest belongs to backup ${manifest.id} of cluster ${manifest.clusterId}.`);
   } catch (error) {
+    if (error instanceof ObsoleteMetadataError) return { ...unreadable(error.message), isObsolete: true };
     if (error instanceof InvalidMetadataError) return unreadable(error.message);
     if (!isMissingFileError(error)) throw error;
     return isPointedTo ? unreadable('The manifest of the newest backup is missing.') : null;

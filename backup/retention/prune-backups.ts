@@ -9,7 +9,7 @@ import {
   type BackupSummary,
 } from '../../core/backup/backup-message.js';
 import { totalBackupBytes, parseManifest, type Manifest } from '../../core/backup/manifest.js';
-import { InvalidMetadataError } from '../../core/backup/metadata-encoding.js';
+import { ObsoleteMetadataError, InvalidMetadataError } from '../../core/backup/metadata-encoding.js';
 import { canRollForwardTo } from '../../core/backup/restore-point.js';
 import {
   expiredManifestFileName,
@@ -133,6 +133,8 @@ async function readManifest(target: BackupTarget, name: string): Promise<Manifes
   try {
     return parseManifest((await readEntireFile(target, name)).toString());
   } catch (error) {
+    // Abort the whole pass, so that the log archive of an unsupported backup is also retained.
+    if (error instanceof ObsoleteMetadataError) throw error;
     // The manifest is missing if a concurrent retention pass has expired the backup.
     if (error instanceof InvalidMetadataError || isMissingFileError(error)) return null;
     throw error;

@@ -33,11 +33,14 @@ const permanentErrorCodes = new Set([
 export class S3Target implements BackupTarget {
   readonly description: string;
   private client: S3Client;
-  private resolvedPrefix: Promise<string> | undefined;
+  /** The prefix of all object names, which is empty or ends with a slash. */
+  private readonly root: string;
 
   constructor(private readonly location: S3Location) {
     // Suppress the SDK's Node.js deprecation warning, which a user who restores a cluster cannot act on.
     process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
+    // Some servers reject redundant slashes and dots. Others normalize object names, but not listing prefixes.
+    this.root = path.posix.normalize(`/${location.prefix}/`).slice(1);
     this.description = describeTarget({ s3: location });
     this.client = this.createClient({ connectionTimeout: connectTimeoutMs, socketTimeout: idleTimeoutMs });
   }
@@ -59,50 +62,18 @@ export class S3Target implements BackupTarget {
     });
   }
 
-  /** Returns the prefix of all object names, which is empty or ends with a slash. */
-  private prefix(): Promise<string> {
-    return (this.resolvedPrefix ??= this.resolvePrefix().catch((error: unknown) => {
-      this.resolvedPrefix = undefined;
-      throw error;
-    }));
-  }
-
-  /**
-   * Removes redundant slashes and dots from the configured prefix. Some servers reject such names, and others
-   * store the object under the normalized name, where a listing of the configured prefix does not find it.
-   * Release 0.2.0 did not normalize the prefix, so it is used unchanged if it already contains objects.
-   */
-  private async resolvePrefix(): Promise<string> {
-    const { bucket, prefix } = this.location;
-    const literal = prefix === '' ? '' : `${prefix}/`;
-    const normalized = path.posix.normalize(`/${literal}`).slice(1);
-    if (literal === normalized) return normalized;
-    const command = new ListObjectsV2Command({ Bucket: bucket, Prefix: literal, MaxKeys: 1 });
-    try {
-      const { Contents: [first] = [] } = await this.request(`cannot list ${literal}`, (s3) =>
-        s3.send(command),
-      );
-      return first?.Key?.startsWith(literal) === true ? literal : normalized;
-    } catch (error) {
-      const { kind, cause } = error as TargetError;
-      const isInvalidName = kind !== 'refused' && httpStatusOf(cause) === 400;
-      if (isInvalidName) return normalized;
-      throw error;
-    }
-  }
-
-  private async object(name: string) {
-    return { Bucket: this.location.bucket, Key: (await this.prefix()) + name };
+  private object(name: string) {
+    return { Bucket: this.location.bucket, Key: this.root + name };
   }
 
   async put(name: string, content: Uint8Array): Promise<void> {
-    const input = { ...(await this.object(name)), Body: content, ContentLength: content.length };
+    const input = { ...this.object(name), Body: content, ContentLength: content.length };
     const command = new PutObjectCommand(input);
     await this.request(`cannot write ${name}`, (s3) => s3.send(command));
   }
 
   async get(name: string): Promise<Readable> {
-    const command = new GetObjectCommand(await this.object(name));
+    const command = new GetObjectCommand(this.object(name));
     const { Body: body } = await this.request(`cannot read ${name}`, (s3) => s3.send(command));
     if (body === undefined)
       throw new TargetError('unreachable', `${this.description}: S3 returned no body for ${name}`);
@@ -111,7 +82,7 @@ export class S3Target implements BackupTarget {
   }
 
   async *list(prefix: string): AsyncIterable<StoredFile> {
-    const root = await this.prefix();
+    const { root } = this;
     let next: string | undefined;
     do {
       const input = { Bucket: this.location.bucket, Prefix: root + prefix, ContinuationToken: next };
@@ -124,7 +95,7 @@ export class S3Target implements BackupTarget {
   }
 
   async delete(name: string): Promise<void> {
-    const command = new DeleteObjectCommand(await this.object(name));
+    const command = new DeleteObjectCommand(this.object(name));
     await this.request(`cannot delete ${name}`, (s3) => s3.send(command));
   }
 

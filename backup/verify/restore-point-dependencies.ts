@@ -11,7 +11,6 @@ import {
   restorePointFilePrefix,
   manifestFileName,
 } from '../../core/backup/target-layout.js';
-import { isEncryptedFileName } from '../format/data-files.js';
 import { isMissingFileError, readEntireFile, type BackupTarget } from '../targets/target.js';
 
 /**
@@ -48,9 +47,7 @@ export async function checkBaseBackup(
 ): Promise<LogArchiveReportOf<'unusableBase'>['problem'] | null> {
   try {
     const content = await readEntireFile(target, `${backupDirectory(directory, id)}/${manifestFileName}`);
-    const { files, recipients } = parseManifest(content.toString());
-    // Older manifests do not list their recipients.
-    if (recipients === undefined && files.some(({ name }) => isEncryptedFileName(name))) return 'recipients';
+    const { recipients } = parseManifest(content.toString());
     const normalized = (keys: readonly string[] = []) => [...new Set(keys)].sort().join();
     return normalized(recipients) === normalized(target.keys?.recipients) ? null : 'recipients';
   } catch (error) {

@@ -6,9 +6,12 @@
  */
 import { desiredReplicationFactor } from '../../core/ring/replication-factor.js';
 
+/** Version of `cluster.json`. A lower version identifies a directory in an unsupported data format. */
+export const metadataFormatVersion = 2;
+
 /** The contents of `cluster.json`. */
 export interface ClusterMetadata {
-  formatVersion: 1;
+  formatVersion: typeof metadataFormatVersion;
   clusterId: string;
   /** The number of partitions. It cannot change once the directory contains data. */
   partitions: number;
@@ -65,7 +68,7 @@ export function resolveTopology(state: DataDirectoryState, requested: RequestedT
     return { type: 'refused', reason };
   }
   const metadata: ClusterMetadata = {
-    formatVersion: 1,
+    formatVersion: metadataFormatVersion,
     clusterId: found?.clusterId ?? state.newId(),
     partitions,
     replicationFactor,

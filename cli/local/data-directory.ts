@@ -8,15 +8,24 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ensureDeploymentId } from './deployment-id.js';
-import { toDataDirectoryError, prepareDataDirectory } from '../../platform/data-directory.js';
+import {
+  rejectObsoleteRingStore,
+  toDataDirectoryError,
+  prepareDataDirectory,
+} from '../../platform/data-directory.js';
 import { ProcessLock } from '../../platform/process-lock.js';
 import { randomId } from '../../platform/random.js';
 import { StartupError } from '../../platform/startup-error.js';
 import { obsoleteFormatMessage } from '../../core/ring/data-format.js';
 import { safeReplicationFactor } from '../../core/ring/replication-factor.js';
-import { ObsoleteRingError, parseRingJson } from '../../core/ring/ring-json.js';
+import { parseRingJson } from '../../core/ring/ring-json.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
-import { resolveTopology, type ClusterMetadata, type RequestedTopology } from './cluster-metadata.js';
+import {
+  metadataFormatVersion,
+  resolveTopology,
+  type ClusterMetadata,
+  type RequestedTopology,
+} from './cluster-metadata.js';
 import { checkScaleDown } from './scale-down-check.js';
 import { replaceFile } from '../../platform/file-sync.js';
 import { generateClusterKey } from '../../platform/stream/cluster-keys.js';
@@ -173,16 +182,10 @@ function lockDirectory(directory: string): ProcessLock {
  * @throws StartupError with the upgrade path
  */
 function rejectObsoleteDirectory(directory: string): void {
-  const metadata = readJson(metadataFile(directory));
-  const isComplete = metadata?.formatVersion === 1 && Number.isSafeInteger(metadata.replicationFactor);
-  if (isComplete && metadata.replicationFactorChosen === undefined)
-    throw new StartupError(obsoleteFormatMessage(metadataFile(directory)));
-  try {
-    parseRingJson(readJson(ringFile(directory))?.ring);
-  } catch (error) {
-    if (error instanceof ObsoleteRingError)
-      throw new StartupError(obsoleteFormatMessage(ringFile(directory)));
-  }
+  const version = readJson(metadataFile(directory))?.formatVersion;
+  if (typeof version === 'number' && version < metadataFormatVersion)
+    throw new StartupError(obsoleteFormatMessage(directory));
+  rejectObsoleteRingStore(path.dirname(ringFile(directory)));
 }
 
 /** Returns the parsed content of a file, or null if it is missing or invalid. */
@@ -208,9 +211,9 @@ function readMetadata(directory: string): ClusterMetadata | null {
   }
   const { formatVersion, clusterId, partitions, replicationFactor } = metadata ?? {};
   const isValid = Number.isSafeInteger(partitions) && Number.isSafeInteger(replicationFactor);
-  if (Number(formatVersion) > 1)
+  if (Number(formatVersion) > metadataFormatVersion)
     throw new StartupError(`${file} was written by a newer release: use that release, or ${otherDirectory}`);
-  if (formatVersion !== 1 || typeof clusterId !== 'string' || !isValid)
+  if (formatVersion !== metadataFormatVersion || typeof clusterId !== 'string' || !isValid)
     throw new StartupError(corruptMessage);
   // The ring takes precedence: a restored cluster has the partition count of its backup.
   const actualPartitions = metadataFromRing(directory)?.partitions ?? Number(partitions);
@@ -244,7 +247,13 @@ function metadataFromRing(directory: string): ClusterMetadata | null {
   if (typeof clusterId !== 'string' || !isValid) return null;
   // The default never exceeds the safe factor, so a larger one was set explicitly.
   const replicationFactorChosen = replicationFactor > safeReplicationFactor;
-  return { formatVersion: 1, clusterId, partitions, replicationFactor, replicationFactorChosen };
+  return {
+    formatVersion: metadataFormatVersion,
+    clusterId,
+    partitions,
+    replicationFactor,
+    replicationFactorChosen,
+  };
 }
 
 /** Writes the cluster metadata atomically and durably, because the directory is unusable without it. */

@@ -62,34 +62,26 @@ const publish = struct({ ...targetLocationFields, id, manifest: bytes(messageByt
 const end = struct({ run: identifierCodec });
 const counts = { last: u32, hourly: u32, daily: u32, weekly: u32, monthly: u32, yearly: u32 };
 /**
- * Command that makes a worker list the cluster's backups. Controllers of older releases also use it to delete
- * old backups, by setting `keep`. Current controllers use the `prune` command for that.
+ * Command that makes a worker delete the backups that the retention policy no longer retains, and list the
+ * remaining backups.
  */
 const survey = struct({
   ...targetLocationFields,
   wallMs: timeCodec,
   /** The ID of the backup in progress; '' if there is none. */
   busy: id,
-  keep: optional(struct(counts)),
+  /** The retention policy. If null, no backup is deleted. */
+  keep: optional(
+    struct({
+      ...counts,
+      groups: list(struct({ ids: list(id, filesMax), keep: optional(struct(counts)) }), filesMax),
+    }),
+  ),
   /** How far back point-in-time recovery must reach, in milliseconds. If null, no archived log is deleted. */
   logMs: optional(timeCodec),
 });
-/**
- * Command that makes a worker delete the backups that the retention policy `keep` no longer retains, and list
- * the remaining backups. Workers of older releases (without the `rpo` capability flag) do not support it.
- */
-const prune = struct({
-  ...targetLocationFields,
-  wallMs: timeCodec,
-  busy: id,
-  logMs: optional(timeCodec),
-  keep: struct({
-    ...counts,
-    groups: list(struct({ ids: list(id, filesMax), keep: optional(struct(counts)) }), filesMax),
-  }),
-});
 
-export const backupCommandCodec = taggedUnion({ archive, finish, publish, end, survey, prune });
+export const backupCommandCodec = taggedUnion({ archive, finish, publish, end, survey });
 export type BackupCommand = CodecValue<typeof backupCommandCodec>;
 export type BackupCommandOf<T extends BackupCommand['type']> = Extract<BackupCommand, { type: T }>;
 
@@ -114,7 +106,7 @@ const summary = struct({
   bytes: safeIntegerCodec,
 });
 /**
- * Response to `survey` and `prune`: the latest backups. `reason` explains a failure, and is '' on success.
+ * Response to `survey`: the latest backups. `reason` explains a failure, and is '' on success.
  */
 const surveyed = struct({
   run: identifierCodec,

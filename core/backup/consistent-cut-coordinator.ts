@@ -12,7 +12,6 @@
  * does not respond, so it starts short, and grows only when all workers responded but too slowly.
  */
 import type { ControlRequest } from '../protocol/messages/control-message.js';
-import { hasCapability } from '../protocol/model/boot-id.js';
 import type { RingRecord, WorkerId } from '../ring/ring-record.js';
 import {
   writePauseExpiredReason,
@@ -129,12 +128,7 @@ export class ConsistentCutCoordinator {
       partitionCount: record.partitionCount,
       resumed: null,
     };
-    const { holdMs } = this;
-    const isLong =
-      holdMs > writePauseMs && primaries.every((id) => hasCapability(this.dependencies.runIdOf(id), 'rpo'));
-    if (isLong)
-      for (const id of primaries) this.dependencies.send(id, { type: 'longHold', requestId, holdMs });
-    else this.sendStep(this.attempt, 'hold');
+    this.sendStep(this.attempt, 'hold');
   }
 
   handleReport(worker: WorkerId, report: ConsistentCutReport, now: number): void {
@@ -186,7 +180,8 @@ export class ConsistentCutCoordinator {
   }
 
   private sendStep({ requestId, primaries }: Attempt, step: 'hold' | 'resume'): void {
-    for (const id of primaries) this.dependencies.send(id, { type: 'mark', requestId, step });
+    for (const id of primaries)
+      this.dependencies.send(id, { type: 'mark', requestId, step, holdMs: this.holdMs });
   }
 }
 

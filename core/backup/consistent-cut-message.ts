@@ -14,13 +14,9 @@ export const cutPositionsCodec = partitionListCodec({ epoch: safeIntegerCodec, s
 export const consistentCutRequestCodec = struct({
   requestId: safeIntegerCodec,
   step: stringEnum(['hold', 'resume']),
+  /** Maximum duration of the write pause, in milliseconds. Only `hold` uses it. */
+  holdMs: u16,
 });
-
-/**
- * Codec for a request that makes a worker pause writes for up to `holdMs` milliseconds, instead of the
- * default duration. Only workers that advertise the `rpo` capability understand it.
- */
-export const longWritePauseRequestCodec = struct({ requestId: safeIntegerCodec, holdMs: u16 });
 
 export const consistentCutReportCodec = struct({
   requestId: safeIntegerCodec,

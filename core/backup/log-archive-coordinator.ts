@@ -12,7 +12,6 @@
  * A worker whose log was compacted before it was archived reports a gap, which the next restore point
  * records.
  */
-import { hasCapability } from '../protocol/model/boot-id.js';
 import { highestRingVersionOrEpoch } from '../ring/epoch-bounds.js';
 import type { RingRecord, WorkerId } from '../ring/ring-record.js';
 import type { ConsistentCutProvider } from './backup-machine.js';
@@ -324,6 +323,7 @@ export class LogArchiveCoordinator {
     return {
       ...{ format: restorePointFormatVersion, release, number, first, sinceMs, fromEpoch, branch, wallMs },
       ...{ dataFormat: record.formatVersion, highestEpoch, partitions, files },
+      timeline: this.options.directory,
     };
   }
 
@@ -339,9 +339,8 @@ export class LogArchiveCoordinator {
     step.worker = worker;
     step.resendAt = now + responseTimeoutMs;
     const { number, first, wallMs } = step.restorePoint;
-    const content = encodeRestorePoint(step.restorePoint, this.options.directory);
+    const content = encodeRestorePoint(step.restorePoint);
     const command = { ...this.location, number, wallMs, content };
-    if (!hasCapability(writer.runId, 'rpo')) return this.send(worker, { type: 'mark', ...command });
     this.send(worker, { type: 'checkedMark', ...command, continues: first < number, base: this.baseId });
   }
 

@@ -55,21 +55,16 @@ const follow = struct({ ...location, items: list(startPosition, partitionsMax) }
  * it does not wait.
  */
 const seal = struct({ run: identifierCodec, items: positions });
-/** Fields of the commands that write a restore point. `content` is a `RestorePoint` as ASCII JSON. */
-const markFields = {
+/**
+ * Command that makes a worker write a restore point, after checking that the files needed to restore to it
+ * still exist.
+ */
+const checkedMark = struct({
   ...location,
   number: safeIntegerCodec,
   wallMs: timeCodec,
+  /** A `RestorePoint` as ASCII JSON. */
   content: bytes(messageBytesMax),
-};
-const mark = struct(markFields);
-/**
- * Command that makes a worker write a restore point, after checking that the files needed to restore to it
- * still exist. Workers of older releases (without the `rpo` capability flag) receive the `mark` command
- * instead, which skips the check.
- */
-const checkedMark = struct({
-  ...markFields,
   /**
    * True if the log archive has no gap between the previous restore point and this one. The worker then
    * checks that the previous restore point's file still exists.
@@ -86,7 +81,6 @@ const end = struct({ run: identifierCodec });
 export const logArchiveCommandCodec = taggedUnion({
   follow,
   seal,
-  mark,
   findLatest,
   end,
   gather,

@@ -2,7 +2,6 @@
  * The backup manifest, which lists a backup's files and its consistent cut. It is written last, after all
  * files are in the target, so a backup without a manifest is incomplete.
  */
-import { crossPartitionDataFormat } from '../protocol/model/transaction.js';
 import type { ConsistentCutPosition } from './consistent-cut.js';
 import {
   encodeMetadata,
@@ -81,13 +80,11 @@ export interface Manifest {
   /** Final log position of each partition in the backup. */
   partitions: ConsistentCutPosition[];
   files: BackupFile[];
-  /** The public keys that encrypt the data files. Absent if there are none, and in older backups. */
+  /** The public keys that encrypt the data files. Absent if there are none. */
   recipients?: readonly string[];
 }
 
 export const manifestFormatVersion = 1;
-/** The name of `startedAtMs` in a manifest file. It is part of the format, which release 0.2.0 also reads. */
-const storedStartField = 'begunAtMs';
 const partitionsMax = 65_536;
 
 const isPartitionNumber: JsonValidator = (value) =>
@@ -119,7 +116,7 @@ const manifestChecks: Record<string, JsonValidator> = {
   id: isString,
   outcome: isOneOf('good', 'partial'),
   reason: isString,
-  [storedStartField]: isTimestamp,
+  startedAtMs: isTimestamp,
   endedAtMs: isTimestamp,
   keepUntilMs: Number.isFinite,
   dataFormat: isNonNegativeInteger,
@@ -141,24 +138,16 @@ const schema = {
   subject: 'The manifest',
   format: manifestFormatVersion,
   checks: manifestChecks,
-  uncheckedMembers: [
-    ...['format', 'release', 'clusterId', 'life', 'id', 'outcome', 'reason', storedStartField, 'endedAtMs'],
-    ...['keepUntilMs', 'dataFormat', 'partitionCount', 'highestEpoch', 'mark', 'partitions', 'files'],
-  ],
 };
 
 /** Returns the content of a manifest file, including its checksum. */
-export function encodeManifest({ startedAtMs, ...fields }: Manifest): Uint8Array {
-  return encodeMetadata({ [storedStartField]: startedAtMs, ...fields }, 1);
+export function encodeManifest(manifest: Manifest): Uint8Array {
+  return encodeMetadata(manifest, 1);
 }
 
 /** Parses a manifest file. @throws InvalidMetadataError if it is corrupt or has an unsupported format. */
 export function parseManifest(text: string): Manifest {
-  const { [storedStartField]: startedAtMs, ...fields } = parseMetadata(text, schema) as Record<
-    string,
-    unknown
-  >;
-  return { ...fields, startedAtMs } as Manifest;
+  return parseMetadata(text, schema) as Manifest;
 }
 
 /** Returns the total size of a backup's files. */
@@ -178,7 +167,6 @@ export function partialBackupWarning(manifest: Manifest): string | null {
   const share = `${missing.length} of ${manifest.partitionCount} partitions`;
   const problems =
     missing.length === 0 ? [] : [`${share} are missing and will be empty: ${missing.join(' ')}`];
-  if (manifest.outcome === 'partial' && manifest.dataFormat >= crossPartitionDataFormat)
-    problems.push('cross-partition transactions may be partially applied');
+  if (manifest.outcome === 'partial') problems.push('cross-partition transactions may be partially applied');
   return problems.length === 0 ? null : `backup ${manifest.id} is partial: ${problems.join('; ')}`;
 }

@@ -5,11 +5,15 @@
  * release can therefore verify it, even if the object has properties that the release does not know. The
  * checksum detects accidental corruption, not tampering.
  */
+import { obsoleteFormatMessage, oldestDataFormat } from '../ring/data-format.js';
 
 /** Thrown if a backup metadata file, such as a manifest, is corrupt or has an unsupported format. */
 export class InvalidMetadataError extends Error {
   override readonly name = 'InvalidMetadataError';
 }
+
+/** Thrown if a backup metadata file predates the oldest supported data format. */
+export class ObsoleteMetadataError extends InvalidMetadataError {}
 
 /** Validates a parsed JSON value. */
 export type JsonValidator = (value: unknown) => boolean;
@@ -20,14 +24,6 @@ export interface MetadataSchema {
   format: number;
   /** Validators by member name. */
   checks: Record<string, JsonValidator>;
-  /**
-   * The only JSON properties that a document without a checksum may have. Older releases wrote such
-   * documents. Never extend this list.
-   *
-   * If corruption changes the name of the `checksum` property, a document appears to have no checksum. It is
-   * still rejected, because the changed name is not in this list.
-   */
-  uncheckedMembers: readonly string[];
 }
 
 type Fields = Record<string, unknown>;
@@ -72,7 +68,7 @@ export function encodeMetadata(document: object, indent = 0): Uint8Array {
  * @throws {@link InvalidMetadataError} if the text is not an intact document of this schema.
  */
 export function parseMetadata(text: string, schema: MetadataSchema): object {
-  const { subject, format, checks, uncheckedMembers } = schema;
+  const { subject, format, checks } = schema;
   const corrupt = (reason: string) => new InvalidMetadataError(`${subject} is corrupt: ${reason}.`);
   let value: unknown;
   try {
@@ -84,12 +80,13 @@ export function parseMetadata(text: string, schema: MetadataSchema): object {
   const { checksum, ...document } = value;
   if (checksum !== undefined && !hasChecksum(document, checksum))
     throw corrupt('the checksum does not match the content');
+  if (typeof document.dataFormat === 'number' && document.dataFormat < oldestDataFormat)
+    throw new ObsoleteMetadataError(obsoleteFormatMessage(subject));
   if (typeof document.format === 'number' && document.format !== format)
     throw new InvalidMetadataError(
       `${subject} has format ${document.format}, but this release reads format ${format}.`,
     );
-  if (checksum === undefined && Object.keys(document).some((name) => !uncheckedMembers.includes(name)))
-    throw corrupt('the "checksum" field is missing');
+  if (checksum === undefined) throw corrupt('the "checksum" field is missing');
   const invalid = invalidField(document, { format: isNonNegativeInteger, ...checks });
   if (invalid !== undefined) throw corrupt(`the field "${invalid}" is invalid`);
   return document;

@@ -74,10 +74,9 @@ export interface RestorePoint {
   files: ArchivedLogFile[];
   /**
    * The cluster's directory in the backup storage (`CLUSTER/TIMELINE`) at the time of writing. It is used to
-   * detect a file that was copied from another cluster. Absent in files from older releases, which also have
-   * no checksum.
+   * detect a file that was copied from another cluster.
    */
-  timeline?: string;
+  timeline: string;
 }
 
 export const restorePointFormatVersion = 1;
@@ -101,22 +100,18 @@ const checks = {
     (position) => createListValidator(isNonNegativeInteger)(position) && (position as unknown[]).length === 3,
   ),
   files: createListValidator(isFile),
-  timeline: (timeline: unknown) => timeline === undefined || isString(timeline),
+  timeline: isString,
 };
 
 const schema = {
   subject: 'The restore point',
   format: restorePointFormatVersion,
   checks,
-  uncheckedMembers: [
-    ...['format', 'release', 'number', 'first', 'sinceMs', 'fromEpoch', 'branch', 'wallMs', 'dataFormat'],
-    ...['highestEpoch', 'partitions', 'files'],
-  ],
 };
 
-/** Returns the content of a restore point file in the directory `timeline`, including its checksum. */
-export function encodeRestorePoint(restorePoint: RestorePoint, timeline: string): Uint8Array {
-  return encodeMetadata({ ...restorePoint, timeline });
+/** Returns the content of a restore point file, including its checksum. */
+export function encodeRestorePoint(restorePoint: RestorePoint): Uint8Array {
+  return encodeMetadata(restorePoint);
 }
 
 /** Parses a restore point file. @throws InvalidMetadataError if it is corrupt or has an unsupported format. */
@@ -126,11 +121,10 @@ export function parseRestorePoint(text: string): RestorePoint {
 
 /**
  * Returns whether a restore point and a backup were written by the same incarnation of the same cluster. A
- * cluster starts a new incarnation when it is restored, for example. Returns true for older restore points
- * that do not record their origin.
+ * cluster starts a new incarnation when it is restored, for example.
  */
 export function belongsToTimeline({ timeline }: RestorePoint, { clusterId, life }: Manifest): boolean {
-  return timeline === undefined || `${timeline}-`.startsWith(`${timelineDirectory(clusterId, life, '')}-`);
+  return `${timeline}-`.startsWith(`${timelineDirectory(clusterId, life, '')}-`);
 }
 
 type BaseBackup = Pick<Manifest, 'outcome' | 'partitionCount' | 'highestEpoch' | 'partitions'>;

@@ -6,7 +6,7 @@
  * not choose one. It also fails if a better match is known to have been written but is missing or unreadable.
  * It never silently falls back to older data.
  */
-import { checkBackupFormat } from '../ring/data-format.js';
+import { obsoleteFormatMessage, checkBackupFormat } from '../ring/data-format.js';
 import type { Manifest } from './manifest.js';
 import {
   findRecoveryPointAtTime,
@@ -94,6 +94,7 @@ export function selectCandidateTimelines(
   const timelines = useDefault
     ? matching.filter((timeline) => matchesTimelineSelector(timeline, defaultStore ?? ''))
     : matching;
+  if (isOnlyObsolete(timelines)) return requestError(obsoleteFormatMessage('The backup'));
   if (backup !== '') return selectScopeByName(timelines, backup);
   const clusters = listClusterIds(timelines);
   if (clusters.length > 1) {
@@ -112,6 +113,14 @@ export function selectCandidateTimelines(
   if (fork.length === 0) return { timelines };
   const problem = `${fork.length} copies of cluster ${clusters.join()} were backed up at the same time.`;
   return requestError(`${problem} Select a timeline with --source-cluster: ${fork.join(', ')}.`);
+}
+
+/** Returns whether the timelines have backups in an unsupported old format, and no readable ones. */
+function isOnlyObsolete(timelines: readonly Timeline[]): boolean {
+  const hasObsolete = timelines.some(({ unreadable }) =>
+    unreadable.some(({ isObsolete }) => isObsolete === true),
+  );
+  return hasObsolete && timelines.every(({ backups }) => backups.length === 0);
 }
 
 /** Returns the IDs of the clusters that these timelines belong to, sorted. */

@@ -15,6 +15,8 @@ export interface UnreadableBackup {
   /** The start time according to the directory name, or null if the directory was renamed. */
   startedAtMs: number | null;
   reason: string;
+  /** True if the backup is not corrupt, but predates the oldest supported data format. */
+  isObsolete?: boolean;
 }
 
 export interface Timeline {

@@ -67,7 +67,7 @@ export type ControlEvent =
   | { type: 'expected'; workers: ExpectedWorker[] }
   /** The access policy has changed. */
   | { type: 'access'; policy: SerializedPolicy }
-  | { type: 'connected'; worker: WorkerId; storeId: string; bootCount: number }
+  | ({ type: 'connected'; worker: WorkerId } & WorkerHandshake)
   | { type: 'disconnected'; worker: WorkerId }
   | { type: 'report'; worker: WorkerId; report: WorkerReport; via: WorkerId | null }
   | { type: 'loaded'; token: number; outcome: RingLoadOutcome }
@@ -86,3 +86,10 @@ export type ControlEffect =
 
 /** Callback through which the components of the state machine emit effects. */
 export type EffectEmitter = (effect: ControlEffect) => void;
+
+/** The fields of a worker's handshake that the controller uses. */
+export interface WorkerHandshake {
+  storeId: string;
+  bootCount: number;
+  capabilities: readonly string[];
+}

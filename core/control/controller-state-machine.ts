@@ -77,7 +77,7 @@ export class ControllerStateMachine {
       case 'expected':
         return workerEvents.expected(event.workers, now);
       case 'connected':
-        return workerEvents.connected(event.worker, event.storeId, event.bootCount, now);
+        return workerEvents.connected(event.worker, event, now);
       case 'disconnected':
         return workerEvents.disconnected(event.worker, now);
       case 'report':

@@ -53,8 +53,6 @@ export class ControllerCommandRouter {
         return access.reportToController(controller);
       case 'mark':
         return writeBarrier.handleRequest(controller, request);
-      case 'longHold':
-        return writeBarrier.hold(controller, request.requestId, request.holdMs);
       // These commands are handled outside the state machine.
       case 'restore':
       case 'relay':

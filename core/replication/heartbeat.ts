@@ -113,7 +113,7 @@ export class Heartbeat {
 
   private reportConfiguration(controller: string, state: ControllerConnectionState): void {
     const { context } = this;
-    const rejected = state.takesConfiguration ? context.rejectedConfiguration?.() : undefined;
+    const rejected = context.rejectedConfiguration?.();
     if (rejected === undefined || rejected.join() === state.reportedConfiguration) return;
     state.reportedConfiguration = rejected.join();
     const { storeId, bootCount } = context.self;

@@ -25,7 +25,6 @@ export class PeerConnections {
     const share = new PeerFlowControl(() => context.queuedTo(run.id));
     const peer = { run, isRemembered, lastSeenAt: context.now, clock, share, ...comparison, ...trust };
     context.peers.set(run.id, peer);
-    context.writesScopedRecords = null;
     heartbeat.reportToPeers();
     if (seen !== undefined) {
       const { storeId, bootCount, runId } = seen;

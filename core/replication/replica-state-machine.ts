@@ -20,7 +20,6 @@ import type {
   TableRangeResult,
 } from '../protocol/messages/range-read.js';
 import { decodeRing } from '../protocol/wire/ring-codec.js';
-import { parseDeploymentId, hasCapability } from '../protocol/model/boot-id.js';
 import type { WorkerId } from '../ring/ring-record.js';
 import { isRuleEnabled } from '../safety-rules.js';
 import { notAppliedOutcome, checkCanServePartition } from './primary/request-admission.js';
@@ -50,6 +49,7 @@ import type { TransactionHost } from './transactions/transaction-runtime.js';
 export interface ReplicaMachineOptions {
   id: WorkerId;
   clusterId: string;
+  deploymentId: string;
   runId: string;
   limits: Limits;
   checksum: ChecksumFunction;
@@ -95,8 +95,8 @@ export class ReplicaStateMachine {
   private readonly controllerRouter: ControllerCommandRouter;
 
   constructor(options: ReplicaMachineOptions) {
-    const { id, runId, clusterId, recovered, limits, checksum, stats } = options;
-    const self = { id, storeId: recovered.storeId, bootCount: recovered.bootCount, runId };
+    const { id, runId, clusterId, deploymentId, recovered, limits, checksum, stats } = options;
+    const self = { id, storeId: recovered.storeId, bootCount: recovered.bootCount, runId, deploymentId };
     const context = new ReplicaContext(self, clusterId, limits, checksum, stats, options.position);
     this.context = context;
     this.queues = new QueueReader(context);
@@ -130,7 +130,7 @@ export class ReplicaStateMachine {
         context.submit({ type: 'lease', leaseMs: context.limits.readLeaseDurationMs });
       }
       context.eligibility.opened(recovered);
-      const home = parseDeploymentId(context.self.runId);
+      const home = context.self.deploymentId;
       context.addressesKnown =
         (home !== '' && recovered.home === home) || !isRuleEnabled('addresses-match-deployment');
       if (recovered.ring !== null) this.components.ringReconciler.adopt(decodeRing(recovered.ring));
@@ -328,14 +328,13 @@ export class ReplicaStateMachine {
     return this.end();
   }
 
-  /** Registers a controller connection. `runId` is the run ID of the controller process. */
-  controllerConnected(at: ClockReading, controller: string, runId: string): ReplicaEffect[] {
+  /** Registers a controller connection. */
+  controllerConnected(at: ClockReading, controller: string): ReplicaEffect[] {
     return this.step(at, () => {
       this.context.controllers.set(controller, {
         reported: new Map(),
         full: true,
         lastStoreReport: '',
-        takesConfiguration: hasCapability(runId, 'cfg'),
         reportedConfiguration: null,
       });
       this.components.access.reportToController(controller);

@@ -1,27 +1,26 @@
 /**
  * Data formats. The format in the ring determines what workers may write to their logs and files. Formats are
  * numbered consecutively, and a number is never reused.
+ *
+ * Format 4 may change without migrations until release 0.4.0, and is stable from then on.
  */
 import { assert } from '../assert.js';
 import { KvorumError } from '../errors.js';
 
 /** The oldest data format that this release reads. */
-export const oldestDataFormat = 2;
+export const oldestDataFormat = 4;
 
-/**
- * The release that introduced each supported format, starting with {@link oldestDataFormat}. Format 3 adds
- * the intents and commit records of cross-partition transactions, which release 0.2.0 would ignore.
- */
-const releases = ['0.2.0', '0.3.0'];
+/** The release that introduced each supported format, starting with {@link oldestDataFormat}. */
+export const formatReleases: readonly string[] = ['0.4.0'];
 
 /** Returns the latest data format that this release reads and writes. */
 export function latestDataFormat(): number {
-  return oldestDataFormat + releases.length - 1;
+  return oldestDataFormat + formatReleases.length - 1;
 }
 
 /** Returns the earliest release that reads a supported format. */
 export function minReleaseForFormat(format: number): string {
-  const release = releases[format - oldestDataFormat];
+  const release = formatReleases[format - oldestDataFormat];
   assert(release !== undefined, 'the data format must be supported', { format });
   return release;
 }
@@ -34,13 +33,13 @@ export function minReleaseForFormat(format: number): string {
 export function obsoleteFormatMessage(subject: string): string {
   return (
     `${subject} predates data format ${oldestDataFormat}, the oldest that this release supports; nothing was changed. ` +
-    `Run release ${minReleaseForFormat(oldestDataFormat)} until the data format is ${oldestDataFormat} ` +
-    "(formatVersion in a worker's /v1/ring; it is raised after --rollback-window), then upgrade"
+    'Start the release that wrote it (or restore the backup with that release), run "kvorum export", ' +
+    'and load the file into a new cluster with "kvorum import".'
   );
 }
 
 /**
- * Returns why a backup or a restore point cannot be restored by this release, or null if it can.
+ * Returns an error message if a backup or a restore point is too new for this release, and null otherwise.
  *
  * @param subject - The name to use in the message.
  */
@@ -50,12 +49,7 @@ export function checkBackupFormat(
 ): string | null {
   if (dataFormat > latestDataFormat())
     return `${subject} has a newer data format. Restore it with release ${release}.`;
-  if (dataFormat >= oldestDataFormat) return null;
-  return (
-    `${subject} has data format ${dataFormat}, which this release does not support; nothing was changed. ` +
-    `Restore it with release ${minReleaseForFormat(oldestDataFormat)}, ` +
-    `run that release until the data format is ${oldestDataFormat}, then upgrade.`
-  );
+  return null;
 }
 
 /**

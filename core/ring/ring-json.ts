@@ -101,7 +101,7 @@ function dataFormatOf(document: unknown): number {
   const format = version - documentFormatOffset;
   if (format < oldestDataFormat) throw new ObsoleteRingError(obsoleteFormatMessage('the persisted ring'));
   const isSupported = format <= latestDataFormat();
-  require(isSupported, `a newer release wrote it, in format ${version}: start that release again`);
+  require(isSupported, `a newer release wrote it, in format ${format}: start that release again`);
   return format;
 }
 

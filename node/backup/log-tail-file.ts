@@ -31,8 +31,8 @@ export class LogTailFileBuilder {
        VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
     );
     this.insertIdempotencyRecord = database.prepare(
-      `INSERT INTO replies (partition, seq, epoch, idempotency_key, kind, created, digest, log_time, result)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      `INSERT INTO replies (partition, seq, epoch, idempotency_key, kind, created, log_time, result)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
     );
   }
 
@@ -64,7 +64,7 @@ export class LogTailFileBuilder {
 
   private addEntry(partition: number, entry: Entry): void {
     const { epoch, seq } = entry;
-    const { logTime, idempotencyKey, created, digest, kind } = decodeEntryContent(entry);
+    const { logTime, idempotencyKey, created, kind } = decodeEntryContent(entry);
     for (const change of decodeLogEntryChanges(entry)) {
       const { key, contentType, value } = change;
       this.insertChange.run(partition, epoch, seq, logTime, change.kind, key, contentType, value);
@@ -73,7 +73,7 @@ export class LogTailFileBuilder {
     if (idempotencyKey === '') return;
     const result = isMultiKeyEntry(entry) ? readEntryTransactionResult(entry) : null;
     const recordKind = kind === 'delete' ? 'delete' : 'put';
-    const columns = [idempotencyKey, recordKind, created ? 1 : 0, digest, logTime, result];
+    const columns = [idempotencyKey, recordKind, created ? 1 : 0, logTime, result];
     this.insertIdempotencyRecord.run(partition, seq, epoch, ...columns);
     this.file.countBytes(idempotencyKey.length + (result?.length ?? 0));
   }

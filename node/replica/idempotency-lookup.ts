@@ -29,9 +29,7 @@ export function idempotencyRecordIdOf(operation: WriteOperation): string {
 }
 
 /**
- * Looks up the stored result of an earlier attempt of a write, in order to detect a retry. The lookup first
- * uses the ID from {@link idempotencyRecordIdOf}. If that finds nothing, it uses the plain idempotency key as
- * the ID.
+ * Looks up the stored result of an earlier attempt of a write, in order to detect a retry.
  *
  * @returns Null if the write has no idempotency key.
  */
@@ -42,8 +40,5 @@ export function lookUpIdempotency(
 ): IdempotencyLookup | null {
   if (operation.idempotencyKey === '') return null;
   const recordId = idempotencyRecordIdOf(operation);
-  const reply =
-    table.getIdempotencyRecord(partition, recordId) ??
-    table.getIdempotencyRecord(partition, operation.idempotencyKey);
-  return { recordId, reply };
+  return { recordId, reply: table.getIdempotencyRecord(partition, recordId) };
 }

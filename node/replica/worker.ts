@@ -353,8 +353,8 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     this.run(this.machine.peerMessages(this.readClocks(), peer, messages));
   }
 
-  controllerConnected(controller: string, runId: string): void {
-    this.run(this.machine.controllerConnected(this.readClocks(), controller, runId));
+  controllerConnected(controller: string): void {
+    this.run(this.machine.controllerConnected(this.readClocks(), controller));
   }
 
   controllerDisconnected(controller: string): void {
@@ -370,8 +370,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     if (request.type === 'log') return this.options.backups?.handleLogCommand(controller, request.order);
     if (request.type === 'keyRestore')
       return this.options.keyRestores?.handleCommand(controller, request.order);
-    const startsCut = request.type === 'longHold' || (request.type === 'mark' && request.step === 'hold');
-    if (startsCut) this.beforeCut();
+    if (request.type === 'mark' && request.step === 'hold') this.beforeCut();
     this.run(this.machine.controllerRequest(this.readClocks(), controller, request));
   }
 

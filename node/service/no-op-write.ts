@@ -65,8 +65,7 @@ export function recordNoOpWrite<Result extends ResultKind & { reason?: string }>
  * Builds a placeholder transaction for a write that changed nothing, such as a delete of an absent key. It
  * makes the primary record the write's idempotency key, so that a retry is recognized.
  *
- * The transaction changes no data, because it only expires an internal key that never exists. The simpler
- * `checkpointClock` operation is not used, because release 0.2.0 does not support it.
+ * The transaction changes no data, because it only expires an internal key that never exists.
  */
 function markerOf({ key, idempotencyKey }: Identity, { type: contentType }: ResultKind): WriteOperation {
   const operations = [

@@ -5,7 +5,6 @@
  * therefore not change between releases, or a retry during a rolling upgrade would be rejected.
  */
 import type { Limits } from '../../core/limits.js';
-import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import type {
   NotAppliedOutcome,
   Version,
@@ -20,15 +19,12 @@ import {
   type Transaction,
   type TransactionOperation,
   type TransactionResult,
-  crossPartitionDataFormat,
   transactionPartitionsMax,
 } from '../../core/protocol/model/transaction.js';
 import type { Caller, OperationContext } from './operation.js';
 import { noWriteCondition, type Condition, type Expiry, type Put, type Write } from './write.js';
-import { notAppliedOutcome } from '../../core/replication/primary/request-admission.js';
 import { notAppliedError } from './json-fields.js';
 import { coordinatorKey, splitTransaction } from '../../core/protocol/model/transaction-parts.js';
-import { requireDataFormat } from '../../core/ring/data-format.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
 
 /** A request that the store could not complete. */
@@ -156,7 +152,7 @@ export function encodeTransactionWrite(
     const cause = 'the key of a write counts again for its ttl, and for each of its conditions';
     throw notAppliedError('body-too-large', `${problem}; ${cause}`);
   }
-  const operation: WriteOperation = {
+  return {
     type: 'transaction',
     key,
     value,
@@ -164,22 +160,19 @@ export function encodeTransactionWrite(
     precondition: noWriteCondition,
     idempotencyKey,
   };
-  if (needsCurrentPrimary(transaction)) operation.capability = 'format3';
-  return operation;
 }
 
 /**
  * Encodes a transaction whose keys may be in any partitions, as a write for its coordinator partition.
  *
- * @throws {@link KvorumError} `too-many-partitions`, `body-too-large` or `upgrade-not-finalized`.
+ * @throws {@link KvorumError} `too-many-partitions` or `body-too-large`.
  */
 export function encodeCrossPartitionWrite(
   transaction: Transaction,
   idempotencyKey: string,
   limits: Limits,
-  ring: Pick<RingRecord, 'formatVersion' | 'partitionCount'>,
+  ring: Pick<RingRecord, 'partitionCount'>,
 ): WriteOperation {
-  requireDataFormat(ring, crossPartitionDataFormat);
   const parts = splitTransaction(transaction, ring.partitionCount);
   if (parts.length > transactionPartitionsMax) {
     const problem = `the keys are in ${parts.length} partitions, the limit is ${transactionPartitionsMax}`;
@@ -199,18 +192,6 @@ export function encodeCrossPartitionWrite(
  */
 export function buildTtlReadTransaction(key: Uint8Array, reads: Uint8Array[]): Transaction {
   return { conditions: [], operations: [{ ...transactionOpDefaults, type: 'left', key }], reads };
-}
-
-/**
- * Returns whether a transaction uses a feature that a primary on release 0.2.0 would evaluate incorrectly.
- */
-function needsCurrentPrimary({ conditions, operations }: Transaction): boolean {
-  if (conditions.some(({ version, exists }) => version !== null && !exists)) return true;
-  const appends = operations.filter(({ type }) => type === 'append');
-  if (appends.some(({ by }) => by > 0) || operations.some(({ type }) => type === 'redrive')) return true;
-  if (new Set(appends.map(({ key }) => toKeyString(key))).size < appends.length) return true;
-  if (operations.length > 1 && operations.some(({ type }) => type === 'defer')) return true;
-  return operations.length > 2 && operations.some(({ type }) => type === 'keep');
 }
 
 /** Decodes the result of a transaction. Returns null if the outcome has none. */
@@ -268,12 +249,6 @@ export const incompleteResultFailure: StoreFailure = {
   type: 'unknown',
   reason: 'the primary returned no result',
 };
-
-/** The result of a request whose idempotency key was already used for a different request. */
-export const idempotencyConflictResult = notAppliedOutcome(
-  'idempotencyConflict',
-  'the idempotency key was used before',
-);
 
 /** Decodes the outcome of a transaction. */
 export function classifyTransactionOutcome(outcome: WriteOutcome): TransactionCommitOrFailure {

@@ -5,12 +5,11 @@
  * New files are created under temporary names and then renamed, the table before the log. An interrupted
  * creation therefore never leaves a log without a table. If the table alone is missing, data has been lost.
  */
-import { existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readSync, renameSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import Database from 'better-sqlite3';
 import type { Limits } from '../../core/limits.js';
 import { LogFile } from './log/log-file.js';
-import { rejectObsoleteLogFile } from './log/obsolete-log.js';
 import { findInterruptedQuarantine, quarantineFiles, type QuarantineKind } from './quarantine.js';
 import { syncPath } from '../../platform/file-sync.js';
 import {
@@ -22,6 +21,10 @@ import {
   sqliteErrorCode,
 } from './storage-error.js';
 import { TableFile } from './table/table-file.js';
+import { obsoleteFormatMessage } from '../../core/ring/data-format.js';
+import { logMigrations } from './log/log-schema.js';
+import { tableMigrations } from './table/table-schema.js';
+import { sqliteApplicationIds } from './schema-migration.js';
 
 const sidecars = ['', '-wal', '-shm'];
 const lockWaitMs = 250;
@@ -51,8 +54,8 @@ export class LocalStoreDirectory {
    */
   constructor(private readonly directory: string) {
     mkdirSync(directory, { recursive: true });
-    this.paths = { log: path.join(directory, 'log.db'), table: path.join(directory, 'table.db') };
-    rejectObsoleteLogFile(this.paths.log);
+    this.paths = storePaths(directory);
+    rejectObsoleteFiles(this.paths);
     this.lock = new Database(path.join(directory, 'lock.db'), { timeout: lockWaitMs });
     try {
       this.lock.exec('BEGIN EXCLUSIVE');
@@ -142,4 +145,40 @@ export class LocalStoreDirectory {
 
 function hasContent(file: string): boolean {
   return (statSync(file, { throwIfNoEntry: false })?.size ?? 0) > 0;
+}
+
+/** Returns the paths of the database files in a worker's data directory. */
+export function storePaths(directory: string): StorePaths {
+  return { log: path.join(directory, 'log.db'), table: path.join(directory, 'table.db') };
+}
+
+/**
+ * Rejects database files that predate the oldest supported data format. It reads their headers without SQLite,
+ * because even a read-only connection rewrites the WAL index.
+ *
+ * @throws StoreIdentityMismatchError, whose message explains how to move the data.
+ */
+export function rejectObsoleteFiles(paths: StorePaths): void {
+  const oldest = { log: logMigrations[0], table: tableMigrations[0] };
+  for (const kind of ['log', 'table'] as const) {
+    const header = readSqliteHeader(paths[kind]);
+    if (header?.applicationId === sqliteApplicationIds[kind] && header.schema < (oldest[kind]?.number ?? 0))
+      throw new StoreIdentityMismatchError(obsoleteFormatMessage(paths[kind]));
+  }
+}
+
+/** Returns a file's `user_version` and `application_id`, or null if it is missing or unreadable. */
+function readSqliteHeader(file: string): { schema: number; applicationId: number } | null {
+  const header = Buffer.alloc(100);
+  let descriptor: number | undefined;
+  try {
+    descriptor = openSync(file, 'r');
+    readSync(descriptor, header);
+    return { schema: header.readUInt32BE(60), applicationId: header.readUInt32BE(68) };
+  } catch {
+    // Opening the database reports the cause.
+    return null;
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
+  }
 }

@@ -32,8 +32,7 @@ import type {
   LogWriterRequest,
 } from './log/log-messages.js';
 import { isEmptyLogTransaction, type LogShrinkPlan, type LogTransactionRows } from './log/log-rows.js';
-import { enableLogShrinking, isDiskSpaceScarce, LogShrinker } from './log/log-shrinker.js';
-import { hasIncrementalVacuum } from './vacuum.js';
+import { isDiskSpaceScarce, LogShrinker } from './log/log-shrinker.js';
 import { busyTimeoutMs } from './lock-holders.js';
 import { FileLockedError, StorageError } from './storage-error.js';
 import { StorageThread, type StoreFileOptions } from './storage-thread.js';
@@ -117,7 +116,7 @@ export class LogStore implements ReplicationLogStore {
     this.writer = new StorageThread('./log/log-writer.js', data, (reply) => this.onWriterReply(reply), fail);
     this.reader = new StorageThread('./log/log-reader.js', data, (reply) => this.onReaderReply(reply), fail);
     this.shrinker = new LogShrinker(file.slots);
-    if (hasIncrementalVacuum(file.database)) this.scheduleShrink(options.vacuumDelayMs);
+    this.scheduleShrink(options.vacuumDelayMs);
   }
 
   /**
@@ -134,7 +133,6 @@ export class LogStore implements ReplicationLogStore {
       const table = new TableFile(paths.table, { newStoreId: '', limits });
       try {
         const recovered = recoverLocalStore(file, table, boot);
-        enableLogShrinking(file, limits.diskReserveBytes);
         return { log: new LogStore(file, options), recovered };
       } finally {
         table.close();

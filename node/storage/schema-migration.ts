@@ -27,11 +27,6 @@ export interface Migration {
    */
   dataFormat?: number;
   sql: string;
-  /**
-   * SQL to run instead of `sql` on an existing file that has the preceding schema version. Only the first
-   * migration needs it, to upgrade files that release 0.2.0 created.
-   */
-  upgradeSql?: string;
 }
 
 export interface SqlView {
@@ -65,7 +60,7 @@ export function migrateSchema(
   }
   if (found > 0 && owner !== applicationId)
     throw new StoreIdentityMismatchError(`${database.name} is not a Kvorum file of the expected type`);
-  if (found > 0 && found < (migrations[0]?.number ?? 0) - 1)
+  if (found > 0 && found < (migrations[0]?.number ?? 0))
     throw new StoreIdentityMismatchError(obsoleteFormatMessage(database.name));
   const atOpen = migrations.findLast(({ dataFormat }) => dataFormat === undefined)?.number ?? 0;
   if (found >= atOpen) return;
@@ -94,9 +89,9 @@ export function migrateForDataFormat(
 function runThrough(last: number, database: Database.Database, migrations: readonly Migration[]): void {
   const found = database.pragma('user_version', { simple: true }) as number;
   if (found >= last) return;
-  for (const { number, sql, upgradeSql = sql } of migrations) {
+  for (const { number, sql } of migrations) {
     if (number <= found || number > last) continue;
-    database.exec(found === 0 ? sql : upgradeSql);
+    database.exec(sql);
   }
   database.pragma(`user_version = ${last}`);
 }

@@ -7,7 +7,6 @@ import { existsSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { LogFile } from './log/log-file.js';
 import { checkpointEntireWal } from './wal.js';
-import { rejectObsoleteLogFile } from './log/obsolete-log.js';
 import {
   readUnquarantineRequest,
   quarantinedFilePath,
@@ -17,7 +16,7 @@ import {
   clearUnquarantineRequest,
   isUnquarantineInterrupted,
 } from './quarantine.js';
-import { LocalStoreDirectory } from './local-store-directory.js';
+import { rejectObsoleteFiles, LocalStoreDirectory } from './local-store-directory.js';
 import { describeLockHolders } from './lock-holders.js';
 import { FileLockedError, StoreIdentityMismatchError, describeError } from './storage-error.js';
 import type { Logger } from '../../platform/logger.js';
@@ -136,7 +135,7 @@ function verifyQuarantinedStore(directory: string, number: number, activeLog: st
   const table = quarantinedFilePath(directory, 'table.db', number);
   const owner = existsSync(activeLog) ? readOwner(activeLog) : null;
   try {
-    rejectObsoleteLogFile(log);
+    rejectObsoleteFiles({ log, table });
     const { clusterId } = owner ?? readOwner(log);
     new LogFile(log, { clusterId, worker: owner?.worker, newStoreId: '' }).close();
     for (const file of [log, table]) withDatabase(file, checkpointEntireWal);

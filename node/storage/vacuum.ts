@@ -28,18 +28,13 @@ export function enableIncrementalVacuum(database: Database.Database): void {
   if (readPragma(database, 'page_count') === 0) database.pragma('auto_vacuum = INCREMENTAL');
 }
 
-/** Returns whether the file supports incremental vacuum. If it does not, only a rewrite can shrink it. */
-export function hasIncrementalVacuum(database: Database.Database): boolean {
-  return readPragma(database, 'auto_vacuum') !== 0;
-}
-
 /** Returns whether `dataBytes` can be rewritten quickly, using at most `availableBytes` of disk space. */
 export function canRewrite(dataBytes: number, availableBytes: number): boolean {
   return dataBytes <= maxRewriteBytes && rewriteSpaceFactor * dataBytes <= availableBytes;
 }
 
 /**
- * Rewrites the file without its free pages, and enables incremental vacuum. This is one transaction, so it is
+ * Rewrites the file without its free pages. This is one transaction, so it is
  * safe in a crash and does not block readers. Check {@link canRewrite} first.
  *
  * @returns False, with the file unchanged, if the disk is full or the file is locked or corrupt.
@@ -49,7 +44,7 @@ export function rewriteFile(database: Database.Database): boolean {
   const directory = path.dirname(path.resolve(database.name));
   database.pragma(`temp_store_directory = '${directory.replaceAll("'", "''")}'`);
   try {
-    database.exec('PRAGMA auto_vacuum = INCREMENTAL; VACUUM');
+    database.exec('VACUUM');
     return true;
   } catch (error) {
     if (isDiskFullError(error) || isLockError(error) || isCorruptionError(error)) return false;

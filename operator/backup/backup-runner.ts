@@ -17,7 +17,6 @@ import type { RetentionPolicy } from '../../core/backup/retention.js';
 import type { BackupSourceSelectionInput } from '../../core/backup/select-source-workers.js';
 import { formatTarget, type TargetSpec } from '../../core/backup/target-spec.js';
 import type { ControllerStatusInput } from '../../core/control/status/controller-status-input.js';
-import { hasCapability } from '../../core/protocol/model/boot-id.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
 import { toAsciiJson } from '../../platform/http/response.js';
 import { randomId } from '../../platform/random.js';
@@ -161,9 +160,7 @@ export class BackupRunner {
    */
   list(target: TargetSpec, keep: RetentionPolicy | null, done: (listing: BackupListing) => void): void {
     const { clock, view, send } = this.options;
-    const available = availableWorkers(view());
-    const pruner = available.find(({ runId }) => hasCapability(runId, 'rpo'));
-    const worker = (pruner ?? available[0])?.id;
+    const worker = availableWorkers(view())[0]?.id;
     const run = randomId();
     this.listedAt = clock.now();
     if (worker === undefined) return done(failedListing(run, 'no worker is available'));
@@ -172,10 +169,7 @@ export class BackupRunner {
     const destination = this.destinationOf(target);
     const command = { run, ...destination, wallMs: clock.wall(), busy: this.current?.id ?? '' };
     const logMs = this.configured?.keepMs ?? null;
-    // Older workers ignore backup ownership and log gaps, so they must not delete anything.
-    if (pruner === undefined) send(worker, { type: 'survey', ...command, keep: null, logMs: null });
-    else if (keep === null) send(worker, { type: 'survey', ...command, keep, logMs });
-    else send(worker, { type: 'prune', ...command, keep: { groups: [], ...keep }, logMs });
+    send(worker, { type: 'survey', ...command, keep: keep && { groups: [], ...keep }, logMs });
   }
 
   /** Advances the running backup and times out listings. Call it on every controller tick. */

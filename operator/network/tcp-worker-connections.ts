@@ -89,7 +89,8 @@ export class TcpWorkerConnections implements WorkerConnections {
             this.inbox().workerDisconnected(id);
           },
         };
-        this.inbox().workerConnected(id, { storeId: hello.storeId, bootCount: hello.bootCount });
+        const { storeId, bootCount, capabilities } = hello;
+        this.inbox().workerConnected(id, { storeId, bootCount, capabilities });
       },
     });
     this.dialers.set(id, dialer);

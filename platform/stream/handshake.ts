@@ -1,23 +1,33 @@
 /**
  * The handshake of peer connections. The first frame in each direction is a `HandshakeHello` that identifies the
  * sender. If the two ends are incompatible, the connection is rejected before any other frame is processed.
+ * The handshake is sent inside the TLS session, so the cluster key authenticates all of its fields.
  */
 import {
   helloCodec,
-  protocolVersion,
+  protocolVersionsCodec,
   type HandshakeHello,
 } from '../../core/protocol/messages/peer-message.js';
-import { parseDeploymentId, isSameDeployment } from '../../core/protocol/model/boot-id.js';
-import { decode, encode, Reader, u16 } from '../../core/protocol/wire/wire.js';
+import { decode, encode, Reader } from '../../core/protocol/wire/wire.js';
+import {
+  isSameDeployment,
+  localCapabilities,
+  localProtocolVersions,
+  negotiateProtocolVersion,
+  type ProtocolVersionRange,
+} from '../../core/protocol/model/negotiation.js';
 
 /** The identity that this process sends in its `HandshakeHello`. */
-export type HandshakeIdentity = Omit<HandshakeHello, 'protocolVersion' | 'seen'>;
+export type HandshakeIdentity = Omit<
+  HandshakeHello,
+  'protocolVersion' | 'protocolVersions' | 'capabilities' | 'seen'
+>;
 
 /** Reasons for rejecting a peer connection. */
 export const handshakeRejections = [
   /** The peer did not use the cluster key. */
   'no_cluster_key',
-  /** The peer uses a different protocol version. */
+  /** The two processes have no protocol version in common. */
   'version_mismatch',
   'cluster_mismatch',
   /** The peer belongs to a clone of this cluster, which has a different deployment ID. */
@@ -35,35 +45,47 @@ export const handshakeRejections = [
 ] as const;
 export type HandshakeRejection = (typeof handshakeRejections)[number];
 
-/** The peer's `HandshakeHello` cannot be parsed because it uses a different protocol version. */
+/** The peer's `HandshakeHello` cannot be parsed because there is no common protocol version. */
 export class ProtocolVersionError extends Error {
   override readonly name = 'ProtocolVersionError';
 }
 
 export function encodeHandshakeHello(self: HandshakeIdentity, seen: HandshakeHello['seen']): Uint8Array {
-  return encode(helloCodec, { protocolVersion, ...self, seen });
+  const supported = { protocolVersions: localProtocolVersions, capabilities: localCapabilities() };
+  return encode(helloCodec, { ...supported, ...self, seen });
 }
 
 /**
  * Encodes the `HandshakeHello` message for a peer that does not belong to this cluster. It discloses only the protocol
- * version and this process's role.
+ * versions and this process's role.
  */
 export function encodeRedactedHandshakeHello({ role }: HandshakeIdentity): Uint8Array {
-  const anonymous = { clusterId: '', id: '', storeId: '', bootCount: 0, runId: '', pid: 0 };
-  return encode(helloCodec, { protocolVersion, role, ...anonymous, seen: null });
+  const anonymous = { clusterId: '', deploymentId: '', id: '', storeId: '', bootCount: 0, runId: '', pid: 0 };
+  const supported = { protocolVersions: localProtocolVersions, capabilities: [] };
+  return encode(helloCodec, { ...supported, role, ...anonymous, seen: null });
 }
 
 /**
- * Parses a `HandshakeHello`.
+ * Parses a `HandshakeHello` and negotiates the protocol version.
  *
- * @throws ProtocolVersionError if it has a different protocol version, or WireError if it is malformed.
+ * @throws ProtocolVersionError if there is no common version, or WireError if the payload is malformed.
  */
 export function parseHandshakeHello(payload: Uint8Array): HandshakeHello {
-  const version = u16.read(new Reader(payload));
-  if (version !== protocolVersion) {
-    throw new ProtocolVersionError(`the peer uses protocol version ${version}, expected ${protocolVersion}`);
+  const offered = protocolVersionsCodec.read(new Reader(payload));
+  const protocolVersion = negotiateProtocolVersion(localProtocolVersions, offered);
+  if (protocolVersion === null) {
+    throw new ProtocolVersionError(
+      `no common protocol version: the peer supports ${formatVersions(offered)}, ` +
+        `and this process supports ${formatVersions(localProtocolVersions)}; run the same or consecutive releases`,
+    );
   }
-  return decode(helloCodec, payload);
+  const mayHaveMoreFields = offered.max > localProtocolVersions.max;
+  const hello = mayHaveMoreFields ? helloCodec.read(new Reader(payload)) : decode(helloCodec, payload);
+  return { ...hello, protocolVersion };
+}
+
+function formatVersions({ min, max }: ProtocolVersionRange): string {
+  return min > 0 && min < max ? `versions ${min} to ${max}` : `version ${max}`;
 }
 
 /** Runs the checks that apply to every peer. Returns the reason for rejecting it, or null. */
@@ -72,8 +94,7 @@ export function validateHandshakeHello(
   hello: HandshakeHello,
 ): HandshakeRejection | null {
   if (hello.clusterId !== self.clusterId) return 'cluster_mismatch';
-  if (!isSameDeployment(parseDeploymentId(self.runId), parseDeploymentId(hello.runId)))
-    return 'deployment_mismatch';
+  if (!isSameDeployment(self.deploymentId, hello.deploymentId)) return 'deployment_mismatch';
   if (hello.id === self.id) return 'duplicate_id';
   return null;
 }

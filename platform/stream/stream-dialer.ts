@@ -152,7 +152,8 @@ export class StreamDialer {
     this.failedHandshakes = 0;
     this.retryDelayMs = retryMs;
     this.options.metrics.countOpened();
-    this.options.logger.info('peer connection opened', { peer: this.expectedId, ...this.address });
+    const fields = { peer: this.expectedId, ...this.address, protocolVersion: hello.protocolVersion };
+    this.options.logger.info('peer connection opened', fields);
     this.handler.opened(stream, hello);
   }
 

@@ -136,7 +136,8 @@ export class StreamServer {
     done();
     stream.raiseFrameLimit();
     this.options.metrics.countOpened();
-    this.options.logger.info('peer connection accepted', { peer: hello.id, role: hello.role });
+    const { id: peer, role, protocolVersion } = hello;
+    this.options.logger.info('peer connection accepted', { peer, role, protocolVersion });
     this.handler.opened(stream, hello);
   }
 

@@ -158,7 +158,7 @@ export class ControllerRun implements Endpoint {
   connected(peer: Endpoint): void {
     if (!(peer instanceof WorkerRun)) return;
     const { storeId, bootCount } = peer.identity;
-    this.controller.workerConnected(peer.name, { storeId, bootCount });
+    this.controller.workerConnected(peer.name, { storeId, bootCount, capabilities: peer.capabilities });
   }
 
   disconnected(peer: Endpoint): void {
@@ -177,9 +177,15 @@ export class ControllerRun implements Endpoint {
     }
   }
 
-  private onStoreReport({ storeId, votes, distrustReason, position }: WorkerReportOf<'store'>): void {
+  private onStoreReport({
+    storeId,
+    votes,
+    distrustReason,
+    retirement,
+    position,
+  }: WorkerReportOf<'store'>): void {
     if (votes) this.reportedPositions.set(storeId, position);
-    if (distrustReason !== '') this.distrusted.add(storeId);
+    if (distrustReason !== '' || retirement !== '') this.distrusted.add(storeId);
   }
 
   private flush(): void {

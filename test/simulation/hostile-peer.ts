@@ -73,7 +73,7 @@ export class HostilePeer {
 
   private sendOutOfRangeFence(run: WorkerRun, { partitions }: RingRecord): void {
     run.process.enter(() => {
-      run.worker.controllerConnected(nonMember, this.world.controllerRunId);
+      run.worker.controllerConnected(nonMember);
       run.worker.controllerRequest(nonMember, {
         type: 'fence',
         requestId: 1,

@@ -21,7 +21,7 @@ const siteSeedsMax = 40;
 
 /** Rules whose mutation the simulation cannot reach or observe, mapped to the test that covers them. */
 const coveredElsewhere: Partial<Record<MutationName, string>> = {
-  'peer-matches-deployment': 'unit/protocol/boot-id',
+  'peer-matches-deployment': 'unit/protocol/negotiation',
   'addresses-match-deployment': 'integration/launcher/data-directories',
   'format-guard-before-entry': 'integration/storage/new-formats',
   'format-gate-needs-all-workers': 'unit/control/format-gate',

@@ -95,7 +95,7 @@ export interface Profile extends ClockProfile {
   faultWeights: Partial<Record<FaultKind, number>>;
   /** Whether the access policy changes continually. */
   changesAccess: boolean;
-  /** Whether the cluster starts with data format 2 and is upgraded during the run. */
+  /** Whether the cluster is upgraded to the next data format during the run. */
   upgrades: boolean;
   /** Whether each worker's wall clock jumps once by several hours. */
   clocksJump: boolean;

@@ -1,11 +1,11 @@
 /**
- * Upgrades the cluster from data format 2 to 3 during a run. Workers start without the capability for format 3 and
- * gain it when they restart. They run the current code throughout, so this tests the format gate, and the requests
- * that race with it, but not the previous release.
+ * Upgrades the cluster to a test-only data format during a run. Workers start without the capability for that format
+ * and gain it when they restart. This tests the format gate and the schema migrations under faults.
  */
-import { localCapabilities, type Capability } from '../../core/protocol/model/boot-id.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
 import type { World } from './world.js';
+import { dataFormatCapability, localCapabilities } from '../../core/protocol/model/negotiation.js';
+import { nextFormat } from '../support/next-format.js';
 
 const restartMs = 30;
 
@@ -15,9 +15,9 @@ export class Upgrade {
   constructor(private readonly world: World) {}
 
   /** The capabilities of a worker that starts now. */
-  get capabilities(): readonly Capability[] {
+  get capabilities(): readonly string[] {
     const isOld = this.world.profile.upgrades && !this.hasStarted;
-    return isOld ? localCapabilities.filter((name) => name !== 'format3') : localCapabilities;
+    return localCapabilities().filter((name) => !isOld || name !== dataFormatCapability(nextFormat));
   }
 
   /** Schedules a rolling restart in the first part of the chaos phase. */

@@ -10,7 +10,6 @@ import {
 } from '../../core/protocol/messages/control-message.js';
 import type { PeerBootRecord, RecoveredLocalStore } from '../../core/protocol/messages/log-writer-command.js';
 import { peerFrameCodec } from '../../core/protocol/messages/peer-codec.js';
-import { hasCapability } from '../../core/protocol/model/boot-id.js';
 import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
 import { isServingPrimary } from '../../core/replication/primary/read-lease.js';
 import { Gateway } from '../../node/cluster/coordinator/gateway.js';
@@ -124,6 +123,7 @@ export class WorkerRun implements Endpoint {
   readonly process: SimulatedProcess;
   readonly wanted = new Set<string>();
   readonly identity: PeerBootRecord;
+  readonly capabilities: readonly string[];
   readonly worker: Worker;
   readonly gateway: Gateway;
   /** The serialized restore command in progress; '' if there is none. */
@@ -147,6 +147,7 @@ export class WorkerRun implements Endpoint {
     this.process = new SimulatedProcess(node.id, node.machine, world.scheduler, world.random.fork('process'));
     this.process.iterationMsMax = world.profile.applications.iterationMsMax;
     const { storeId, bootCount } = recovered;
+    this.capabilities = world.upgrade.capabilities;
     this.identity = { id: node.id, storeId, bootCount, runId };
     const { disk } = node;
     this.disk = disk;
@@ -156,6 +157,7 @@ export class WorkerRun implements Endpoint {
       ...(restorer === undefined ? {} : { restorer }),
       id: node.id,
       clusterId: world.clusterId,
+      deploymentId: world.deploymentId,
       runId: this.identity.runId,
       limits: world.profile.limits,
       recovered,
@@ -188,8 +190,6 @@ export class WorkerRun implements Endpoint {
       local: this.worker,
       send: (peer, message) => queue(this.peerOutbox, peer, message),
       isConnected: (peer) => this.worker.connectedPeers().includes(peer),
-      hasCapability: (peer, capability) =>
-        hasCapability(this.worker.recordedBoot(peer)?.runId ?? '', capability),
       defer: (run) => this.process.defer(run),
       checksum,
     });
@@ -251,8 +251,7 @@ export class WorkerRun implements Endpoint {
   }
 
   connected(peer: Endpoint): void {
-    if (!(peer instanceof WorkerRun))
-      return this.worker.controllerConnected(peer.name, this.world.controllerRunId);
+    if (!(peer instanceof WorkerRun)) return this.worker.controllerConnected(peer.name);
     this.worker.peerConnected({ ...peer.identity });
     // The peer's handshake includes the last boot of this worker that it has recorded.
     const seen = peer.worker.recordedBoot(this.name, this.identity.storeId);

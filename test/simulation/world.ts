@@ -2,7 +2,6 @@
  * The simulated cluster of one seed: workers, controllers, ring store, network and clients on one scheduler.
  * It injects no faults itself; those come from `Nemesis` or a scenario.
  */
-import { formatBootId, localCapabilities } from '../../core/protocol/model/boot-id.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
 import type { QuarantineKind } from '../../node/storage/quarantine.js';
 import type { ExpectedWorker } from '../../operator/ports.js';
@@ -33,6 +32,7 @@ import { SimulatedDisk } from './storage/simulated-disk.js';
 import type { StorageEngine } from './storage/storage-engine.js';
 import { Upgrade } from './upgrade.js';
 import { WorkerNode, type WorkerRun } from './worker-node.js';
+import { setNextFormatSupported } from '../support/next-format.js';
 
 export interface WorldOptions {
   profile: Profile;
@@ -89,6 +89,7 @@ export class World {
 
   constructor({ profile, random, coverage, trace }: WorldOptions) {
     this.profile = profile;
+    setNextFormatSupported(this.profile.upgrades);
     this.random = random;
     this.coverage = coverage;
     this.scheduler = new Scheduler(3_000_000, trace);
@@ -127,12 +128,8 @@ export class World {
     return new Machine(id, this.scheduler, this.random.fork(`machine ${id}`), { driftMax, clockSetAt });
   }
 
-  get controllerRunId(): string {
-    return formatBootId('controller', this.deploymentId, localCapabilities);
-  }
-
-  newRunId(deploymentId = this.deploymentId): string {
-    return formatBootId(this.random.hex(16), deploymentId, this.upgrade.capabilities);
+  newRunId(): string {
+    return this.random.hex(16);
   }
 
   newEngine(): StorageEngine {

@@ -66,7 +66,7 @@ export class WrongDisks {
     this.replace(node, { image: engine.image(), storeId, position });
     const epoch = ring.epochCounter + versionsAhead;
     const elsewhere = { ...ring, version: ring.version + versionsAhead, epochCounter: epoch };
-    for (const runId of [world.newRunId('elsewhere'), world.newRunId('elsewhere')]) {
+    for (const runId of [world.newRunId(), world.newRunId()]) {
       engine.open({ worker: node.id, runId });
     }
     engine.execute([

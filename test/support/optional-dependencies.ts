@@ -43,16 +43,8 @@ function succeeds(program: string, ...programArguments: string[]): boolean {
   return spawnSync(program, programArguments, { stdio: 'ignore' }).status === 0;
 }
 
-/** The revision of the oldest supported release, 0.2.0. */
-export const baselineRevision = '3272f218';
-
 const dependencies = {
   age: { isHere: () => succeeds('age', '--version'), from: 'apt-get install age' },
-  'baseline release': {
-    isHere: () =>
-      succeeds('git', '-C', import.meta.dirname, 'cat-file', '-e', `${baselineRevision}^{commit}`),
-    from: 'git fetch --unshallow',
-  },
   bash: { isHere: () => succeeds('bash', '--version'), from: 'apt-get install bash' },
   chromium: { isHere: () => chromiumProgram !== null, from: 'apt-get install chromium, or KVORUM_CHROMIUM' },
   consul: { isHere: () => succeeds('consul', 'version'), from: 'micromamba install consul' },

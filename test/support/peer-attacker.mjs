@@ -12,7 +12,8 @@ import { pathToFileURL } from 'node:url';
 const part = (file) => import(pathToFileURL(`${process.cwd()}/dist/${file}`).href);
 const { peerFrameCodec } = await part('core/protocol/messages/peer-codec.js');
 const { controlRequestFrameCodec } = await part('core/protocol/messages/control-message.js');
-const { helloCodec, protocolVersion } = await part('core/protocol/messages/peer-message.js');
+const { helloCodec } = await part('core/protocol/messages/peer-message.js');
+const { localProtocolVersions } = await part('core/protocol/model/negotiation.js');
 const { encode } = await part('core/protocol/wire/wire.js');
 const { encodeRing } = await part('core/protocol/wire/ring-codec.js');
 const { dial } = await part('platform/stream/transport.js');
@@ -24,7 +25,9 @@ const ring = await (await fetch(`${url}/v1/ring`)).json();
 const stores = Object.keys(ring.members).sort().map(storeOf);
 
 const self = {
-  protocolVersion,
+  protocolVersions: localProtocolVersions,
+  capabilities: [],
+  deploymentId: '',
   clusterId,
   id: 'a',
   storeId: 's',

@@ -8,7 +8,7 @@ export type FixtureKind = 'backup' | 'encrypted-backup' | 'data';
 /** Content type and base64 value by key; null for an absent key. */
 export type FixtureRows = Record<string, { type: string; value: string } | null>;
 
-/** The data and responses that clients observed. `backup-0.2.0` has only `backup` and `end`. */
+/** The data and responses that clients observed. */
 export interface FixtureRecord {
   /** The data at the latest full backup. */
   backup: FixtureRows;
@@ -30,14 +30,14 @@ export interface FixtureRecord {
 
 const fixtures = path.resolve(import.meta.dirname, '../../../test/fixtures');
 
-/** Returns the file names of all fixtures of one kind. */
+/** Returns the file names of the fixtures of one kind that this release must be able to read. */
 export function fixturesOf(kind: FixtureKind): string[] {
-  return readdirSync(fixtures).filter((name) => name.startsWith(`${kind}-`) && name.endsWith('.tar.gz'));
+  return readdirSync(fixtures).filter((name) => name.startsWith(`${kind}-`) && !name.includes('-0.3.0.'));
 }
 
 /** Unpacks a fixture into an existing directory and returns its record. */
 export function unpackFixture(name: string, directory: string): FixtureRecord {
-  execFileSync('tar', ['-xzf', path.join(fixtures, name), '-C', directory]);
+  execFileSync('tar', ['-xzf', path.resolve(fixtures, name), '-C', directory]);
   const file = path.join(directory, 'told.json');
   const record = JSON.parse(readFileSync(file, 'utf8')) as FixtureRecord;
   rmSync(file);
@@ -52,3 +52,7 @@ export function clockAt(wallMs: number): Record<string, string> {
   const preload = new URL(`./shifted-clock.js?offsetMs=${wallMs - Date.now()}`, import.meta.url);
   return { NODE_OPTIONS: `--import=${preload.href}` };
 }
+
+/** Matches the message with which data in an unsupported old format is rejected. */
+export const obsoleteFormatPattern =
+  /predates data format 4.*nothing was changed.*kvorum export.*kvorum import/;

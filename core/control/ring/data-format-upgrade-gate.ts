@@ -5,18 +5,20 @@
  * After an upgrade the format stays unchanged for `rollbackWindowMs`, and is then raised once every worker is
  * up. A new cluster starts with the latest format.
  */
-import { hasCapability } from '../../protocol/model/boot-id.js';
 import { latestDataFormat, oldestDataFormat } from '../../ring/data-format.js';
 import type { RingRecord } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
+import { dataFormatCapability } from '../../protocol/model/negotiation.js';
 
 /**
  * Returns whether a worker is known to support the given data format version. Every worker supports the
  * oldest version.
  */
-export function supportsDataFormat({ runId }: WorkerRecord, format: number): boolean {
-  return format <= oldestDataFormat || hasCapability(runId, `format${format}`);
+export function supportsDataFormat({ runId, capabilities }: WorkerRecord, format: number): boolean {
+  if (format <= oldestDataFormat) return true;
+  // Without a heartbeat from the current boot, the capabilities may be those of an earlier process.
+  return runId !== '' && capabilities.includes(dataFormatCapability(format));
 }
 
 /** Returns the latest data format that all of the given workers read. */

@@ -8,7 +8,7 @@
  */
 import type { WorkerReportOf } from '../../protocol/messages/control-message.js';
 import type { EffectEmitter } from '../control-event.js';
-import { detectStaleDisk, retiringStoreReasonPrefix } from '../../protocol/model/boot-history.js';
+import { detectStaleDisk } from '../../protocol/model/boot-history.js';
 import {
   maxRecordedDataLosses,
   type ConfirmedDataLoss,
@@ -150,11 +150,9 @@ export class LocalStoreRegistry {
     // Ignore a reordered report: within one boot, the position only increases and a granted vote remains.
     const hadVote = before?.report.votes === true && !report.votes;
     if (!isFirst && (report.position < before.report.position || hadVote)) return false;
-    const isRetiring = report.distrustReason.startsWith(retiringStoreReasonPrefix);
-    const distrustReason = isRetiring ? '' : report.distrustReason;
-    worker.store = { report: { ...report, distrustReason }, lastSeenAt: isFirst ? now : before.lastSeenAt };
-    if (isRetiring) worker.retirement = report.distrustReason.slice(retiringStoreReasonPrefix.length);
-    if (distrustReason !== '') worker.distrustReason = distrustReason;
+    worker.store = { report, lastSeenAt: isFirst ? now : before.lastSeenAt };
+    if (report.distrustReason !== '') worker.distrustReason = report.distrustReason;
+    else if (report.retirement !== '') worker.retirement = report.retirement;
     if (report.votes) this.rememberReported(worker.id, report);
     return isFirst && !report.votes;
   }

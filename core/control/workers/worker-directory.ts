@@ -21,6 +21,8 @@ export interface WorkerRecord {
   storeId: string;
   bootCount: number;
   runId: string;
+  /** The capabilities from the worker's latest handshake. */
+  capabilities: readonly string[];
   lastSeenAt: number;
   ringVersion: number;
   ringSentAt: number;
@@ -115,6 +117,7 @@ function createWorkerRecord(id: WorkerId, now: number): WorkerRecord {
     expected: null,
     connected: false,
     via: null,
+    capabilities: [],
     storeId: '',
     bootCount: 0,
     ...initialBootState(),

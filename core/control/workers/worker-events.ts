@@ -4,7 +4,7 @@
  */
 import type { WorkerReport } from '../../protocol/messages/control-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
-import type { ExpectedWorker } from '../control-event.js';
+import type { ExpectedWorker, WorkerHandshake } from '../control-event.js';
 import type { ControllerComponents } from '../controller-components.js';
 import { hasWorkerRecovered } from '../ring/membership.js';
 import {
@@ -29,11 +29,12 @@ export class WorkerEventHandler {
     requests.connect();
   }
 
-  connected(id: WorkerId, storeId: string, bootCount: number, now: number): void {
+  connected(id: WorkerId, { storeId, bootCount, capabilities }: WorkerHandshake, now: number): void {
     const { workers, requests, schedule } = this.components;
     const worker = workers.ensure(id, now);
     if (worker === undefined) return;
     worker.connected = false;
+    worker.capabilities = capabilities;
     recordWorkerIdentity(worker, storeId, bootCount);
     worker.connected = true;
     worker.complete = false;

@@ -3,11 +3,7 @@
  * the worker's peer port.
  */
 import { logArchiveCommandCodec, logArchiveReportCodec } from '../../backup/log-archive-message.js';
-import {
-  longWritePauseRequestCodec,
-  consistentCutReportCodec,
-  consistentCutRequestCodec,
-} from '../../backup/consistent-cut-message.js';
+import { consistentCutReportCodec, consistentCutRequestCodec } from '../../backup/consistent-cut-message.js';
 import { restoreReportCodec, restoreRequestCodec } from '../../backup/restore-message.js';
 import { backupCommandCodec, backupReportCodec } from '../../backup/backup-message.js';
 import { keyRestoreCommandCodec, keyRestoreReportCodec } from '../../backup/key-restore-message.js';
@@ -204,7 +200,6 @@ export const controlRequestCodec = taggedUnion({
   access: serializedPolicyCodec,
   log: struct({ order: logArchiveCommandCodec }),
   keyRestore: struct({ order: keyRestoreCommandCodec }),
-  longHold: longWritePauseRequestCodec,
 });
 /** Codec for the payload of a frame from the controller. */
 export const controlRequestFrameCodec = list(controlRequestCodec, 65_536);
@@ -269,8 +264,10 @@ const store = struct({
   runs: bootHistoryCodec,
   /** True if a controller has verified the local store. */
   votes: boolean,
-  /** Why the local store is distrusted or must be replaced, or '' if neither applies. */
+  /** Why the local store is distrusted, or '' if it is not. */
   distrustReason: ascii(256),
+  /** Why the local store must be replaced although its replicas may vote until then, or '' if it need not be. */
+  retirement: ascii(256),
   /** True if data could not be stored for lack of disk space. */
   hasDiskPressure: boolean,
   /** Quarantined local stores in the same data directory, oldest first. */
@@ -359,7 +356,7 @@ const access = struct({ ...reportingBoot, version: safeIntegerCodec, hash: ascii
 
 /**
  * Worker report that lists the kinds of configuration (such as the access policy) that it has rejected. Sent
- * on connecting and on every change, to controllers with the `cfg` capability. The reasons are omitted,
+ * on connecting and on every change. The reasons are omitted,
  * because the controller's status is public.
  */
 const configuration = struct({

@@ -329,12 +329,18 @@ export const referenceMessageCodec = taggedUnion(peerMessageCodecs);
 export type PeerMessage = CodecValue<typeof referenceMessageCodec>;
 export type PeerMessageOf<T extends PeerMessage['type']> = Extract<PeerMessage, { type: T }>;
 
+/** Codec for the start of a handshake, which is the same in every protocol version. */
+export const protocolVersionsCodec = struct({ max: u16, min: u16 });
+
 /**
  * Codec for the handshake, the first frame in each direction of a peer connection. If the two sides are
- * incompatible, the connection is closed with a reason.
+ * incompatible, the connection is closed with a reason. A later protocol version may only append fields.
  */
 export const helloCodec = struct({
-  protocolVersion: u16,
+  protocolVersions: protocolVersionsCodec,
+  capabilities: list(identifierCodec, 256),
+  /** The sender's deployment ID, or '' if it has none. */
+  deploymentId: identifierCodec,
   role: stringEnum(['worker', 'controller']),
   clusterId: identifierCodec,
   id: identifierCodec,
@@ -347,5 +353,5 @@ export const helloCodec = struct({
    */
   seen: optional(struct(bootIdentityFields)),
 });
-export type HandshakeHello = CodecValue<typeof helloCodec>;
-export const protocolVersion = 1;
+/** A received handshake, with the protocol version that was negotiated for its connection. */
+export type HandshakeHello = CodecValue<typeof helloCodec> & { protocolVersion: number };

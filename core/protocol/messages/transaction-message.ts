@@ -1,6 +1,6 @@
 /**
- * Peer messages of cross-partition transactions (see `docs/internals/transactions.md`). They are sent only at
- * data format 3. Any of them may be lost, duplicated or reordered.
+ * Peer messages of cross-partition transactions (see `docs/internals/transactions.md`).
+ * Any of them may be lost, duplicated or reordered.
  */
 import { isAttemptId, type AttemptId } from '../model/transaction-records.js';
 import { transactionItemsMax, transactionRowCodec } from '../model/transaction.js';

@@ -3,15 +3,6 @@ import type { PeerBootRecord, BootRecord } from '../messages/log-writer-command.
 import { isRuleEnabled } from '../../safety-rules.js';
 
 /**
- * Prefix of a `distrustReason` in a worker's report. It means that the worker's database files must be
- * replaced, but that its replicas may keep voting until the controller removes them.
- *
- * This flag is encoded as a prefix because fields cannot be added to a released message format. Controllers
- * of release 0.2.0 treat the prefix as ordinary text.
- */
-export const retiringStoreReasonPrefix = 'retiring: ';
-
-/**
  * The last observed state of a worker's disk, used to detect a rollback. It consists of the worker's latest
  * process start (`bootCount` and `runId`) and the write counter of its log file (`position`).
  */

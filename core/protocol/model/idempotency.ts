@@ -1,16 +1,12 @@
 /**
  * Record IDs: the names under which log entries and tables store idempotency records.
  *
- * A scoped ID consists of a space and two 132-bit hashes:
+ * The ID of a client's write consists of a space and two 132-bit hashes:
  *
  *   scope        the client's idempotency key and the data key; records are looked up by this part
  *   fingerprint  the rest of the request; distinguishes a retry from a different request
  *
- * An unscoped ID is the client's idempotency key itself. It is shared by the whole partition, and requests
- * are compared by CRC-32 (`requestDigest`). Primaries always read both forms, and write unscoped IDs only
- * while the cluster has a worker without the `format3` capability.
- *
- * HTTP strips leading spaces from header values, so a client cannot supply a scoped ID.
+ * Any other ID belongs to an internal record, such as that of a transaction participant, and has no fingerprint.
  */
 import { toKeyString } from '../wire/log-entry.js';
 import type { WriteOperation } from './operation.js';
@@ -47,17 +43,9 @@ function scopeOf({ key, keyText, value, isCrossPartition }: WriteOperation): str
 }
 
 /**
- * Returns whether the ID of an idempotency record is specific to one data key, as opposed to shared by the
- * whole partition.
- */
-export function isPerKeyIdempotencyId(recordId: string): boolean {
-  return recordId.startsWith(scopedPrefix);
-}
-
-/**
  * Returns the lookup key of an idempotency record. For an ID built by `buildIdempotencyRecordId`, that is its first
  * hash, which covers the idempotency key and the data key. Any other ID is returned unchanged.
  */
 export function idempotencyLookupId(recordId: string): string {
-  return isPerKeyIdempotencyId(recordId) ? recordId.slice(0, scopeLength) : recordId;
+  return recordId.startsWith(scopedPrefix) ? recordId.slice(0, scopeLength) : recordId;
 }

@@ -1,7 +1,6 @@
 /**
  * The internal records that track the deliveries of a job. Both have the form of an expiry record
- * (`expiry.ts`), with extra fields at the end. Snapshots and backups therefore carry
- * them, and release 0.2.0 reads and cleans them up, ignoring the extra fields.
+ * (`expiry.ts`), with extra fields at the end. Snapshots and backups therefore carry them.
  *
  *   \0k \0c JOB -> "DEADLINE TTL EPOCH-SEQ ATTEMPTS [QUEUE-BYTES MAX-ATTEMPTS RETRY-MS MAX-RETRY-MS]"
  *                  The job is unavailable until DEADLINE: claimed (with the fields in brackets) or delayed.
@@ -19,7 +18,7 @@ export interface JobRecord extends Omit<ExpiryRecord, 'extra'> {
   attempts: number;
   /**
    * The queue name length and retry policy that were recorded when a consumer claimed the job. Null if the
-   * job is not claimed, or if a worker of release 0.2.0 recorded the claim.
+   * job is not claimed.
    */
   delivery: JobDelivery | null;
 }
@@ -75,8 +74,7 @@ export function toExpiryRecord({ attempts, delivery, ...deadline }: JobRecord): 
 
 /**
  * Returns true if a job is unavailable because it is delayed, and false if a consumer has claimed it. The
- * argument is the expiry record that makes the job unavailable. Release 0.2.0 stored delays and claims alike,
- * so its records always give false.
+ * argument is the expiry record that makes the job unavailable.
  */
 export function isJobDelayRecord({ extra }: ExpiryRecord): boolean {
   return extra?.includes(' ') === false;

@@ -3,7 +3,6 @@
  * onto them.
  */
 
-import type { Capability } from './boot-id.js';
 import type { Transaction } from './transaction.js';
 
 /** The version of a value: the log position of the entry that wrote it. Its ETag is `"epoch-seq"`. */
@@ -45,20 +44,14 @@ export interface WriteOperation {
    * If true, the reads in a transaction return only versions, without values or content types. This keeps the
    * stored result small.
    *
-   * A primary of release 0.2.0 ignores this flag and returns the values. A request that differs from an
-   * earlier one only in this flag still counts as a retry of it.
+   * A request that differs from an earlier one only in this flag still counts as a retry of it.
    */
   headOnly?: boolean;
   /**
    * True for a transaction whose keys may be in several partitions. `key` is then a key of its coordinator
-   * partition. Requires data format 3.
+   * partition.
    */
   isCrossPartition?: boolean;
-  /**
-   * A protocol feature that the primary must support to execute this write. The write is not forwarded to a
-   * primary whose release lacks the feature.
-   */
-  capability?: Capability;
 }
 
 /**
@@ -125,7 +118,6 @@ export interface NotAppliedOutcome {
  * - `idempotencyConflict`: the idempotency key was used for a different request.
  * - `unavailable`: the request cannot be served for another reason, given in `detail`.
  * - `blocked`: the request waited too long for a cross-partition transaction, or is one that took too long.
- *   It occurs only at data format 3.
  */
 export const notAppliedReasons = [
   'moved',

@@ -30,8 +30,7 @@ export function backoffMs({ retryAfterMs, maxRetryAfterMs }: RetryPolicy, attemp
 /**
  * Encodes a job retry policy for the `value` field of a `claim` operation.
  *
- * The default policy is encoded as an empty array, which is also what release 0.2.0 sends. A repeated claim
- * request thus has the same bytes on workers of either release, and is recognized as an idempotent retry.
+ * The default policy is encoded as an empty array.
  */
 export function encodeRetryPolicy(policy: RetryPolicy): Uint8Array {
   const fields = Object.keys(defaultRetryPolicy) as (keyof RetryPolicy)[];

@@ -29,10 +29,6 @@ import {
 } from '../wire/wire.js';
 import type { WriteOutcome } from './operation.js';
 
-/** The minimum data format version that a cluster must have enabled to accept transactions. */
-export const transactionDataFormat = 2;
-/** The minimum data format version for transactions whose keys do not share a hash tag. */
-export const crossPartitionDataFormat = 3;
 /** Maximum number of conditions, of operations and of reads in one transaction. */
 export const transactionItemsMax = 1_000;
 /** Maximum number of partitions that the keys of one transaction may belong to. */
@@ -67,9 +63,6 @@ export interface TransactionOperation {
    * - `defer` ends a claim and delays the job by `by` milliseconds, or by its backoff if the value is not
    *   empty.
    * - `redrive` moves a dead-lettered job back to its queue.
-   *
-   * Release 0.2.0 ignores the values of queue operations. Delayed appends, several appends to one queue and
-   * `redrive` require the `format3` capability.
    *
    * `checkpointClock` ignores its key and changes no data. It adds a log entry, which records the log time.
    */
@@ -118,8 +111,7 @@ const operation: Codec<TransactionOperation> = {
 const requestCodec = struct({
   /**
    * Preconditions of the transaction. Each requires that `key` exists, or that it does not, according to
-   * `exists`. If `version` is set, only that version counts as existing. Combining a version with `exists:
-   * false` requires a primary with the `format3` capability.
+   * `exists`. If `version` is set, only that version counts as existing.
    */
   conditions: list(
     struct({ key: keyCodec, version: optionalVersionCodec, exists: boolean }),
@@ -150,9 +142,9 @@ const resultFieldsCodec = struct({
    * - An increment adds the counter's new value.
    * - `keep` and `left` add the remaining TTL in milliseconds, or -1 if the key has none.
    * - The renewal of a job claim adds the remaining milliseconds of the claim.
-   * - The renewal of a TTL adds -1 and then the remaining milliseconds, but only if `headOnly` is set.
+   * - The renewal of a TTL adds -1 and then the remaining milliseconds.
    */
-  numbers: list(timeCodec, transactionItemsMax),
+  numbers: list(timeCodec, 2 * transactionItemsMax),
   /**
    * The rows that were read or, if a condition failed, the rows of the conditions. A null version means that
    * the key does not exist.
@@ -176,15 +168,16 @@ export interface TransactionResult extends CodecValue<typeof resultFieldsCodec> 
   commit?: CodecValue<typeof commitCodec>;
 }
 
-/** Encodes `commit` as an optional trailer, so that other results have the encoding of release 0.2.0. */
+const optionalCommitCodec = optional(commitCodec);
 const resultCodec: Codec<TransactionResult> = {
   write(writer, result) {
     resultFieldsCodec.write(writer, result);
-    if (result.commit !== undefined) commitCodec.write(writer, result.commit);
+    optionalCommitCodec.write(writer, result.commit ?? null);
   },
   read(reader) {
     const result: TransactionResult = resultFieldsCodec.read(reader);
-    if (reader.left > 0) result.commit = commitCodec.read(reader);
+    const commit = optionalCommitCodec.read(reader);
+    if (commit !== null) result.commit = commit;
     return result;
   },
 };

@@ -2,7 +2,7 @@
  * Binary format of a replication log entry. The same bytes are sent over the network and stored on disk.
  *
  *   Offset  Type  Field
- *    0      u8    format version (1, or 2 for a multi-change entry)
+ *    0      u8    the oldest data format that can represent the entry
  *    1      u8    kind
  *    2      u8    flags
  *    3      u8    idempotency key length
@@ -13,8 +13,7 @@
  *   30      u8    content type length
  *   31      u8    reserved
  *   32      u32   value length
- *   36      u32   request digest
- *   40            key, content type, idempotency key, value
+ *   36            key, content type, idempotency key, value
  *   last    u32   CRC-32 of all preceding bytes
  *
  * Numbers are big-endian. An entry includes its own outcome (created or replaced), so a retry with the same
@@ -32,7 +31,7 @@ import {
 } from './big-endian.js';
 import { allocateArenaBytes } from './byte-arena.js';
 import { readLatin1, WireError } from './wire.js';
-import type { Version, WriteOperation } from '../model/operation.js';
+import type { Version } from '../model/operation.js';
 
 /** Computes the CRC-32 of `bytes`. */
 export type ChecksumFunction = (bytes: Uint8Array) => number;
@@ -44,14 +43,9 @@ export const entryKinds = { put: 1, delete: 2, changes: 3 } as const;
  */
 export type EntryKind = keyof typeof entryKinds;
 
-export const entryHeaderBytes = 40;
-/**
- * Format version of log entries that change a single key. Every release can read this format, so the newer
- * format is used only for entries that need it.
- */
-export const singleKeyEntryFormat = 1;
-/** Data format of multi-change entries. */
-export const multiKeyEntryFormat = 2;
+export const entryHeaderBytes = 36;
+/** The data format that introduced the entry layout and all current kinds of entries. */
+const entryFormat = 4;
 const flagCreated = 1;
 
 /** A log entry as the state machines hold it. Other fields are decoded from `bytes` on demand. */
@@ -73,25 +67,7 @@ export interface EntryContent {
   contentType: string;
   /** The ID of the entry's idempotency record (see `../model/idempotency.ts`); '' if it has none. */
   idempotencyKey: string;
-  /**
-   * Checksum of the write request (see `requestDigest`). It distinguishes a retry from a different request
-   * that reuses the idempotency key. 0 if `idempotencyKey` already includes a hash of the request, which
-   * serves the same purpose.
-   */
-  digest: number;
   value: Uint8Array;
-}
-
-/**
- * Returns a checksum of a write request, used to tell a retry from a different request with the same
- * idempotency key. It is not cryptographically secure.
- */
-export function requestDigest(operation: WriteOperation, checksum: ChecksumFunction): number {
-  const rest = `${operation.type} ${JSON.stringify(operation.precondition)} ${operation.contentType}`;
-  const head = new Uint8Array(operation.key.length + rest.length);
-  head.set(operation.key);
-  writeAscii(head, operation.key.length, rest);
-  return (checksum(head) ^ Math.imul(checksum(operation.value), 0x9e3779b1)) >>> 0;
 }
 
 function writeAscii(target: Uint8Array, at: number, text: string): void {
@@ -108,7 +84,7 @@ export function encodeEntry(content: EntryContent, checksum: ChecksumFunction): 
   );
   const length = entryHeaderBytes + key.length + contentType.length + idempotencyKey.length + value.length;
   const bytes = allocateArenaBytes(length + 4);
-  bytes[0] = content.kind === 'changes' ? multiKeyEntryFormat : singleKeyEntryFormat;
+  bytes[0] = entryFormat;
   bytes[1] = entryKinds[content.kind];
   bytes[2] = content.created ? flagCreated : 0;
   bytes[3] = idempotencyKey.length;
@@ -119,7 +95,6 @@ export function encodeEntry(content: EntryContent, checksum: ChecksumFunction): 
   bytes[30] = contentType.length;
   bytes[31] = 0;
   setUint32(bytes, 32, value.length);
-  setUint32(bytes, 36, content.digest);
   let at = entryHeaderBytes;
   bytes.set(key, at);
   writeAscii(bytes, (at += key.length), contentType);
@@ -137,10 +112,8 @@ export function encodeEntry(content: EntryContent, checksum: ChecksumFunction): 
  */
 export function parseEntry(bytes: Uint8Array, checksum: ChecksumFunction): Entry {
   if (bytes.length < entryHeaderBytes + 5) throw new WireError('the log entry is too short');
-  const kindMax = bytes[0] === multiKeyEntryFormat ? entryKinds.changes : entryKinds.delete;
-  if (bytes[0] !== singleKeyEntryFormat && bytes[0] !== multiKeyEntryFormat)
-    throw new WireError(`the log entry has the unknown format ${bytes[0]}`);
-  if ((bytes[1] ?? 0) < entryKinds.put || (bytes[1] ?? 0) > kindMax)
+  if (bytes[0] !== entryFormat) throw new WireError(`the log entry has the unknown format ${bytes[0]}`);
+  if ((bytes[1] ?? 0) < entryKinds.put || (bytes[1] ?? 0) > entryKinds.changes)
     throw new WireError(`the log entry has the unknown kind ${bytes[1]}`);
   const texts = (bytes[3] ?? 0) + (bytes[30] ?? 0);
   const length = entryHeaderBytes + getUint16(bytes, 28) + texts + getUint32(bytes, 32);
@@ -170,7 +143,6 @@ export function decodeEntryContent(entry: Entry): EntryContent {
     key: bytes.subarray(entryHeaderBytes, contentTypeAt),
     contentType: readLatin1(bytes, contentTypeAt, bytes[30] ?? 0),
     idempotencyKey: readLatin1(bytes, idempotencyAt, bytes[3] ?? 0),
-    digest: getUint32(bytes, 36),
     value: bytes.subarray(valueAt, valueAt + getUint32(bytes, 32)),
   };
 }
@@ -181,7 +153,7 @@ export function readEntryKey({ bytes }: Entry): Uint8Array {
 
 /** Returns the highest data format among `entries`. */
 export function highestEntryFormat(entries: readonly Entry[]): number {
-  let newest = singleKeyEntryFormat;
+  let newest = entryFormat;
   for (const { bytes } of entries) newest = Math.max(newest, bytes[0] ?? 0);
   return newest;
 }

@@ -48,9 +48,8 @@ export const detailTextCodec = ascii(512);
 export const versionCodec = struct({ epoch: safeIntegerCodec, seq: safeIntegerCodec });
 export const optionalVersionCodec = optional(versionCodec);
 /**
- * Codec for the kind of a forwarded write. `headTransaction` is a transaction whose reads return no values,
- * and requires the `format3` capability.
- * `crossTransaction` is a cross-partition transaction, and requires data format 3.
+ * Codec for the kind of a forwarded write. `headTransaction` is a transaction whose reads return no values.
+ * `crossTransaction` is a cross-partition transaction.
  */
 export const operationKindCodec = stringEnum([
   'put',

@@ -239,10 +239,7 @@ function renew({ key, by }: TransactionOperation, state: CurrentState): Performe
   if (claimed !== null) return { changes: claimed, number: remainingTtlMsFromChanges(claimed, evaluation) };
   if (remainingTtlMs(key, state) < 0 && isRuleEnabled('renewal-only-extends')) return 'condition';
   const changes = buildTtlChanges(key, by, current.version, state);
-  // A 0.2.0 worker, which never sets `headOnly`, would report any number as the duration of a claim.
-  return state.headOnly
-    ? { changes, numbers: [-1, remainingTtlMsFromChanges(changes, evaluation)] }
-    : { changes };
+  return { changes, numbers: [-1, remainingTtlMsFromChanges(changes, evaluation)] };
 }
 
 /** Sets the TTL of a counter that the transaction creates. An existing counter keeps its expiry. */

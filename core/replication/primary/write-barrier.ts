@@ -13,7 +13,6 @@
 import {
   writePauseExpiredReason,
   maxWritePauseMs,
-  writePauseMs,
   cutConfirmTimeoutMs,
   type ConsistentCutPosition,
 } from '../../backup/consistent-cut.js';
@@ -60,13 +59,13 @@ export class WriteBarrier {
     private readonly reads: ReadHandler,
   ) {}
 
-  handleRequest(controller: string, { requestId, step }: ConsistentCutRequest): void {
-    if (step === 'hold') this.hold(controller, requestId);
+  handleRequest(controller: string, { requestId, step, holdMs }: ConsistentCutRequest): void {
+    if (step === 'hold') this.hold(controller, requestId, holdMs);
     else this.resume(controller, requestId);
   }
 
   /** Pauses new writes until the controller releases them, for at most `holdMs`. */
-  hold(controller: string, requestId: number, holdMs = writePauseMs): void {
+  private hold(controller: string, requestId: number, holdMs: number): void {
     const { context } = this;
     if (context.pausedWrites !== null) {
       const refused = 'writes are already paused for another consistent cut';

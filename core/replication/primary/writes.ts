@@ -32,20 +32,13 @@ import {
   type LeaderState,
   type PendingWrite,
 } from '../state/leader.js';
-import { transactionDataFormat, type Transaction } from '../../protocol/model/transaction.js';
+import type { Transaction } from '../../protocol/model/transaction.js';
 import { evaluateTransaction, type StoredRowsByKey, type EvaluatedTransaction } from './transactions.js';
 import { nextLogTime } from '../state/partition-clock.js';
 import type { Replica } from '../state/replica.js';
 import type { LogEntryApplier } from '../table/log-entry-applier.js';
 import { notAppliedOutcome, checkWriteAdmission } from './request-admission.js';
-import {
-  isRetryOfRecordedWrite,
-  buildIdempotencyFields,
-  findUnappliedIdempotencySeq,
-  type IdempotencyLookup,
-  noIdempotencyRecord,
-  type RecordIdentity,
-} from './idempotency.js';
+import type { IdempotencyLookup } from './idempotency.js';
 import { isServingPrimary } from './read-lease.js';
 import { operationKeyString, type ReadHandler } from './reads.js';
 import { keyStringToBytes } from '../../protocol/model/queue.js';
@@ -74,13 +67,11 @@ export interface StoredWriteState {
 export interface ChangesEntry extends Partial<Pick<EvaluatedTransaction, 'result' | 'kept'>> {
   key: Uint8Array;
   changes: readonly Change[];
-  /** The entry's idempotency record, if it has one. */
-  identity?: RecordIdentity;
+  /** The ID of the entry's idempotency record, if it has one. */
+  recordId?: string;
 }
 
 type AppliedOutcome = Extract<WriteOutcome, { type: 'applied' }>;
-
-const notFinalized = notAppliedOutcome('unavailable', 'the cluster upgrade is not finalized yet');
 
 /** Evaluates writes, appends them to the log and acknowledges them on commit. */
 export class WriteHandler {
@@ -113,8 +104,8 @@ export class WriteHandler {
     const { contentType, value } = operation;
     const kind = operation.type === 'delete' ? 'delete' : 'put';
     const part = { kind, created: current === null, contentType, value, result: null } as const;
-    const identity = buildIdempotencyFields(this.context, operation, stored.idempotency);
-    indexUnappliedEntry(leader, key, this.add(replica, leader, operation.key, identity, part, done));
+    const recordId = stored.idempotency?.recordId ?? '';
+    indexUnappliedEntry(leader, key, this.add(replica, leader, operation.key, recordId, part, done));
     leader.queues?.wrote(key, kind === 'delete');
   }
 
@@ -126,16 +117,14 @@ export class WriteHandler {
     stored: StoredWriteState,
     done: WriteCallback,
   ): void {
-    if ((this.context.ring?.formatVersion ?? 0) < transactionDataFormat)
-      return this.context.answer(() => done(notFinalized));
     const rows = stored.rows ?? new Map<string, null>();
     const evaluation = this.nextEntry(replica, leader);
     const evaluated = evaluateTransaction(replica, leader, transaction, rows, evaluation, operation.headOnly);
     const { changes, result, needSeq, kept } = evaluated;
     if (changes.length === 0)
       return this.answerAsRead(replica, leader, needSeq, { type: 'unchanged', result }, done);
-    const identity = buildIdempotencyFields(this.context, operation, stored.idempotency);
-    this.appendChanges(replica, leader, { key: operation.key, changes, identity, result, kept }, done);
+    const recordId = stored.idempotency?.recordId ?? '';
+    this.appendChanges(replica, leader, { key: operation.key, changes, recordId, result, kept }, done);
     this.context.stats.jobsDeadLettered += evaluated.deadLettered ?? 0;
   }
 
@@ -146,10 +135,10 @@ export class WriteHandler {
 
   /** Appends an entry that changes several keys. The caller must have checked that it is admissible. */
   appendChanges(replica: Replica, leader: LeaderState, entry: ChangesEntry, done: WriteCallback): void {
-    const { changes, identity = noIdempotencyRecord, result = emptyValueBytes, kept = result } = entry;
+    const { changes, recordId = '', result = emptyValueBytes, kept = result } = entry;
     const value = encodeLogEntryChanges(changes, kept);
     const part = { kind: 'changes', created: false, contentType: '', value, result } as const;
-    const seq = this.add(replica, leader, entry.key, identity, part, done);
+    const seq = this.add(replica, leader, entry.key, recordId, part, done);
     for (const { key, kind } of changes) {
       const text = toKeyString(key);
       indexUnappliedEntry(leader, text, seq);
@@ -176,14 +165,14 @@ export class WriteHandler {
     done: WriteCallback,
   ): boolean {
     if (lookup === null) return false;
-    const seq = findUnappliedIdempotencySeq(leader, operation, lookup);
+    const seq = leader.idempotency.get(idempotencyLookupId(lookup.recordId));
     const first = seq === undefined ? undefined : replica.log.entryAt(seq);
     const content = first === undefined ? undefined : decodeEntryContent(first);
     const inFlight = seq !== undefined && seq > replica.log.commitSeq;
     if (inFlight && !isRuleEnabled('idempotency-in-flight')) return false;
     const record = content ?? lookup.reply;
     if (record === null) return false;
-    if (!isRetryOfRecordedWrite(this.context, record, operation, lookup)) {
+    if (record.idempotencyKey !== lookup.recordId) {
       const text = 'the idempotency key was used for another request';
       this.context.answer(() => done(notAppliedOutcome('idempotencyConflict', text)));
       return true;
@@ -221,7 +210,7 @@ export class WriteHandler {
     replica: Replica,
     leader: LeaderState,
     key: Uint8Array,
-    { idempotencyKey, digest }: RecordIdentity,
+    idempotencyKey: string,
     part: Pick<EntryContent, 'kind' | 'created' | 'contentType' | 'value'> & Pick<PendingWrite, 'result'>,
     done: WriteCallback,
   ): number {
@@ -235,7 +224,6 @@ export class WriteHandler {
       key,
       contentType,
       idempotencyKey,
-      digest,
       value,
     };
     const entry = encodeEntry(content, context.checksum);

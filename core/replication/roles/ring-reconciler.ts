@@ -65,7 +65,6 @@ export class RingReconciler {
   adopt(ring: RingRecord): void {
     const { context } = this;
     context.ring = ring;
-    context.writesScopedRecords = null;
     for (const [id, peer] of context.peers) peer.isMember = isRingMember(ring, id);
     if (context.addressesKnown) this.connect(ring);
     this.reviewAll();

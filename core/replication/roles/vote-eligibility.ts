@@ -18,8 +18,7 @@ import {
   type WorkerReportOf,
 } from '../../protocol/messages/control-message.js';
 import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
-import { parseDeploymentId } from '../../protocol/model/boot-id.js';
-import { isBootInHistory, retiringStoreReasonPrefix } from '../../protocol/model/boot-history.js';
+import { isBootInHistory } from '../../protocol/model/boot-history.js';
 import type {
   PeerBootRecord,
   RecoveredLocalStore,
@@ -147,7 +146,7 @@ export class VoteEligibility {
   private confirm(): void {
     if (this.isVerified || this.distrustReason !== '') return;
     this.isVerified = true;
-    const home = parseDeploymentId(this.context.self.runId);
+    const home = this.context.self.deploymentId;
     if (home !== this.home) this.context.submit({ type: 'home', home });
     this.home = home;
   }
@@ -198,7 +197,7 @@ export class VoteEligibility {
 
   private retire(reason: string): void {
     if (this.retirement !== '') return;
-    this.retirement = retiringStoreReasonPrefix + reason;
+    this.retirement = reason;
     this.logReplacement(reason);
   }
 
@@ -228,7 +227,7 @@ export class VoteEligibility {
    * retained.
    */
   private get isFromOtherDeployment(): boolean {
-    const home = parseDeploymentId(this.context.self.runId);
+    const home = this.context.self.deploymentId;
     return home !== '' && this.home !== '' && home !== this.home;
   }
 
@@ -258,7 +257,6 @@ export class VoteEligibility {
 
   report(): WorkerReportOf<'store'> {
     const { storeId, bootCount, runId } = this.context.self;
-    const reasons = [this.distrustReason, this.defect, this.retirement];
     const quarantined = this.context.diskPressure.quarantined.slice(0, maxReportedQuarantinedStores);
     return {
       type: 'store',
@@ -269,7 +267,8 @@ export class VoteEligibility {
       position: this.position(),
       runs: this.runs.map((run) => ({ ...run })),
       votes: this.isVerified,
-      distrustReason: reasons.find((reason) => reason !== '') ?? '',
+      distrustReason: this.distrustReason === '' ? this.defect : this.distrustReason,
+      retirement: this.retirement,
       hasDiskPressure: this.hasDiskPressure,
       quarantined: quarantined.map((store) => ({ ...store })),
     };

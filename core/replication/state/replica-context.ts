@@ -77,11 +77,6 @@ export interface ControllerConnectionState {
    */
   lastStoreReport: string;
   /**
-   * True if the controller supports the `configuration` message, with which a worker reports that it has
-   * rejected an access policy or a TLS certificate.
-   */
-  takesConfiguration: boolean;
-  /**
    * The kinds of rejected configuration that were last reported to the controller, joined by commas. Null
    * before the first report.
    */
@@ -91,6 +86,7 @@ export interface ControllerConnectionState {
 /** The identity of this worker, its local store and its current boot. */
 export interface LocalIdentity extends PrimaryIdentity {
   runId: string;
+  deploymentId: string;
 }
 
 const logThrottleMs = 60_000;
@@ -116,14 +112,6 @@ export class ReplicaContext {
   /** Connected peers. */
   readonly peers = new Map<WorkerId, PeerState>();
   readonly peerBoots = new PeerBootHistory();
-  /**
-   * Whether idempotency keys are stored in the newer format, which scopes each one to the data key that was
-   * written. That format is used only if all workers support it.
-   *
-   * This caches a result of `buildIdempotencyFields`. It is reset to null when the ring configuration changes
-   * or a peer connects.
-   */
-  writesScopedRecords: boolean | null = null;
   readonly peerClocks = new PeerClocks();
   readonly controllers = new Map<string, ControllerConnectionState>();
   readonly deleted = new Set<number>();

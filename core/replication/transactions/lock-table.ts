@@ -39,7 +39,6 @@ const queueMax = { requests: 1_024, keys: 65_536 };
 
 const queueFull = notAppliedOutcome('overloaded', 'too many requests are waiting for locked keys');
 const timedOut = notAppliedOutcome('blocked', 'a key is locked by a cross-partition transaction');
-/** This can occur at any data format, so its reason must be one that release 0.2.0 can decode. */
 export const stillLoading = notAppliedOutcome(
   'unavailable',
   'a new primary is loading its open transactions',

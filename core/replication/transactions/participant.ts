@@ -89,7 +89,7 @@ export class Participant {
 
   prepare(from: WorkerId, message: Prepare): void {
     const { runtime } = this;
-    const primary = runtime.checkDataFormat() ?? runtime.primary(message.partition);
+    const primary = runtime.primary(message.partition);
     if ('type' in primary) return this.sendRefusal(from, message, primary);
     if (this.parts.has(nameOf(message))) return;
     const operation = this.decodePart(message);
@@ -241,10 +241,10 @@ export class Participant {
       ...(committed === null ? [] : committedChanges(committed, version)),
       buildDeleteChange(key),
     ];
-    const identity = { idempotencyKey: committed === null ? '' : resolveRecordId(attempt), digest: 0 };
+    const recordId = committed === null ? '' : resolveRecordId(attempt);
     part.isResolving = true;
     part.requester = null;
-    runtime.append(primary, { key, changes, identity }, ({ type }) => {
+    runtime.append(primary, { key, changes, recordId }, ({ type }) => {
       this.drop(part, null);
       if (type === 'applied') done(version);
     });
@@ -387,10 +387,7 @@ function nameOf({ attempt, partition }: Subject): string {
   return `${attempt}/${partition}`;
 }
 
-/**
- * Returns the ID of the idempotency record that remembers the version of a committed part. A client cannot use
- * it as an idempotency key, because HTTP strips the trailing space.
- */
+/** Returns the ID of the idempotency record that stores the version of a committed part. */
 function resolveRecordId(attempt: AttemptId): string {
-  return `txn ${attempt} `;
+  return `txn ${attempt}`;
 }

@@ -29,7 +29,7 @@ import {
 } from '../../protocol/model/transaction.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { buildIdempotencyFields, type IdempotencyLookup } from '../primary/idempotency.js';
+import type { IdempotencyLookup } from '../primary/idempotency.js';
 import { notAppliedOutcome } from '../primary/request-admission.js';
 import { encodeOutput } from '../primary/transactions.js';
 import { buildPutChange, type Change } from '../primary/ttl-operations.js';
@@ -80,7 +80,7 @@ export class TransactionCoordinator {
   ): void {
     const { runtime } = this;
     const { context } = runtime;
-    const primary = runtime.checkDataFormat() ?? runtime.primary(partition);
+    const primary = runtime.primary(partition);
     if ('type' in primary) return this.respond({ done }, primary);
     const plan = planTransaction(write, partition, context.ring?.partitionCount ?? 1);
     if (plan === null) return this.respond({ done }, malformedTransaction);
@@ -247,9 +247,9 @@ export class TransactionCoordinator {
       changes.push(buildPutChange(commitRecordKey(id), encodeCommitRecord(record), true));
     const participants = record.map(({ partition }) => ({ partition, version: null }));
     const results = encodeOutput(attempt.result.output(), { attempt: id, participants });
-    const identity = buildIdempotencyFields(runtime.context, operation, lookup);
+    const recordId = lookup?.recordId ?? '';
     attempt.stage = 'committing';
-    runtime.append(primary, { key: operation.key, changes, identity, ...results }, (outcome) => {
+    runtime.append(primary, { key: operation.key, changes, recordId, ...results }, (outcome) => {
       if (outcome.type === 'notApplied') return this.fail(attempt, outcome);
       this.end(attempt);
       // If the outcome is unknown, the participants learn it from the next primary.

@@ -6,7 +6,6 @@ import type { RangeRow } from '../../protocol/messages/range-read.js';
 import type { TransactionMessage } from '../../protocol/messages/transaction-message.js';
 import type { KeyRange } from '../../protocol/model/key-range.js';
 import type { NotAppliedOutcome, WriteOperation, WriteOutcome } from '../../protocol/model/operation.js';
-import { crossPartitionDataFormat } from '../../protocol/model/transaction.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { IdempotencyRecord } from '../primary/idempotency.js';
@@ -60,7 +59,6 @@ export const resendIntervalMs = 250;
 
 export const steppedDown = notAppliedOutcome('moved', 'the primary of a partition has changed');
 export const malformedTransaction = notAppliedOutcome('unavailable', 'the transaction is malformed');
-const notFinalized = notAppliedOutcome('unavailable', 'the cluster upgrade is not finalized yet');
 
 export class TransactionRuntime {
   readonly context: ReplicaContext;
@@ -92,11 +90,6 @@ export class TransactionRuntime {
       checkCanServePartition(replica, leader.epoch) ??
       (leader.locks?.isLoading === true ? stillLoading : null)
     );
-  }
-
-  /** Returns a refusal while an older release, which would ignore locks, can still become a primary. */
-  checkDataFormat(): NotAppliedOutcome | null {
-    return (this.context.ring?.formatVersion ?? 0) < crossPartitionDataFormat ? notFinalized : null;
   }
 
   /**

@@ -13,7 +13,7 @@ export type LogArchiverCommand =
   | { type: 'entries'; packed: Uint8Array }
   /** The child must close the current file and upload it. */
   | { type: 'seal' }
-  | { type: 'mark'; command: LogArchiveCommandOf<'mark' | 'checkedMark'> }
+  | { type: 'mark'; command: LogArchiveCommandOf<'checkedMark'> }
   | { type: 'findLatest' }
   /**
    * Instructs the child process to upload all log entries that it has received, and then to reply with

@@ -56,7 +56,6 @@ export class LogArchiveSession {
       case 'seal':
         this.pendingSeal = command.items;
         return this.feed();
-      case 'mark':
       case 'checkedMark':
         this.pendingRestorePoint = command.number;
         return this.child.send({ type: 'mark', command });

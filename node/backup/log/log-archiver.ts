@@ -160,14 +160,14 @@ export class LogArchiver {
     }
   }
 
-  private async writeRestorePoint(command: LogArchiveCommandOf<'mark' | 'checkedMark'>): Promise<void> {
+  private async writeRestorePoint(command: LogArchiveCommandOf<'checkedMark'>): Promise<void> {
     const { target, location, attempt } = this.options;
     const { run, directory } = location;
     const { number, wallMs, content } = command;
     const name = `${logArchiveDirectory(directory)}/${restorePointFileName(number, new Date(wallMs).toISOString(), attempt)}`;
     const log = { isIntact: true };
     const reason = await captureTargetError(async () => {
-      if (command.type === 'checkedMark') log.isIntact = await this.checkDependencies(command);
+      log.isIntact = await this.checkDependencies(command);
       if (!log.isIntact) return;
       await uploadAndVerifyFile(target, name, content);
       this.lastRestorePoint = name;

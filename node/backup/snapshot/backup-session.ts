@@ -73,7 +73,6 @@ export class BackupSession {
         this.owedReport = 'published';
         return this.child.send({ type: 'publish', manifest: command.manifest });
       case 'survey':
-      case 'prune':
         this.owedReport = 'surveyed';
         return this.child.send({ type: 'survey', command });
     }

@@ -150,13 +150,13 @@ function createSliceCopier(partition: number, slot: number, file: DataFileBuilde
 }
 
 function copyIdempotencyRecords(partition: number, slot: number, table: Database.Database): void {
-  const insert = table.prepare('INSERT OR IGNORE INTO replies VALUES (?, ?, ?, ?, ?, ?, ?, ?)');
+  const insert = table.prepare('INSERT OR IGNORE INTO replies VALUES (?, ?, ?, ?, ?, ?, ?)');
   const next = table.prepare<[number, number], BlockColumns>(nextBlockSql).raw();
   for (let block = next.get(slot, -1); block !== undefined; block = next.get(slot, block[0])) {
     for (const record of parseBlockOrThrow(partition, block)) {
-      const { seq, epoch, idempotencyKey, kind, created, digest, logTime, result } = record;
+      const { seq, epoch, idempotencyKey, kind, created, logTime, result } = record;
       const packed = result === undefined ? null : Buffer.from(result, 'latin1');
-      insert.run(seq, epoch, idempotencyKey, kind, created ? 1 : 0, digest, logTime, packed);
+      insert.run(seq, epoch, idempotencyKey, kind, created ? 1 : 0, logTime, packed);
     }
   }
 }

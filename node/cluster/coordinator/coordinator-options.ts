@@ -1,7 +1,6 @@
 /** Options and counters of the coordinator. */
 import type { Limits } from '../../../core/limits.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
-import type { Capability } from '../../../core/protocol/model/boot-id.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 
@@ -13,8 +12,6 @@ export interface CoordinatorOptions {
   /** Sends a message to a peer. It may be dropped if the peer is not connected or its queue is full. */
   send: (peer: WorkerId, message: PeerMessage) => void;
   isConnected: (peer: WorkerId) => boolean;
-  /** Returns whether a connected peer has a capability. If omitted, no peer is assumed to have any. */
-  hasCapability?: (peer: WorkerId, capability: Capability) => boolean;
   /** Returns the size of the large read responses that are queued for a peer, in bytes. */
   bulkBytesTo?: (peer: WorkerId) => number;
   /**

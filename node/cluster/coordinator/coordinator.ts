@@ -227,11 +227,6 @@ export class Coordinator {
     request.epochTried = record.epoch;
     if (route.type === 'none') return this.retryQueue.pause(request, route.reason, route.detail);
     if (route.type === 'peer') {
-      const capability = request.kind === 'write' ? request.operation.capability : undefined;
-      if (capability !== undefined && this.options.hasCapability?.(route.peer, capability) !== true) {
-        const detail = `${route.peer} must be upgraded for this request`;
-        return this.retryQueue.pause(request, 'unavailable', detail);
-      }
       if (requestValueSizeBytes(request) < largeValueThresholdBytes)
         this.forward(request, route.peer, record);
       else this.forwardWhenWritable(request, route.peer, record);

@@ -28,23 +28,17 @@ function wireText(text: string): string {
   return text.slice(0, detailLengthMax).replace(/[^ -~]/g, '?');
 }
 
-/**
- * Builds the message that forwards a write to another worker.
- *
- * @param headOnly - If true, the transaction's reads return only versions, without values. The peer must have
- *   the `format3` capability.
- */
+/** Builds the message that forwards a write to another worker. */
 export function toForwardWriteMessage(
   header: ForwardedRequestHeader,
   operation: WriteOperation,
-  headOnly = false,
 ): PeerMessageOf<'forwardWrite'> {
   return {
     type: 'forwardWrite',
     id: header.id,
     partition: header.partition,
     epoch: header.epoch,
-    kind: operation.type === 'transaction' ? transactionKind(operation, headOnly) : operation.type,
+    kind: operation.type === 'transaction' ? transactionKind(operation) : operation.type,
     key: operation.key,
     value: operation.value,
     contentType: operation.contentType,
@@ -54,9 +48,9 @@ export function toForwardWriteMessage(
   };
 }
 
-function transactionKind({ isCrossPartition }: WriteOperation, headOnly: boolean) {
+function transactionKind({ isCrossPartition, headOnly }: WriteOperation) {
   if (isCrossPartition === true) return 'crossTransaction';
-  return headOnly ? 'headTransaction' : 'transaction';
+  return headOnly === true ? 'headTransaction' : 'transaction';
 }
 
 export function fromForwardWriteMessage(message: PeerMessageOf<'forwardWrite'>): WriteOperation {

@@ -50,9 +50,7 @@ export class RequestForwarder {
     if (request.kind === 'read') return send(peer, toForwardReadMessage(header, request.operation));
     const { trace } = request.operation;
     if (traces === true && trace !== undefined) send(peer, { type: 'trace', id, traceparent: trace });
-    const headOnly =
-      request.operation.headOnly === true && this.options.hasCapability?.(peer, 'format3') === true;
-    send(peer, toForwardWriteMessage(header, request.operation, headOnly));
+    send(peer, toForwardWriteMessage(header, request.operation));
   }
 
   /**

@@ -59,8 +59,8 @@ export class PeerMessageDispatcher implements WorkerNetworkHandlers {
     if (others.length > 0) this.worker.peerMessages(peer, others);
   }
 
-  controllerConnected(controller: string, runId: string): void {
-    this.worker.controllerConnected(controller, runId);
+  controllerConnected(controller: string): void {
+    this.worker.controllerConnected(controller);
   }
 
   controllerDisconnected(controller: string): void {

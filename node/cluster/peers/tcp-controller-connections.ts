@@ -62,7 +62,7 @@ export class TcpControllerConnections implements ControllerConnections {
         this.inbox().controllerDisconnected(id);
       },
     };
-    this.inbox().controllerConnected(id, hello.runId);
+    this.inbox().controllerConnected(id);
   }
 
   close(): void {

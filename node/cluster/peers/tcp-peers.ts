@@ -13,7 +13,6 @@ import type { RingMember, WorkerId } from '../../../core/ring/ring-record.js';
 import type { FramedStream, StreamCloseInfo } from '../../../platform/stream/framed-stream.js';
 import type { HandshakeRejection } from '../../../platform/stream/handshake.js';
 import type { WorkerPeerConnections, WorkerNetworkHandlers } from '../../ports.js';
-import { hasCapability } from '../../../core/protocol/model/boot-id.js';
 import type { GatewayOptions } from '../coordinator/gateway.js';
 import { partResultBytes } from '../../../core/protocol/messages/transaction-message.js';
 
@@ -109,14 +108,6 @@ export class TcpPeerConnections implements WorkerPeerConnections {
     return this.streams.get(peer)?.pid ?? null;
   }
 
-  /**
-   * Returns the unique ID that the worker `peer` generated when its process started, or '' if it is not
-   * connected.
-   */
-  runIdOf(peer: WorkerId): string {
-    return this.streams.get(peer)?.boot.runId ?? '';
-  }
-
   /** Returns why an incoming connection from a worker must be rejected, or null if it is accepted. */
   checkHandshake(hello: HandshakeHello): HandshakeRejection | null {
     if (this.isDialerFor(hello.id)) return 'wrong_direction';
@@ -168,14 +159,13 @@ export class TcpPeerConnections implements WorkerPeerConnections {
   }
 }
 
-type Transport = 'send' | 'isConnected' | 'hasCapability' | 'bulkBytesTo' | 'whenWritable';
+type Transport = 'send' | 'isConnected' | 'bulkBytesTo' | 'whenWritable';
 
 /** Adapts `TcpPeerConnections` to the transport options that the gateway uses to reach other workers. */
 export function createGatewayTransport(peers: TcpPeerConnections): Required<Pick<GatewayOptions, Transport>> {
   return {
     send: (peer, message) => peers.send(peer, message),
     isConnected: (peer) => peers.pidOf(peer) !== null,
-    hasCapability: (peer, capability) => hasCapability(peers.runIdOf(peer), capability),
     bulkBytesTo: (peer) => peers.loadOf(peer)?.bulkBytes ?? 0,
     whenWritable: (peer, run) => peers.whenWritable(peer, run),
   };

@@ -1,5 +1,4 @@
 /** Claims the first available job of a queue, and optionally waits for one. */
-import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import { encodeRetryPolicy, type RetryPolicy } from '../../../core/protocol/model/retry-policy.js';
 import { transactionOpDefaults, type TransactionRow } from '../../../core/protocol/model/transaction.js';
@@ -7,7 +6,6 @@ import type { WaitResult } from '../key-change-waiter.js';
 import type { Caller, Operation, OperationContext, IdempotentCommand } from '../operation.js';
 import { checkQueueName } from '../write.js';
 import {
-  idempotencyConflictResult,
   runTransaction,
   incompleteResultFailure,
   type AppliedWrite,
@@ -25,11 +23,8 @@ export interface ClaimCommand extends IdempotentCommand {
   policy: RetryPolicy;
 }
 
-/**
- * A successfully claimed job. `attempt` counts its deliveries, and is undefined if the primary runs release
- * 0.2.0, which does not count them.
- */
-type Claimed = AppliedWrite & { job: TransactionRow; attempt: number | undefined };
+/** A successfully claimed job. `attempt` counts its deliveries. */
+type Claimed = AppliedWrite & { job: TransactionRow; attempt: number };
 
 /**
  * The outcome of trying to claim a job from a queue. `empty` means that no job was available. `claimLost`
@@ -81,10 +76,9 @@ function attemptClaim(
   runTransaction({ conditions: [], operations, reads: [] }, idempotencyKey, caller, context, (result) => {
     if (result.type !== 'applied') return done(result.type === 'unchanged' ? { type: 'empty' } : result);
     const [job] = result.rows;
-    if (job === undefined) return done(incompleteResultFailure);
-    // An unscoped idempotency record has a checksum that can be forged, so it may name another queue.
-    if (!toKeyString(job.key).startsWith(toKeyString(queue))) return done(idempotencyConflictResult);
-    const claimed = { ...result, job, attempt: result.numbers[0] };
+    const [attempt] = result.numbers;
+    if (job === undefined || attempt === undefined) return done(incompleteResultFailure);
+    const claimed = { ...result, job, attempt };
     if (result.replayed) return renewReplayed(claimed, ttlMs, caller, context, done);
     // Without an idempotency key, a disconnected client cannot recover the job by retrying.
     if (caller.isGone && idempotencyKey === '') {

@@ -2,7 +2,7 @@
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import { deadLetterToJobKey } from '../../../core/protocol/model/queue.js';
-import { defaultRetryPolicy, maxAllowedJobAttempts } from '../../../core/protocol/model/retry-policy.js';
+import { maxAllowedJobAttempts } from '../../../core/protocol/model/retry-policy.js';
 import {
   transactionOpDefaults,
   type TransactionOperation,
@@ -48,9 +48,7 @@ function operationOf({ key, retry, minAttempt }: ReleaseCommand): TransactionOpe
   const operation = { ...transactionOpDefaults, key };
   if (retry === 'cancel') return { ...operation, type: 'release', value: flag };
   if (retry !== 'backoff') return { ...operation, type: retry === 0 ? 'release' : 'defer', by: retry };
-  // A primary on release 0.2.0 ignores the flag, and applies the fixed delay.
-  const by = defaultRetryPolicy.retryAfterMs;
-  return { ...operation, type: 'defer', value: flag, by, min: minAttempt ?? null };
+  return { ...operation, type: 'defer', value: flag, min: minAttempt ?? null };
 }
 
 export const releaseJobOperation: Operation<ReleaseCommand, ReleaseResult> = {

@@ -6,6 +6,7 @@ import { transactionOpDefaults } from '../../../core/protocol/model/transaction.
 import type { Version, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import {
+  incompleteResultFailure,
   buildSingleKeyTransaction,
   decodeTransactionOutcome,
   type AppliedWrite,
@@ -59,9 +60,11 @@ function renewResultOf(command: RenewCommand, outcome: WriteOutcome): RenewResul
     const isMatch = matchesVersionList(conditionOf(command), current);
     return isMatch ? { ...failure, cause: 'nothingToRenew' } : failure;
   }
-  // A 0.2.0 primary reports no remaining TTL, and does not store the result for a value above 64 KiB.
-  const [claimMs = -1, ttlMs = command.ttlMs] = numbers;
-  const version = current ?? command.version;
-  if (version === null) return { type: 'unknown', reason: 'the result of the first attempt was not stored' };
-  return { ...outcome, version, ...(claimMs < 0 ? { expiresInMs: ttlMs } : { claimExpiresInMs: claimMs }) };
+  if (current === null) return incompleteResultFailure;
+  const [claimMs = -1, ttlMs] = numbers;
+  return {
+    ...outcome,
+    version: current,
+    ...(claimMs < 0 ? { expiresInMs: ttlMs } : { claimExpiresInMs: claimMs }),
+  };
 }

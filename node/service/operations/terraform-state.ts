@@ -6,7 +6,6 @@ import { Buffer } from 'node:buffer';
 import { gunzip, gzip } from 'node:zlib';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import type { NotAppliedOutcome, Row } from '../../../core/protocol/model/operation.js';
-import { transactionDataFormat } from '../../../core/protocol/model/transaction.js';
 import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import { noWriteCondition, permissionsOfWrite, type Write } from '../write.js';
@@ -90,7 +89,6 @@ export const getStateOperation: Operation<GetStateCommand, GetStateResult | NotA
 
 export const updateStateOperation: Operation<UpdateStateCommand, UpdateStateResult> = {
   access: 'write',
-  dataFormat: transactionDataFormat,
 
   permissions(command): RequiredPermission[] {
     const { action, lockId, lockKey: keys, body } = command;

@@ -8,7 +8,6 @@ import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import {
   transactionOpDefaults,
-  transactionDataFormat,
   transactionItemsMax,
   type Transaction,
   type TransactionOperation,
@@ -26,7 +25,6 @@ import {
 } from '../write.js';
 import { malformedBodyError } from '../json-fields.js';
 import {
-  idempotencyConflictResult,
   buildPutOperations,
   toTransactionConditions,
   type AppliedWrite,
@@ -85,7 +83,6 @@ export type TransactionResult = ((AppliedWrite | { type: 'unchanged' }) & Output
 
 export const runTransactionOperation: Operation<TransactionCommand, TransactionResult> = {
   access: 'write',
-  dataFormat: transactionDataFormat,
 
   validate(command) {
     for (const [index, write] of command.writes.entries()) {
@@ -206,13 +203,6 @@ function outputOf(
   versions: Pick<Output, 'commonVersion' | 'versions'>,
 ): TransactionResult {
   const queues = operations.filter(({ type }) => type === 'append').map(({ key }) => key);
-  const isRequested = ({ key }: TransactionRow, index: number) => {
-    const requested = queues[index] ?? reads[index - queues.length];
-    const returned = index < queues.length ? key.subarray(0, requested?.length) : key;
-    return requested !== undefined && Buffer.compare(returned, requested) === 0;
-  };
-  // An unscoped idempotency record has a checksum that can be forged, so it may hold another client's rows.
-  if (!result.rows.every(isRequested)) return idempotencyConflictResult;
   const numbered = operations.filter(({ type }) => type === 'increment' || type === 'keep');
   return {
     ...result,

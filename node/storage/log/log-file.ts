@@ -33,7 +33,6 @@ import {
 } from './metadata-row-codecs.js';
 import { emptyLogTransactionRows, type LogTransactionRows } from './log-rows.js';
 import type { CommitOutcome } from './log-messages.js';
-import { rejectObsoleteLog } from './obsolete-log.js';
 import { LogTables } from './log-tables.js';
 import {
   sqliteApplicationIds,
@@ -99,7 +98,6 @@ export class LogFile {
     try {
       if (typeof source === 'string') source = opened = new Database(source, { timeout: busyTimeoutMs });
       this.database = source;
-      rejectObsoleteLog(this.database);
       configureLogDatabase(this.database, options.maxPages);
       const { migrations = logMigrations } = options;
       migrateSchema(this.database, sqliteApplicationIds.log, migrations);

@@ -5,6 +5,7 @@
  */
 import { blockBytes, logBlockFormatVersion, blockHeaderBytes, entryDescriptorBytes } from './log-block.js';
 import type { Migration, SqlView } from '../schema-migration.js';
+import { entryHeaderBytes } from '../../../core/protocol/wire/log-entry.js';
 
 /**
  * Returns SQL that decodes a big-endian integer from a blob, starting at the one-based offset `offset`. Each byte
@@ -31,12 +32,13 @@ const entryParts = `CASE ${byteAt(2)} WHEN 1 THEN 'put' WHEN 2 THEN 'delete' ELS
     ${byteAt(29)} * 256 + ${byteAt(30)} AS key_bytes,
     ${byteAt(31)} AS content_type_bytes`;
 
+const keyOffset = entryHeaderBytes + 1;
 const entryColumns = `SELECT partition, seq, epoch, kind, created,
-  CAST(substr(entry, 41, key_bytes) AS TEXT) AS key,
-  CAST(substr(entry, 41 + key_bytes, content_type_bytes) AS TEXT) AS content_type,
-  CAST(substr(entry, 41 + key_bytes + content_type_bytes, idempotency_bytes) AS TEXT) AS idempotency_key,
-  CASE kind WHEN 'put' THEN CAST(substr(entry, 41 + key_bytes + content_type_bytes + idempotency_bytes,
-    length(entry) - 44 - key_bytes - content_type_bytes - idempotency_bytes) AS TEXT) END AS value,
+  CAST(substr(entry, ${keyOffset}, key_bytes) AS TEXT) AS key,
+  CAST(substr(entry, ${keyOffset} + key_bytes, content_type_bytes) AS TEXT) AS content_type,
+  CAST(substr(entry, ${keyOffset} + key_bytes + content_type_bytes, idempotency_bytes) AS TEXT) AS idempotency_key,
+  CASE kind WHEN 'put' THEN CAST(substr(entry, ${keyOffset} + key_bytes + content_type_bytes + idempotency_bytes,
+    length(entry) - ${entryHeaderBytes + 4} - key_bytes - content_type_bytes - idempotency_bytes) AS TEXT) END AS value,
   length(entry) AS entry_bytes
 FROM parts ORDER BY partition, seq`;
 
@@ -93,8 +95,7 @@ ${entryColumns}`;
 
 export const logMigrations: readonly Migration[] = [
   {
-    number: 4,
-    upgradeSql: '',
+    number: 6,
     sql: `
 CREATE TABLE store (
   id INTEGER PRIMARY KEY CHECK (id = 1),
@@ -149,8 +150,6 @@ CREATE TABLE runs (
   checksum INTEGER NOT NULL
 ) STRICT;`,
   },
-  // No table changes. The higher schema version makes release 0.2.0 reject the file.
-  { number: 5, dataFormat: 3, sql: '' },
 ];
 
 export const logEntriesSqlView: SqlView = { name: 'entries', sql: entriesViewSql };

@@ -5,14 +5,8 @@
  * period count as surplus. They are removed in small transactions between the commits of log entries.
  */
 import { statfsSync } from 'node:fs';
-import path from 'node:path';
 import { diskReserveBytes } from '../../../core/replication/state/disk-pressure.js';
-import { withStorageError } from '../storage-error.js';
-import { canRewrite, hasIncrementalVacuum, rewriteFile } from '../vacuum.js';
-import { truncateWal } from '../wal.js';
-import { blockBytes } from './log-block.js';
 import type { LogBlockAllocator } from './log-block-allocator.js';
-import type { LogFile } from './log-file.js';
 import type { LogShrinkPlan } from './log-rows.js';
 
 /** Smallest surplus that is returned to the disk, in blocks (16 MiB). */
@@ -68,22 +62,4 @@ export function isDiskSpaceScarce(file: string, reserveLimitBytes: number): bool
     // If the file is inaccessible, the store's own writes will report it.
     return false;
   }
-}
-
-/**
- * Rewrites a log file from release 0.2.0 so that it can shrink, if it has few enough entries and the disk has
- * enough space. Otherwise the next start tries again. Call it before the log is in use, because it blocks commits.
- *
- * @param reserveBytes - Disk space that must remain free.
- * @throws StorageError if the disk fails.
- */
-export function enableLogShrinking(log: LogFile, reserveBytes: number): void {
-  const { database } = log;
-  if (hasIncrementalVacuum(database)) return;
-  withStorageError('cannot rewrite the log file', () => {
-    const { bavail, bsize } = statfsSync(path.dirname(database.name));
-    if (!canRewrite(log.usedSlots * blockBytes, bavail * bsize - reserveBytes)) return;
-    if (log.shrink()) rewriteFile(database);
-    else truncateWal(database);
-  });
 }

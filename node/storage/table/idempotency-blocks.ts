@@ -21,7 +21,6 @@ type BlockFields = [
   seq: number,
   kind: 'put' | 'delete',
   created: 0 | 1,
-  digest: number,
   logTime: number,
   /** The encoded result of the request. Present only if the request was a transaction. */
   result?: string,
@@ -65,8 +64,8 @@ export function parseIdempotencyBlock(
   if (!isValidIdempotencyBlock(partition, lastSeq, records, checksum))
     throw new StorageError(`idempotency records of partition ${partition} are corrupt in the table`);
   return (JSON.parse(records) as BlockFields[]).map(
-    ([idempotencyKey, epoch, seq, kind, created, digest, logTime, result]) => {
-      const record = { idempotencyKey, epoch, seq, kind, created: created === 1, digest, logTime };
+    ([idempotencyKey, epoch, seq, kind, created, logTime, result]) => {
+      const record = { idempotencyKey, epoch, seq, kind, created: created === 1, logTime };
       return result === undefined ? record : { ...record, result };
     },
   );
@@ -128,8 +127,8 @@ export class IdempotencyBlockWriter {
     const hashes = new Int32Array(records.length);
     const fields = records.map((record, at): BlockFields => {
       hashes[at] = hashIdempotencyRecordId(record.idempotencyKey);
-      const { idempotencyKey, epoch, seq, kind, created, digest, logTime, result } = record;
-      const row: BlockFields = [idempotencyKey, epoch, seq, kind, created ? 1 : 0, digest, logTime];
+      const { idempotencyKey, epoch, seq, kind, created, logTime, result } = record;
+      const row: BlockFields = [idempotencyKey, epoch, seq, kind, created ? 1 : 0, logTime];
       if (result !== undefined) row.push(result);
       return row;
     });

@@ -81,8 +81,8 @@ export class IdempotencyReader {
       const records = block === undefined ? [] : parseIdempotencyBlock(partition, lastSeq, ...block);
       const record = records.findLast((candidate) => idempotencyLookupId(candidate.idempotencyKey) === scope);
       if (record === undefined) continue;
-      const { idempotencyKey, epoch, seq, created, kind, digest, result } = record;
-      const found = { idempotencyKey, version: { epoch, seq }, created, kind, digest };
+      const { idempotencyKey, epoch, seq, created, kind, result } = record;
+      const found = { idempotencyKey, version: { epoch, seq }, created, kind };
       return result === undefined ? found : { ...found, result };
     }
     return null;

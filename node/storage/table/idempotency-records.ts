@@ -24,10 +24,10 @@ export function toIdempotencyRow(
   logTime: number,
   result: Uint8Array | null,
 ): IdempotencyRow {
-  const { idempotencyKey, created, digest } = content;
+  const { idempotencyKey, created } = content;
   const kind = content.kind === 'delete' ? 'delete' : 'put';
   const { epoch, seq } = content.version;
-  const record = { idempotencyKey, epoch, seq, kind, created, digest, logTime } as const;
+  const record = { idempotencyKey, epoch, seq, kind, created, logTime } as const;
   return result === null ? record : { ...record, result: Buffer.from(result).toString('latin1') };
 }
 

@@ -40,7 +40,6 @@ const idempotencyFields = {
   seq: safeIntegerCodec,
   kind: stringEnum(['put', 'delete']),
   created: boolean,
-  digest: u32,
   logTime: timeCodec,
   checksum: u32,
 };
@@ -83,7 +82,7 @@ export function toSnapshotRecord(partition: number, source: IdempotencyRow): Sna
  * key.
  */
 export function createLogTimestampRecord(partition: number, seq: number, logTime: number): SnapshotRecord {
-  const request = { idempotencyKey: '', kind: 'delete', created: false, digest: 0 } as const;
+  const request = { idempotencyKey: '', kind: 'delete', created: false } as const;
   return toSnapshotRecord(partition, { ...request, epoch: 0, seq, logTime });
 }
 

@@ -45,7 +45,6 @@ import {
 } from '../storage-error.js';
 import { IdempotencyRecords, toIdempotencyRow } from './idempotency-records.js';
 import type { IdempotencyRow } from './idempotency-blocks.js';
-import { migrateIdempotencyRows } from './idempotency-migration.js';
 import { PartitionSnapshotReader } from './partition-snapshot.js';
 import { TableReader } from './table-reader.js';
 import { parseSnapshotChunk, toIdempotencyRecord, type SnapshotRecord } from './snapshot-record.js';
@@ -107,7 +106,6 @@ export class TableFile {
       migrateSchema(this.database, sqliteApplicationIds.table, this.migrations);
       this.storeId = this.openStore(options.newStoreId);
       this.slots = new TableSlots(this.database);
-      migrateIdempotencyRows(this.database);
       this.rows = new TableRows(this.database);
       this.idempotencyRecords = new IdempotencyRecords(this.database, options.limits);
       this.reader = new TableReader(this.database);

@@ -25,13 +25,12 @@ CREATE TABLE reply_blocks (
 ) STRICT;
 CREATE VIEW remembered_replies AS
 SELECT partition, value ->> 0 AS idempotency_key, (value ->> 1) || '-' || (value ->> 2) AS version,
-  value ->> 3 AS kind, value ->> 4 AS created, datetime((value ->> 6) / 1000, 'unixepoch') AS log_time
+  value ->> 3 AS kind, value ->> 4 AS created, datetime((value ->> 5) / 1000, 'unixepoch') AS log_time
 FROM replicas JOIN reply_blocks USING (slot), json_each(replies) ORDER BY partition, value ->> 2;`;
 
 export const tableMigrations: readonly Migration[] = [
   {
-    number: 2,
-    upgradeSql: `DROP VIEW remembered_replies; ${replyBlocksSql}`,
+    number: 4,
     sql: `
 CREATE TABLE store (
   id INTEGER PRIMARY KEY CHECK (id = 1),
@@ -71,26 +70,10 @@ CREATE TABLE rows (
   value BLOB NOT NULL,
   UNIQUE (slot, key)
 ) STRICT;
--- Always empty. Release 0.2.0 needs it after a rollback.
-CREATE TABLE replies (
-  slot INTEGER NOT NULL,
-  seq INTEGER NOT NULL,
-  epoch INTEGER NOT NULL,
-  idempotency_key TEXT NOT NULL,
-  kind TEXT NOT NULL,
-  created INTEGER NOT NULL,
-  digest INTEGER NOT NULL,
-  log_time REAL NOT NULL,
-  checksum INTEGER NOT NULL,
-  PRIMARY KEY (slot, seq),
-  UNIQUE (slot, idempotency_key)
-) STRICT, WITHOUT ROWID;
 CREATE VIEW entries AS
 SELECT replicas.partition, CAST(rows.key AS TEXT) AS key, rows.epoch || '-' || rows.seq AS version,
   rows.content_type, CAST(rows.value AS TEXT) AS value, length(rows.value) AS value_bytes
 FROM replicas JOIN rows ON rows.slot = replicas.slot ORDER BY replicas.partition, rows.key;
 ${replyBlocksSql}`,
   },
-  // No table changes. The higher schema version makes release 0.2.0 reject the file.
-  { number: 3, dataFormat: 3, sql: '' },
 ];

@@ -13,14 +13,7 @@
 import { performance } from 'node:perf_hooks';
 import type Database from 'better-sqlite3';
 import { isDiskFullError, isLockError, toStorageError } from '../storage-error.js';
-import {
-  canRewrite,
-  freePageBytes,
-  hasIncrementalVacuum,
-  readPragma,
-  rewriteFile,
-  usedPageBytes,
-} from '../vacuum.js';
+import { canRewrite, freePageBytes, readPragma, rewriteFile, usedPageBytes } from '../vacuum.js';
 import { truncateWal, tryCheckpoint } from '../wal.js';
 
 const mebibyte = 1024 * 1024;
@@ -116,8 +109,7 @@ export class TableVacuum {
 
   private isDue(now: number): boolean {
     const { database } = this;
-    // Convert a file without incremental vacuum while it is still small enough.
-    if (this.isShrinking || !hasIncrementalVacuum(database)) return true;
+    if (this.isShrinking) return true;
     const delayMs = vacuumDelay(freePageBytes(database), usedPageBytes(database), this.delayMs);
     this.freeSince = delayMs === Infinity ? null : (this.freeSince ?? now);
     return this.freeSince !== null && now - this.freeSince >= delayMs;
@@ -127,16 +119,14 @@ export class TableVacuum {
   private shrink({ freeBytes, reserveBytes }: DiskCapacity): boolean {
     const { database } = this;
     const [free, used] = [freePageBytes(database), usedPageBytes(database)];
-    const isIncremental = hasIncrementalVacuum(database);
-    const prefersRewrite = !isIncremental || free > Math.max(2 * used, backlogBytes);
+    const prefersRewrite = free > Math.max(2 * used, backlogBytes);
     if (prefersRewrite && this.mayRewrite && canRewrite(used, freeBytes - minReserves * reserveBytes)) {
       this.mayRewrite = rewriteFile(database);
       return this.mayRewrite;
     }
     const bytes = freeBytes < lowSpaceBytes ? stepBytes.scarce : stepBytes.normal;
     const remainingBytes = freeBytes - stepSpaceFactor * bytes;
-    if (!isIncremental || remainingBytes < 0 || remainingBytes + free < minReserves * reserveBytes)
-      return false;
+    if (remainingBytes < 0 || remainingBytes + free < minReserves * reserveBytes) return false;
     database.transaction(() => this.removePages(bytes / readPragma(database, 'page_size'))).immediate();
     return true;
   }

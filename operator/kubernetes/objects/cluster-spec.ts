@@ -42,7 +42,7 @@ export interface KvorumCluster {
   uid: string;
   /**
    * The deployment ID, which distinguishes this cluster from clones of its volumes (see
-   * `core/protocol/model/boot-id.ts`); '' if it is unknown.
+   * `core/protocol/model/negotiation.ts`); '' if it is unknown.
    */
   deploymentId: string;
   generation: number;

@@ -114,10 +114,8 @@ export class MemoryStore implements KvBackend {
     };
   }
 
-  formatVersion: RingRecord['formatVersion'] = 2;
-
   ring(): RingRecord {
-    return { ...buildRing(7, 3, 'a'), formatVersion: this.formatVersion };
+    return buildRing(7, 3, 'a');
   }
 
   private readonly replica: LocalReplicas = {
@@ -240,8 +238,8 @@ export class MemoryStore implements KvBackend {
       .sort();
   }
 
-  private log(content: Omit<EntryContent, 'logTime' | 'idempotencyKey' | 'digest'>): void {
-    this.entries.push(encodeEntry({ ...content, logTime: 0, idempotencyKey: '', digest: 0 }, () => 0));
+  private log(content: Omit<EntryContent, 'logTime' | 'idempotencyKey'>): void {
+    this.entries.push(encodeEntry({ ...content, logTime: 0, idempotencyKey: '' }, () => 0));
   }
 
   private refused() {

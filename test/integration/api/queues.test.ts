@@ -1,5 +1,5 @@
 /** Tests job queues over real sockets. Responses are validated against the OpenAPI specification. */
-import { afterAll, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { once } from 'node:events';
 import { Change } from '../../../node/cluster/watch/change.js';
 import { validateResponse, kvPath, parseProblem } from './openapi-validator.js';
@@ -85,20 +85,6 @@ describe('a job queue', () => {
       status: 409,
       code: 'ttl-expired',
     });
-  });
-
-  it('rejects a claim request that reuses the idempotency key of a request to another queue, even if both requests have the same checksum', async () => {
-    await enqueue('x');
-    const name = { 'Idempotency-Key': 'theirs' };
-    await claim('prefix={jobs}/', name);
-    const first = api.store.writes.at(-1);
-    if (first === undefined) throw new Error('no request was received');
-    const store = jest.spyOn(api.store, 'write');
-    // Replays the first request, which is the effect of a forged checksum.
-    store.mockImplementationOnce((_forged, done) => api.store.write(first, done));
-    const forged = await request('prefix={jobs}x/', name);
-    store.mockRestore();
-    expect(await parseProblem('POST', '/v1/claim', forged)).toMatchObject({ code: 'idempotency-key-reused' });
   });
 
   it('lets a consumer renew and release its claim on a job', async () => {
@@ -238,25 +224,6 @@ describe('the job queue API for retries and dead letters', () => {
   it.each(['', '{jobs}/1', 'jobs/~dead/1~1-1'])('rejects a redrive of "%s"', async (key) => {
     const problem = await parseProblem('POST', '/v1/redrive', await post(`/v1/redrive?key=${key}`));
     expect(problem).toMatchObject({ status: 400, code: 'malformed-key' });
-  });
-
-  it('requires a primary newer than release 0.2.0 only for new features such as delayed jobs', async () => {
-    const job = { op: 'enqueue', key: '{jobs}/', value: 'x' };
-    const transact = (...writes: object[]) => post('/v1/txn', {}, JSON.stringify({ do: writes }));
-    await enqueue('x');
-    await release(await claim(twice), 'backoff');
-    await transact(job, { ...job, key: '{jobs}other/' });
-    expect(api.store.writes.splice(0).map(({ capability }) => capability ?? '')).toEqual(['', '', '', '']);
-    await post('/v1/kv?key={jobs}/&enqueue&delay=0.5', {}, 'x');
-    await transact({ ...job, delay: 1 });
-    await transact(job, job);
-    await post('/v1/redrive?key={jobs}/~dead/1~1-1');
-    expect(api.store.writes.map(({ capability }) => capability)).toEqual([
-      'format3',
-      'format3',
-      'format3',
-      'format3',
-    ]);
   });
 });
 

@@ -5,6 +5,8 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { validateResponse, kvPath, parseProblem } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
+import { runTransactionOperation } from '../../../node/service/operations/transaction.js';
 
 let api: RunningApi;
 beforeAll(async () => {
@@ -14,7 +16,6 @@ afterAll(() => api.stop());
 beforeEach(() => {
   api.store.rows.clear();
   api.store.rejection = null;
-  api.store.formatVersion = 2;
 });
 
 function transact(body: unknown, headers: Record<string, string> = {}): Promise<Response> {
@@ -91,8 +92,6 @@ describe('a transaction', () => {
 
   const put = (key: string) => ({ op: 'put', key, value: '' });
   it.each<[string, unknown, string]>([
-    ['different tags at data format 2', { do: [put('{a}1'), put('{b}1')] }, 'upgrade-not-finalized'],
-    ['keys without a tag at data format 2', { read: ['a', 'b'] }, 'upgrade-not-finalized'],
     ['a key twice', { do: [put('a'), put('a')] }, 'malformed-body'],
     ['no key', {}, 'malformed-body'],
     ['an unknown part', { then: [] }, 'malformed-body'],
@@ -131,9 +130,11 @@ describe('a transaction', () => {
     expect(await done(body)).toMatchObject({ incrementResults: [1] });
   });
 
-  it('fails with 501 until the cluster upgrade to a data format with transaction support is finalized', async () => {
-    api.store.formatVersion = 1;
-    const problem = await parseProblem('POST', '/v1/txn', await transact({ do: [put('a')] }));
+  it('fails with 501 until the cluster upgrade to the data format that it needs is finalized', async () => {
+    Object.assign(runTransactionOperation, { dataFormat: oldestDataFormat + 1 });
+    const response = await transact({ do: [put('a')] });
+    Object.assign(runTransactionOperation, { dataFormat: undefined });
+    const problem = await parseProblem('POST', '/v1/txn', response);
     expect(problem).toMatchObject({ status: 501, code: 'upgrade-not-finalized' });
   });
 });

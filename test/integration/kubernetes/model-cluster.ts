@@ -260,7 +260,11 @@ export class ModelCluster implements WorkerDependencies {
       this.after(20, () => {
         if (!worker.alive || this.open.has(key) || this.controllers.get(name) !== controller) return;
         this.open.add(key);
-        controller.workerConnected(worker.id, { storeId: worker.storeId, bootCount: worker.bootCount });
+        controller.workerConnected(worker.id, {
+          storeId: worker.storeId,
+          bootCount: worker.bootCount,
+          capabilities: [],
+        });
       });
     }
   }

@@ -1,7 +1,8 @@
-/** An operator that finds a ring older than data format 2 leaves the running cluster as it is. */
+/** An operator that finds a ring older than data format 4 leaves the running cluster as it is. */
 import { expect, it } from '@jest/globals';
 import type { ConfigMap } from '../../../operator/kubernetes/api/api-objects.js';
 import { killOperators, newModel, stored, until } from './secured-model.js';
+import { obsoleteFormatPattern } from '../../support/release-fixtures.js';
 
 it('an operator that finds a ring in an obsolete format reports how to upgrade, and replaces neither the ring nor any pod', async () => {
   const cluster = newModel();
@@ -11,7 +12,8 @@ it('an operator that finds a ring in an obsolete format reports how to upgrade, 
   killOperators(cluster);
   const ring = () => stored(cluster, 'api/v1/configmaps', 'kv-ring');
   const ringText = () => (ring() as ConfigMap).data?.['ring.json'] ?? '';
-  const obsolete = ringText().replace(/"formatVersion":\d+/, '"formatVersion":1');
+  // A persisted `formatVersion` of 4 denotes data format 3.
+  const obsolete = ringText().replace(/"formatVersion":\d+/, '"formatVersion":4');
   cluster.api.update(ring(), (object) => Object.assign(object, { data: { 'ring.json': obsolete } }));
   const pods = () => cluster.pods().map(({ metadata }) => metadata.uid);
   const before = pods();
@@ -19,6 +21,6 @@ it('an operator that finds a ring in an obsolete format reports how to upgrade, 
   cluster.patchSpec({ image: 'kvorum:2' });
   cluster.startOperator();
   await cluster.time.run(180_000);
-  expect(JSON.stringify(cluster.status)).toContain('Run release 0.2.0 until the data format is 2');
+  expect(JSON.stringify(cluster.status)).toMatch(obsoleteFormatPattern);
   expect([ringText(), pods()]).toEqual([obsolete, before]);
 });

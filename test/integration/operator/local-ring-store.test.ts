@@ -12,6 +12,7 @@ import { formatWorkerListEntry, parseWorkerListEntry } from '../../../operator/w
 import { ProcessLock } from '../../../platform/process-lock.js';
 import type { RingLoadOutcome, RingUpdateOutcome } from '../../../operator/ports.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 let directory = '';
 let file = '';
@@ -35,7 +36,7 @@ function recordOf(version: number): RingRecord {
     },
   ];
   const counts = { epochCounter: 5, partitionCount: 1, replicationFactor: 3 };
-  return { formatVersion: 2, clusterId: 'c', version, ...counts, members, partitions };
+  return { formatVersion: oldestDataFormat, clusterId: 'c', version, ...counts, members, partitions };
 }
 
 const notes = { life: 'l', epochsAbove: 0, homes: ['h'], stores: [] };

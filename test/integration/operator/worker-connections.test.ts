@@ -35,6 +35,7 @@ describe('connections between the controller and workers', () => {
     const options = {
       self: {
         role: 'controller' as const,
+        deploymentId: '',
         clusterId: 'c1',
         id,
         storeId: '',

@@ -1,11 +1,7 @@
 /** Stub workers that consist only of the peer port and an inbox that records incoming messages. */
 import { connect, type Socket } from 'node:net';
 import { defaultLimits } from '../../../core/limits.js';
-import {
-  protocolVersion,
-  type HandshakeHello,
-  type PeerMessage,
-} from '../../../core/protocol/messages/peer-message.js';
+import type { HandshakeHello, PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import { TcpControllerConnections } from '../../../node/cluster/peers/tcp-controller-connections.js';
 import { TcpListener } from '../../../node/cluster/peers/tcp-listener.js';
 import { TcpPeerConnections } from '../../../node/cluster/peers/tcp-peers.js';
@@ -22,6 +18,7 @@ import type { PeerBootRecord } from '../../../core/protocol/messages/log-writer-
 import type { RingMember } from '../../../core/ring/ring-record.js';
 import type { WorkerNetworkHandlers } from '../../../node/ports.js';
 import { testKeys } from '../../support/cluster-keys.js';
+import { localProtocolVersions } from '../../../core/protocol/model/negotiation.js';
 
 export const host = '127.0.0.1';
 export const logger = createLogger({ level: 'silent', format: 'json', fields: {} });
@@ -88,6 +85,7 @@ export async function startWorker(id: string, settings: WorkerSettings = {}) {
     self: {
       role: 'worker' as const,
       clusterId: settings.clusterId ?? 'c1',
+      deploymentId: 'here',
       id,
       storeId: settings.storeId ?? `store-${id}`,
       bootCount: settings.bootCount ?? 1,
@@ -138,8 +136,19 @@ export function join(...workers: StartedWorker[]): void {
 }
 
 export function helloOf(changes: Partial<HandshakeHello> = {}): HandshakeHello {
-  const rest = { protocolVersion, role: 'worker' as const, clusterId: 'c1', storeId: 's', seen: null };
-  return { ...rest, id: 'a', bootCount: 1, runId: 'r', pid: 0, ...changes };
+  const versions = { protocolVersions: localProtocolVersions, protocolVersion: localProtocolVersions.max };
+  const rest = { role: 'worker' as const, clusterId: 'c1', storeId: 's', seen: null };
+  return {
+    ...versions,
+    ...rest,
+    capabilities: [],
+    deploymentId: 'here',
+    id: 'a',
+    bootCount: 1,
+    runId: 'r',
+    pid: 0,
+    ...changes,
+  };
 }
 
 export function framed(payload: Uint8Array): Uint8Array {

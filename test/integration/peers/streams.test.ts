@@ -2,7 +2,6 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import {
   helloCodec,
-  protocolVersion,
   type HandshakeHello,
   type PeerMessage,
 } from '../../../core/protocol/messages/peer-message.js';
@@ -200,12 +199,13 @@ describe('peer handshakes', () => {
     expect(responded).toBeGreaterThan(8);
   }
 
-  it('reject a peer with the wrong cluster ID, worker ID or protocol version, and count each reason in a metric', async () => {
+  it('reject a peer with the wrong cluster ID, deployment ID, worker ID or protocol version, and count each reason in a metric', async () => {
     const worker = await startWorker('m');
     await refusedAs(worker, helloOf({ clusterId: 'c2' }), 'cluster_mismatch');
     await refusedAs(worker, helloOf({ id: 'm' }), 'duplicate_id');
     await refusedAs(worker, helloOf({ id: 'z' }), 'wrong_direction');
-    await refusedAs(worker, helloOf({ protocolVersion: protocolVersion + 1 }), 'version_mismatch');
+    await refusedAs(worker, helloOf({ protocolVersions: { min: 90, max: 91 } }), 'version_mismatch');
+    await refusedAs(worker, helloOf({ deploymentId: 'clone' }), 'deployment_mismatch');
     expect(worker.inbox.connected).toEqual([]);
   });
 

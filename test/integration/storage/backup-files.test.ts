@@ -13,7 +13,7 @@ import { LogTailFileBuilder } from '../../../node/backup/log-tail-file.js';
 import { TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { BackupHarness } from './backup-harness.js';
 import { bytesOf, entry, textOf } from './entries.js';
-import { manifestJson } from '../../support/manifest-json.js';
+import { encodeManifest } from '../../../core/backup/manifest.js';
 
 const opened: BackupHarness[] = [];
 
@@ -101,7 +101,7 @@ async function backUp(source: BackupHarness, next: (below: number) => number): P
   clients.areDone = true;
   await writing;
   const manifest = source.manifest(positions, finished?.files ?? []);
-  const content = Buffer.from(JSON.stringify(manifestJson(manifest)));
+  const content = encodeManifest(manifest);
   expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
   return positions;
 }
@@ -131,7 +131,7 @@ describe('backup files', () => {
     source.apply(0, Infinity, 1);
     source.write(0, { key: 'a', idempotencyKey: 'two', contentType: 'text/html', logTime: 1_000 });
     source.apply(0);
-    source.write(0, { key: 'b', idempotencyKey: 'three', digest: 9, created: false, logTime: 2_000 });
+    source.write(0, { key: 'b', idempotencyKey: 'three', created: false, logTime: 2_000 });
     source.write(1, { key: 'c' });
     await backUp(source, () => 0);
     const reader = await BackupReader.open(source.target, source.backupDirectory, source.directory);
@@ -139,9 +139,9 @@ describe('backup files', () => {
     expect(restored.logTime).toBe(2_000);
     expect([...restored.rows()].map(({ contentType }) => contentType)).toEqual(['text/html', 'text/plain']);
     expect([...restored.idempotencyRecords()]).toMatchObject([
-      { idempotencyKey: 'one', seq: 1, created: true, digest: 7 },
-      { idempotencyKey: 'two', seq: 2, created: true, digest: 7 },
-      { idempotencyKey: 'three', seq: 3, created: false, digest: 9 },
+      { idempotencyKey: 'one', seq: 1, created: true },
+      { idempotencyKey: 'two', seq: 2, created: true },
+      { idempotencyKey: 'three', seq: 3, created: false },
     ]);
     restored.close();
     await reader.close();
@@ -303,11 +303,7 @@ describe('a worker that backs up a partition', () => {
     const manifest = source.manifest(positions, finished?.files ?? []);
     const longer = { ...manifest, files: manifest.files.map((file) => ({ ...file, bytes: file.bytes + 1 })) };
     await source.target.delete(`${source.backupDirectory}/${manifestFileName}`);
-    const rejection = await publishManifest(
-      source.target,
-      source.backupDirectory,
-      Buffer.from(JSON.stringify(manifestJson(longer))),
-    );
+    const rejection = await publishManifest(source.target, source.backupDirectory, encodeManifest(longer));
     expect(rejection).toContain('is missing from');
     expect(await listBackups(source.target)).toEqual([]);
   });
@@ -322,11 +318,7 @@ describe('a worker that backs up a partition', () => {
     const positions = new Map([[0, 3]]);
     const withoutTail = source.manifest(positions, []);
     expect(finished?.files).toHaveLength(1);
-    await publishManifest(
-      source.target,
-      source.backupDirectory,
-      Buffer.from(JSON.stringify(manifestJson(withoutTail))),
-    );
+    await publishManifest(source.target, source.backupDirectory, encodeManifest(withoutTail));
     await expect(restoredState(source, 0)).rejects.toThrow('Entries 2 to 3 of partition 0 are missing');
   });
 

@@ -23,6 +23,7 @@ import type { BackupTarget } from '../../../backup/targets/target.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { entry, type EntryFields } from './entries.js';
 import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 const place = { run: 'r', target: '', directory: 'c/life', id: '2026-12-18T03-17-02Z' };
 const epoch = 5;
@@ -69,7 +70,7 @@ export class BackupHarness implements BackupReplicaSource {
   }
 
   /** Applies committed entries to the table. `dataFormat` is the format version that the ring allows. */
-  apply(partition: number, throughSeq = Infinity, dataFormat = 2): void {
+  apply(partition: number, throughSeq = Infinity, dataFormat = oldestDataFormat): void {
     const entries = (this.logs.get(partition) ?? []).filter(({ seq }) => seq <= throughSeq);
     this.table.apply([{ partition, entries }], dataFormat);
   }
@@ -116,7 +117,13 @@ export class BackupHarness implements BackupReplicaSource {
     const rows = this.reports.flatMap((report) => (report.type === 'archived' ? report.files : []));
     return {
       ...{ format: 1, release: '0', clusterId: 'c', life: 'life', id: place.id, outcome: 'good', reason: '' },
-      ...{ startedAtMs: 1, endedAtMs: 2, keepUntilMs: 0, dataFormat: 2, partitionCount: this.logs.size },
+      ...{
+        startedAtMs: 1,
+        endedAtMs: 2,
+        keepUntilMs: 0,
+        dataFormat: oldestDataFormat,
+        partitionCount: this.logs.size,
+      },
       ...{ highestEpoch: epoch, mark: { wallMs: 1 } },
       partitions: [...positions].map(([partition, seq]) => ({ partition, epoch, seq })),
       files: [...rows, ...tail],

@@ -32,6 +32,7 @@ import { openPointInTime } from '../../support/backup-listing.js';
 import { bytesOf, textOf } from './entries.js';
 import { LogArchiveHarness } from './log-archive-harness.js';
 import { open } from './temp-directory.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 type Change = Intent['changes'][number];
 
@@ -262,7 +263,7 @@ describe('an unresolved transaction in a backup target', () => {
     await takeBackup(decided);
     const { source } = archive;
     const complete = source.manifest(new Map([0, 1].map((partition) => [partition, 2])), []);
-    const manifest = { ...complete, outcome: 'partial' as const, mark: null, dataFormat: 3 };
+    const manifest = { ...complete, outcome: 'partial' as const, mark: null, dataFormat: oldestDataFormat };
     await source.target.put(`${source.backupDirectory}/manifest.json`, encodeManifest(manifest));
     const reader = await openPointInTime(source.target, { store: '', backup: complete.id }, pathOf('work'));
     const restored = await reader.partition(1);

@@ -37,11 +37,11 @@ function partitionOf(partition: number): RestoredPartition {
     ],
     idempotencyRecords: () => [
       {
-        ...{ idempotencyKey: 'once', epoch: 3, seq: 5, kind: 'put', created: true, digest: 12 },
+        ...{ idempotencyKey: 'once', epoch: 3, seq: 5, kind: 'put', created: true },
         ...{ logTime: 64_000, checksum: 0 },
       },
       {
-        ...{ idempotencyKey: 'transaction', epoch: 3, seq: 6, kind: 'put', created: true, digest: 13 },
+        ...{ idempotencyKey: 'transaction', epoch: 3, seq: 6, kind: 'put', created: true },
         ...{
           logTime: 64_000,
           checksum: 0,
@@ -103,7 +103,6 @@ describe('local store built from a backup', () => {
     expect(parseExpiryRecord(ends.value)).toEqual({ ...deadline, version: { epoch, seq: 4 } });
     expect(store.table.getIdempotencyRecord(2, 'once')).toMatchObject({
       version: { epoch, seq: 5 },
-      digest: 12,
     });
     const { result = '' } = store.table.getIdempotencyRecord(2, 'transaction') ?? {};
     expect(decodeTransactionResult(Buffer.from(result, 'latin1'))).toEqual(response);

@@ -162,7 +162,7 @@ function checkTable(table: TableFile, partition: number, throughSeq: number): bo
     if (expected.idempotencyKey !== '') {
       const reply = table.getIdempotencyRecord(partition, expected.idempotencyKey);
       if (reply === null) intact = false;
-      else judge([reply.version, reply.digest], [expected.version, expected.digest]);
+      else judge([reply.version, reply.idempotencyKey], [expected.version, expected.idempotencyKey]);
     }
   }
   if (intact) return true;

@@ -14,7 +14,7 @@ import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
 import { BackupHarness } from './backup-harness.js';
 import { textOf } from './entries.js';
 import { testKeyPair } from '../../support/age-key-pair.js';
-import { manifestJson } from '../../support/manifest-json.js';
+import { encodeManifest } from '../../../core/backup/manifest.js';
 
 const opened: BackupHarness[] = [];
 afterEach(() => opened.splice(0).forEach((source) => source.close()));
@@ -31,7 +31,7 @@ async function encryptedBackup(): Promise<BackupHarness> {
   source.run.handleCommand({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 2 }] });
   const [finished] = await source.report('finished');
   const manifest = source.manifest(new Map([[0, 2]]), finished?.files ?? []);
-  const content = Buffer.from(JSON.stringify(manifestJson(manifest)));
+  const content = encodeManifest(manifest);
   expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
   return source;
 }

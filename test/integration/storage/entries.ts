@@ -32,7 +32,6 @@ export function entry(epoch: number, seq: number, parts: EntryFields = {}): Entr
     created: true,
     contentType: 'text/plain',
     idempotencyKey: '',
-    digest: 7,
     ...rest,
     key: bytesOf(key),
     value: kind === 'delete' ? new Uint8Array(0) : typeof value === 'string' ? bytesOf(value) : value,

@@ -24,7 +24,7 @@ function write(table: TableFile, entries: Entry[]): void {
 }
 
 function keyed(seq: number, idempotencyKey: string, logTime = 5_000): Entry {
-  return entry(5, seq, { idempotencyKey, logTime, digest: seq });
+  return entry(5, seq, { idempotencyKey, logTime });
 }
 
 function seqOf(table: TableFile, idempotencyKey: string): number | null {
@@ -59,7 +59,6 @@ describe('idempotency records (saved results of writes, stored on disk in blocks
       version: { epoch: 5, seq: 3 },
       created: true,
       kind: 'put',
-      digest: 3,
     });
   });
 

@@ -4,7 +4,7 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from '@jest/globals';
-import type { RestorePoint } from '../../../core/backup/restore-point.js';
+import { encodeRestorePoint, type RestorePoint } from '../../../core/backup/restore-point.js';
 import type { LogArchiveReport, LogArchiveReportOf } from '../../../core/backup/log-archive-message.js';
 import { LogArchiver } from '../../../node/backup/log/log-archiver.js';
 import type { LogArchiverCommand } from '../../../node/backup/log/log-archive-ipc.js';
@@ -14,7 +14,8 @@ import { openPointInTime } from '../../support/backup-listing.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
 import { BackupHarness } from './backup-harness.js';
 import { textOf } from './entries.js';
-import { manifestJson } from '../../support/manifest-json.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
+import { encodeManifest } from '../../../core/backup/manifest.js';
 
 const place = { run: 'r', target: '', directory: 'c/life', branch: 0 };
 
@@ -95,12 +96,20 @@ export class LogArchiveHarness {
     const wallMs = 1_000_000 + number;
     const restorePoint: RestorePoint = {
       ...{ format: 1, release: '0', number, first: 1, sinceMs: 0, fromEpoch: 0, branch: 0, wallMs },
-      ...{ dataFormat: 2, highestEpoch: 5, files },
+      ...{ dataFormat: oldestDataFormat, highestEpoch: 5, files, timeline: place.directory },
       partitions: items.map(({ seq }) => [5, seq, sinceSeq]),
     };
     this.restorePoints.push(restorePoint);
-    const content = Buffer.from(JSON.stringify(restorePoint));
-    this.run.handleCommand({ type: 'mark', ...place, number, wallMs, content });
+    const content = encodeRestorePoint(restorePoint);
+    this.run.handleCommand({
+      type: 'checkedMark',
+      ...place,
+      number,
+      wallMs,
+      content,
+      continues: false,
+      base: '',
+    });
     const [response] = (await this.waitForReports('marked', number)).slice(-1);
     expect(response).toMatchObject({ number, reason: '' });
     return wallMs;
@@ -121,7 +130,7 @@ export class LogArchiveHarness {
     const [finished] = await source.report('finished');
     const positions = new Map([...source.logs].map(([partition, log]) => [partition, log.length]));
     const manifest = source.manifest(positions, finished?.files ?? []);
-    const content = Buffer.from(JSON.stringify(manifestJson(manifest)));
+    const content = encodeManifest(manifest);
     expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
   }
 

@@ -10,7 +10,7 @@ import { LogTables } from '../../../node/storage/log/log-tables.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
 import '../../support/property-seed.js';
 import { append, entryOfSize } from './entries.js';
-import { identity, initialBoot, open as openLog, slotCount } from './log-contents.js';
+import { initialBoot, open as openLog, slotCount } from './log-contents.js';
 import {
   apply,
   checkpoint,
@@ -147,23 +147,5 @@ describe('the log file of a local store', () => {
     await until(() => statSync(file).size <= mebibyte);
     expect(await bytesIn(store)).toEqual(keptBytes);
     await store.close();
-  });
-
-  it('is converted at startup if it was created without incremental vacuum', async () => {
-    const earlier = await open(directory);
-    await fillAndCompact(earlier);
-    await earlier.close();
-    const log = new LogFile(file, identity);
-    log.database.exec('PRAGMA auto_vacuum = NONE; VACUUM');
-    const schemaVersion = log.database.pragma('user_version');
-    log.close();
-    const store = await open(directory);
-    expect(await bytesIn(store)).toEqual(keptBytes);
-    await store.close();
-    expect(statSync(file).size).toBeLessThan(mebibyte);
-    const converted = new Database(file);
-    expect(converted.pragma('auto_vacuum', { simple: true })).toBe(2);
-    expect(converted.pragma('user_version')).toEqual(schemaVersion);
-    converted.close();
   });
 });

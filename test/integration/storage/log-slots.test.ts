@@ -32,10 +32,10 @@ describe('block storage in the replication log file', () => {
     const directory = createTempDirectory('memory');
     const file = path.join(directory, 'log.db');
     const log = new LogFile(file, identity);
-    log.commit([...initialBoot, append(1, 5, entries(5, 1, 400))]);
-    log.commit([{ type: 'trim', partition: 1, throughSeq: 400 }]);
+    log.commit([...initialBoot, append(1, 5, entries(5, 1, 500))]);
+    log.commit([{ type: 'trim', partition: 1, throughSeq: 500 }]);
     log.makeDurable();
-    for (let seq = 401; seq <= 500; seq += 1) log.commit([append(1, 5, [entryOfSize(seq, 380)])]);
+    for (let seq = 501; seq <= 600; seq += 1) log.commit([append(1, 5, [entryOfSize(seq, 380)])]);
     const frames = (statSync(`${file}-wal`).size - 32) / (4_096 + 24);
     expect(frames).toBe(100);
     log.close();

@@ -15,17 +15,16 @@ import { tableMigrations } from '../../../node/storage/table/table-schema.js';
 import { directoryDigests } from '../../support/directory-digests.js';
 import { append, entry, promise, sync } from './entries.js';
 import { createTempDirectory, open, removeTempDirectory } from './temp-directory.js';
+import { nextFormat, nextMigration } from '../../support/next-format.js';
 
 const identity = { clusterId: 'c', newStoreId: 'a1', limits: defaultLimits };
 
-const nextFormat = latestDataFormat() + 1;
 const latest = (migrations: readonly Migration[]) => migrations.at(-1)?.number ?? 0;
 const [logSchema, tableSchema] = [latest(logMigrations), latest(tableMigrations)];
 
 /** Adds the migration of a data format that exists only in this test. */
 function later(migrations: readonly Migration[]): Migration[] {
-  const sql = 'CREATE TABLE made_up (id INTEGER PRIMARY KEY)';
-  return [...migrations, { number: latest(migrations) + 1, dataFormat: nextFormat, sql }];
+  return [...migrations, nextMigration(migrations)];
 }
 
 function ofNextFormat(seq: number): Entry {

@@ -11,7 +11,7 @@ import { BackupHarness } from './backup-harness.js';
 import { textOf } from './entries.js';
 import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
 import { targetCases } from './target-cases.js';
-import { manifestJson } from '../../support/manifest-json.js';
+import { encodeManifest } from '../../../core/backup/manifest.js';
 
 describeWith('versitygw')('versitygw', () => {
   const given = { ...process.env };
@@ -73,7 +73,7 @@ describeWith('versitygw')('versitygw', () => {
       source.run.handleCommand({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 300 }] });
       const [finished] = await source.report('finished');
       const manifest = source.manifest(new Map([[0, 300]]), finished?.files ?? []);
-      const content = Buffer.from(JSON.stringify(manifestJson(manifest)));
+      const content = encodeManifest(manifest);
       expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
       expect(manifest.files.length).toBeGreaterThan(2);
       const [found] = await listBackups(source.target);

@@ -2,9 +2,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { openTarget, openTargetAtLocation } from '../../../backup/targets/open-target.js';
+import { openTarget } from '../../../backup/targets/open-target.js';
 import { readEntireFile } from '../../../backup/targets/target.js';
-import { formatTarget } from '../../../core/backup/target-spec.js';
 import { backupCredentialsVariable } from '../../../platform/configuration/backup-decryption-key-setting.js';
 import { S3Server } from '../../support/s3-server.js';
 import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
@@ -82,14 +81,6 @@ describe('an S3 prefix with redundant slashes', () => {
       await (await openTarget(specOf(prefix))).put('a', content);
       expect([...server.objects.keys()]).toEqual(['acme/one/two/a']);
     }
-  });
-
-  it.each(['one/', '/one', '/'])('stays in use if it contains objects: %s', async (prefix) => {
-    server.objects.set(`acme/${prefix}/old`, { content, changedAt: new Date() });
-    await (await openTarget(specOf(prefix))).put('new', content);
-    expect([...server.objects.keys()]).toEqual([`acme/${prefix}/old`, `acme/${prefix}/new`]);
-    const reader = await openTargetAtLocation(formatTarget(specOf(prefix)));
-    expect(await readEntireFile(reader, 'old')).toEqual(content);
   });
 
   it('is not normalized because of a failed listing', async () => {

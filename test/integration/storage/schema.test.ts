@@ -50,16 +50,6 @@ describe.each([
     expect(schemaOf(database)).toBe(before);
   });
 
-  it('the schema version stays readable by release 0.2.0 until data format 3 is enabled', () => {
-    const database = new Database(':memory:');
-    const supportedByBaseline = { log: 4, table: 2 }[name];
-    migrateSchema(database, applicationId, migrations);
-    migrateForDataFormat(2, database, migrations);
-    expect(database.pragma('user_version', { simple: true })).toBe(supportedByBaseline);
-    migrateForDataFormat(3, database, migrations);
-    expect(database.pragma('user_version', { simple: true })).toBeGreaterThan(supportedByBaseline);
-  });
-
   it('a schema migration upgrades an older database file and rejects a newer one', () => {
     const database = new Database(':memory:');
     migrateSchema(database, applicationId, migrations);

@@ -129,14 +129,13 @@ describe('TableFile', () => {
 
   it('returns an idempotency record until it expires', () => {
     const table = open();
-    const first = entry(5, 1, { idempotencyKey: 'i', created: false, digest: 9, logTime: 5_000 });
+    const first = entry(5, 1, { idempotencyKey: 'i', created: false, logTime: 5_000 });
     table.apply([{ partition: 1, entries: [first] }]);
     expect(table.getIdempotencyRecord(1, 'i')).toEqual({
       idempotencyKey: 'i',
       version: { epoch: 5, seq: 1 },
       created: false,
       kind: 'put',
-      digest: 9,
     });
     expect(table.getIdempotencyRecord(2, 'i')).toBeNull();
     table.apply([{ partition: 1, entries: [entry(5, 2, { logTime: 6_000 })] }]);

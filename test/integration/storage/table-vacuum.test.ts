@@ -1,4 +1,4 @@
-import { readdirSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
@@ -180,52 +180,5 @@ describe('reclaiming free space in the table file', () => {
     await until(() => store.space().emptyInTableBytes <= 8 * mebibyte && fileMebibytes() <= 9);
     expect(store.table.get(1, bytesOf('key-79'))).toBeNull();
     await store.close();
-  });
-});
-
-describe('a SQLite table file created without incremental vacuum', () => {
-  const canShrink = () => {
-    const database = new Database(file, { readonly: true });
-    const mode = database.pragma('auto_vacuum', { simple: true });
-    database.close();
-    return mode === 2;
-  };
-  const contentsOf = () => {
-    const table = openTable();
-    const columns = 'id, slot, hex(key), epoch, seq, content_type, checksum, length(value)';
-    const rows = table.database.prepare(`SELECT ${columns} FROM rows ORDER BY id`).raw().all();
-    const keys = keysOf(table, 5);
-    const intact = table.database.pragma('integrity_check', { simple: true });
-    const { storeId } = table;
-    table.close();
-    return { rows, keys, sound: intact, storeId };
-  };
-  beforeEach(() => {
-    const table = openTable();
-    fill(table, 5, 2);
-    table.database.pragma('auto_vacuum = NONE');
-    table.database.exec('VACUUM');
-    table.close();
-  });
-
-  const step = (disk: typeof plenty) => {
-    const table = openTable();
-    new TableVacuum(table.database, restMs).step(0, disk);
-    table.close();
-  };
-
-  it('keeps its contents when it is rewritten to enable incremental vacuum', () => {
-    const before = contentsOf();
-    expect(canShrink()).toBe(false);
-    step(plenty);
-    expect(canShrink()).toBe(true);
-    expect(before.rows).toHaveLength(3);
-    expect(contentsOf()).toEqual(before);
-    expect(readdirSync(directory)).toEqual(['table.db']);
-  });
-
-  it('is not rewritten if that would use the disk reserve', () => {
-    step(() => ({ freeBytes: 20 * mebibyte, reserveBytes: 8 * mebibyte }));
-    expect(canShrink()).toBe(false);
   });
 });

@@ -1,12 +1,12 @@
 /** Test cases that every kind of backup target must pass. */
 import { expect, it } from '@jest/globals';
-import type { Manifest } from '../../../core/backup/manifest.js';
+import { encodeManifest, type Manifest } from '../../../core/backup/manifest.js';
 import { deletionGracePeriodMs, emptyRetentionCounts } from '../../../core/backup/retention.js';
 import { BackupReader } from '../../../backup/read/backup-reader.js';
 import { findBackups, listBackups } from '../../support/backup-listing.js';
 import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import { readEntireFile, type BackupTarget } from '../../../backup/targets/target.js';
-import { manifestJson } from '../../support/manifest-json.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 /** Defines the shared test cases. `open` must return an empty target. */
 export function targetCases(open: () => Promise<BackupTarget>, workDirectory: () => string): void {
@@ -103,12 +103,12 @@ function manifestOf(id: string, startedAtMs: number): string {
     ...{
       endedAtMs: 2,
       keepUntilMs: 0,
-      dataFormat: 2,
+      dataFormat: oldestDataFormat,
       partitionCount: 1,
       highestEpoch: 1,
       mark: { wallMs: 1 },
     },
     ...{ partitions: [{ partition: 0, epoch: 1, seq: 1 }], files: [{ ...file, sha256: '0'.repeat(64) }] },
   };
-  return JSON.stringify(manifestJson(manifest));
+  return Buffer.from(encodeManifest(manifest)).toString();
 }

@@ -113,8 +113,8 @@ export class ModelEngine implements StorageEngine {
   getIdempotencyRecord(partition: number, recordId: string): IdempotencyRecord | null {
     const reply = this.table.partitions.get(partition)?.replies.get(idempotencyLookupId(recordId));
     if (reply === undefined) return null;
-    const { idempotencyKey, version, created, kind, digest, result } = reply;
-    const found = { idempotencyKey, version: { ...version }, created, kind, digest };
+    const { idempotencyKey, version, created, kind, result } = reply;
+    const found = { idempotencyKey, version: { ...version }, created, kind };
     return result === undefined ? found : { ...found, result };
   }
 

@@ -21,7 +21,6 @@ import {
   safeIntegerCodec,
   struct,
   ascii,
-  u32,
   WireError,
 } from '../../../core/protocol/wire/wire.js';
 import { idempotencyRetentionMs } from '../../../core/replication/state/partition-clock.js';
@@ -81,7 +80,6 @@ const packedCodec = struct({
       seq: safeIntegerCodec,
       created: boolean,
       isPut: boolean,
-      digest: u32,
       result: optional(bytes(65_536)),
       logTime: safeIntegerCodec,
     }),
@@ -148,7 +146,6 @@ export function applyEntry(partition: ModelTablePartition, entry: Entry, limits:
       version: content.version,
       created: content.created,
       kind: content.kind === 'delete' ? 'delete' : 'put',
-      digest: content.digest,
       logTime: content.logTime,
       ...(isMultiKeyEntry(entry) ? { result: keyText(readEntryTransactionResult(entry)) } : {}),
     });
@@ -191,7 +188,6 @@ export function packContents(
       seq: reply.version.seq,
       created: reply.created,
       isPut: reply.kind === 'put',
-      digest: reply.digest,
       result: reply.result === undefined ? null : bytesOf(reply.result),
       logTime: reply.logTime,
     })),

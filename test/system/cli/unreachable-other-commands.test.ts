@@ -1,8 +1,8 @@
 /** Extends the exit code checks of `unreachable.test.ts` to all other commands that contact a cluster. */
-import { fork, spawnSync } from 'node:child_process';
+import { fork } from 'node:child_process';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -12,6 +12,7 @@ import { MemoryStore } from '@kvorum/client/testing';
 import { hostileServer, serverFaults } from '../client/hostile-server.js';
 import { startStubServer } from './stub-server.js';
 import type { Commands } from './command-batch.js';
+import { writeSampleBackup } from '../../support/sample-backup.js';
 
 jest.setTimeout(240_000);
 
@@ -65,9 +66,7 @@ const places = new Map<Place, { url: string; ending: number | 'unsure' }>();
 beforeAll(async () => {
   writeFileSync(rows, '{"key":"a","value":"1"}\n{"end":true,"rows":1}\n');
   writeFileSync(transaction, '{"do":[{"op":"put","key":"{a}","value":"1"}]}');
-  const archive = new URL('../../../../test/fixtures/backup-0.2.0.tar.gz', import.meta.url).pathname;
-  mkdirSync(backups);
-  expect(spawnSync('tar', ['xzf', archive, '-C', backups]).status).toBe(0);
+  await writeSampleBackup(backups);
   const silentServer = await hostileServer(() => undefined);
   silentServer.close();
   const breaking = await hostileServer(serverFaults['closes within the body']);

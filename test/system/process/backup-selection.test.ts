@@ -1,6 +1,7 @@
-/** Tests verify and restore on intact targets in unusual states, derived from a recorded archive. */
+/** Tests verify and restore on intact targets in unusual states. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import type { StoredBackup } from '../../../core/backup/select-recovery-point.js';
@@ -16,13 +17,12 @@ import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { listRestorePoints, readRestorePoint } from '../../../backup/read/restore-points.js';
 import { verifyTarget, type VerifyOptions } from '../../../backup/verify/verify-target.js';
 import { longTimeouts, ProcessCluster } from './cluster.js';
-import { fixturesOf, unpackFixture, type FixtureRecord } from '../../support/release-fixtures.js';
 import { createTempDirectory, removeTempDirectory } from '../../integration/storage/temp-directory.js';
 import { preflightRestore } from '../../../backup/verify/restore-preflight.js';
+import { writeSampleBackup } from '../../support/sample-backup.js';
 
-const archive = fixturesOf('backup').find((name) => name.includes('3272f218')) ?? '';
 let directory: string;
-let recorded: FixtureRecord;
+let keys: string[];
 let target: DirectoryTarget;
 let newest: StoredBackup;
 let marks: RestorePointFile[];
@@ -30,7 +30,7 @@ let lastRestorePoint: RestorePointFile;
 
 beforeEach(async () => {
   directory = createTempDirectory();
-  recorded = unpackFixture(archive, directory);
+  keys = await writeSampleBackup(directory);
   target = new DirectoryTarget(directory);
   [newest] = (await listBackups(target)) as [StoredBackup];
   marks = await listRestorePoints(target, parentTimelineDirectory(newest.directory));
@@ -76,7 +76,6 @@ it('a partial backup can be restored by name, and its missing partitions are emp
   try {
     const urlOf = (key: string) => `${cluster.workerUrl(0)}/v1/kv?key=${encodeURIComponent(key)}`;
     const isLost = (key: string) => partitionOf(Buffer.from(key), 4) === 0;
-    const keys = Object.keys(recorded.backup).filter((key) => recorded.backup[key] !== null);
     for (const key of keys)
       expect([key, (await fetch(urlOf(key))).status]).toEqual([key, isLost(key) ? 404 : 200]);
     expect((await fetch(urlOf(keys.find(isLost) ?? ''), { method: 'PUT', body: 'new' })).ok).toBe(true);
@@ -86,6 +85,10 @@ it('a partial backup can be restored by name, and its missing partitions are emp
 }, 240_000);
 
 it('`kvorum verify` only warns about a partial backup, but fails if that backup is explicitly selected', async () => {
+  const complete = `${path.dirname(newest.directory)}/2026-01-01T00-00-00Z`;
+  cpSync(path.join(directory, newest.directory), path.join(directory, complete), { recursive: true });
+  const earlier = { ...newest.manifest, id: path.basename(complete), startedAtMs: 0 };
+  await target.put(`${complete}/manifest.json`, encodeManifest(earlier));
   await makePartial();
   const partial = [expect.stringContaining('is partial')];
   expect(await verify({ all: true })).toMatchObject({ problems: [], warnings: partial });
@@ -132,7 +135,7 @@ it('a restore to a point in time that no full backup covers fails, and suggests 
   const afterGap = { ...last, number, first: number, wallMs, sinceMs: wallMs, partitions, files: [] };
   const timeline = parentTimelineDirectory(newest.directory);
   const name = `${timeline}/log/${restorePointFileName(number, formatTimestamp(wallMs), 'abcdef')}`;
-  await target.put(name, encodeRestorePoint(afterGap, timeline));
+  await target.put(name, encodeRestorePoint(afterGap));
 
   const catalog = await BackupCatalog.open(target);
   const suggestion = `--backup ${newest.manifest.id} --at ${formatTimestamp(lastRestorePoint.wallMs)}`;

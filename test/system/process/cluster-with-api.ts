@@ -3,7 +3,6 @@
  * access policy: the watches, the controller with real peer connections, and the KvorumAccess reconciler.
  */
 import { defaultLimits } from '../../../core/limits.js';
-import { formatBootId, localCapabilities } from '../../../core/protocol/model/boot-id.js';
 import { AccessReconciler } from '../../../operator/kubernetes/access/access-reconciler.js';
 import { ClientTransport } from '../../../operator/kubernetes/api/client-transport.js';
 import { ClusterResourceProvider } from '../../../operator/kubernetes/cluster-resource-provider.js';
@@ -90,10 +89,9 @@ export class ClusterWithApi {
       onLogEvent: () => undefined,
       createConnections: (id, cluster, limits, inbox) => {
         const self = { id, clusterId: clusterIdOf(cluster), storeId: '', bootCount: 0, pid: 0 };
-        const runId = formatBootId(id, home, localCapabilities);
         return new TcpWorkerConnections(
           {
-            self: { role: 'controller', ...self, runId },
+            self: { role: 'controller', ...self, deploymentId: home, runId: id },
             keys: testKeys,
             settings: createStreamSettings(limits, timers, new EndOfTickScheduler()),
             connectTimeoutMs: limits.peerConnectTimeoutMs,

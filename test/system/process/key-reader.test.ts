@@ -5,18 +5,18 @@ import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import type { BackupKeyReadRequest } from '../../../backup/read/backup-key-batch-reader.js';
 import { BackupKeyReader } from '../../../node/backup/restore/backup-key-reader.js';
 import { createTempDirectory, removeTempDirectory } from '../../integration/storage/temp-directory.js';
-import { unpackFixture, type FixtureRecord } from '../../support/release-fixtures.js';
+import { writeSampleBackup } from '../../support/sample-backup.js';
 import { until } from '../../support/until.js';
 
 let target: string;
 let workDirectory: string;
-let recorded: FixtureRecord;
+let written: string[];
 let task: BackupKeyReadRequest;
 let reader: BackupKeyReader;
 
-beforeEach(() => {
+beforeEach(async () => {
   [target, workDirectory] = [createTempDirectory(), createTempDirectory()];
-  recorded = unpackFixture('backup-0.2.0.tar.gz', target);
+  written = await writeSampleBackup(target);
   task = { target, store: '', backup: '', atMs: null, prefix: '', skipPartitions: 0, workDirectory };
   reader = new BackupKeyReader();
 });
@@ -39,8 +39,7 @@ it('the backup reader process returns the keys of every partition', async () => 
     done = part.completedPartitions;
   }
   expect(done).toBe(partitions);
-  expect(keys.length).toBeGreaterThan(0);
-  expect(keys.filter((key) => (recorded.backup[key] ?? null) === null)).toEqual([]);
+  expect(keys.sort()).toEqual(written.sort());
 });
 
 it('the backup reader process fails a pending request and deletes its temporary files when it is stopped', async () => {

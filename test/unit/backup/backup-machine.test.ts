@@ -14,6 +14,7 @@ import {
   buildRingAcross,
   StoredPositions,
 } from './fake-backup-workers.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 afterEach(() => enableAllRules());
 
@@ -141,7 +142,11 @@ describe('a backup', () => {
     const scenario = new Scenario();
     expect(scenario.toItsEnd()).toBe('Completed');
     expect(scenario.target.fault(partitionCount)).toBe('');
-    expect(scenario.target.manifest).toMatchObject({ outcome: 'good', highestEpoch: 20, dataFormat: 2 });
+    expect(scenario.target.manifest).toMatchObject({
+      outcome: 'good',
+      highestEpoch: 20,
+      dataFormat: oldestDataFormat,
+    });
   });
 
   it('never succeeds while incomplete, regardless of worker failures', () => {

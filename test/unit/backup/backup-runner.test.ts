@@ -32,16 +32,11 @@ function start(keepMs: number) {
   return { backups, clock, input, measured, sent };
 }
 
-it('the controller sends commands to prune backups only to upgraded workers', () => {
-  const { backups, input, sent } = start(1_000);
+it('the controller sends the whole retention policy to the worker that lists the backups', () => {
+  const { backups, sent } = start(1_000);
   const keep = { ...parseRetentionCounts('last=1'), groups: [{ ids: ['2026-01-01T00-00-00Z'], keep: null }] };
   backups.list(target, keep, () => undefined);
-  Object.assign(input.workers.get('c') ?? {}, { runId: 'x.rpo' });
-  backups.list(target, keep, () => undefined);
-  expect(sent).toMatchObject([
-    { worker: 'a', type: 'survey', keep: null, logMs: null },
-    { worker: 'c', type: 'prune', keep, logMs: 1_000 },
-  ]);
+  expect(sent).toMatchObject([{ worker: 'a', type: 'survey', keep, logMs: 1_000 }]);
 });
 
 it.each([

@@ -101,13 +101,6 @@ describe('selecting a backup within one timeline', () => {
     expect(chosen(target, desired)).toContain(expected);
   });
 
-  it('rejects a backup in data format 1 and explains how to upgrade', () => {
-    for (const desired of [{}, { backup: '10' }])
-      expect(chosen({ 'shop/a': { backups: [10], dataFormat: 1 } }, desired)).toContain(
-        'Restore it with release 0.2.0, run that release until the data format is 2, then upgrade.',
-      );
-  });
-
   it('rejects a backup in the data format of a newer release', () => {
     for (const desired of [{}, { backup: '10' }])
       expect(chosen({ 'shop/a': { backups: [10], dataFormat: latestDataFormat() + 1 } }, desired)).toContain(

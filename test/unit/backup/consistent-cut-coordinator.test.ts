@@ -9,6 +9,7 @@ import { ConsistentCutCoordinator } from '../../../core/backup/consistent-cut-co
 import type { ConsistentCutRequest } from '../../../core/backup/consistent-cut-message.js';
 import type { ControlRequest } from '../../../core/protocol/messages/control-message.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 /** Builds a ring of two partitions with different primaries. */
 function ringOfTwo(): RingRecord {
@@ -17,7 +18,7 @@ function ringOfTwo(): RingRecord {
     return { epoch: 3, attempt: 3, primary, voters: [{ id, storeId: `store-${id}` }], learners: [] };
   });
   const counters = { version: 9, epochCounter: 3, partitionCount: 2, replicationFactor: 1 };
-  return { formatVersion: 2, clusterId: 'test', ...counters, members: {}, partitions };
+  return { formatVersion: oldestDataFormat, clusterId: 'test', ...counters, members: {}, partitions };
 }
 
 class PlannerFixture {
@@ -27,7 +28,8 @@ class PlannerFixture {
     record: ringOfTwo,
     runIdOf: () => this.runId,
     send: (to, request) => {
-      if (request.type === 'mark') this.sent.push({ to, requestId: request.requestId, step: request.step });
+      if (request.type === 'mark')
+        this.sent.push({ to, requestId: request.requestId, step: request.step, holdMs: request.holdMs });
     },
   });
 
@@ -112,23 +114,22 @@ describe('taking a consistent cut (one log position per partition, recorded whil
 });
 
 /** Takes a consistent cut over slow links. Returns the outcome and the pause limit of each attempt. */
-function takeOverSlowLinks(roundTripMs: number, runId = 'run.rpo', silent = '') {
+function takeOverSlowLinks(roundTripMs: number, silent = '') {
   const inFlight: { at: number; to: string; request: ControlRequest }[] = [];
   const pauses = new Map<number, { from: number; limitMs: number }>();
   let now = 0;
   const coordinator = new ConsistentCutCoordinator({
     record: ringOfTwo,
-    runIdOf: () => runId,
+    runIdOf: () => 'run',
     send: (to, request) => inFlight.push({ at: now + roundTripMs, to, request }),
   });
   coordinator.begin(now);
   for (; coordinator.tick(now) === 'waiting'; now += 10) {
     for (const { to, request } of inFlight.splice(0, inFlight.filter(({ at }) => at <= now).length)) {
-      if (to === silent || (request.type !== 'mark' && request.type !== 'longHold')) continue;
+      if (to === silent || request.type !== 'mark') continue;
       const { requestId } = request;
-      const isHold = request.type === 'longHold' || request.step === 'hold';
-      if (isHold)
-        pauses.set(requestId, { from: now, limitMs: 'holdMs' in request ? request.holdMs : writePauseMs });
+      const isHold = request.step === 'hold';
+      if (isHold) pauses.set(requestId, { from: now, limitMs: request.holdMs });
       const { from = 0, limitMs = 0 } = pauses.get(requestId) ?? {};
       const rejected = now - from > limitMs ? writePauseExpiredReason : '';
       const positions = to === 'a' ? ofA : ofB;
@@ -150,10 +151,6 @@ describe('the time limit for pausing writes while a backup takes a consistent cu
   });
 
   it('is not extended while a worker is unresponsive', () => {
-    expect(new Set(takeOverSlowLinks(10, 'run.rpo', 'b').limits)).toEqual(new Set([writePauseMs]));
-  });
-
-  it('is not extended if the workers run an older release', () => {
-    expect(new Set(takeOverSlowLinks(300, 'run').limits)).toEqual(new Set([writePauseMs]));
+    expect(new Set(takeOverSlowLinks(10, 'b').limits)).toEqual(new Set([writePauseMs]));
   });
 });

@@ -9,6 +9,7 @@ import type { BackupSourceSelectionInput } from '../../../core/backup/select-sou
 import { recordWorkerContact, WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
 import type { ReplicaReport } from '../../../core/protocol/messages/control-message.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 const epoch = 5;
 const storeOf = (id: WorkerId) => ({ id, storeId: `store-${id}` });
@@ -21,7 +22,7 @@ export function buildRingAcross(workers: readonly WorkerId[], partitionCount: nu
     return { epoch, attempt: epoch, primary, voters, learners: [] };
   });
   const counts = { version: 9, epochCounter: 20, partitionCount, replicationFactor: 3 };
-  return { formatVersion: 2, clusterId: 'c', ...counts, members: {}, partitions };
+  return { formatVersion: oldestDataFormat, clusterId: 'c', ...counts, members: {}, partitions };
 }
 
 /** Builds the controller's state for `record`, with all workers connected and all replicas in sync. */

@@ -137,8 +137,6 @@ export class FakeLogArchiveWorker {
         });
       case 'seal':
         return this.seal();
-      case 'mark':
-        return [this.write(command)];
       case 'checkedMark':
         if (command.continues && this.logs.restorePoints.at(-1)?.number !== command.number - 1)
           return [{ type: 'broken', run: command.run, number: command.number }];
@@ -183,7 +181,7 @@ export class FakeLogArchiveWorker {
     return [...this.stored.map((report) => ({ ...report, run })), { type: 'gathered', run }];
   }
 
-  private write({ run, number, content }: LogArchiveCommandOf<'mark' | 'checkedMark'>): LogArchiveReport {
+  private write({ run, number, content }: LogArchiveCommandOf<'checkedMark'>): LogArchiveReport {
     this.logs.restorePoints.push(parseRestorePoint(Buffer.from(content).toString()));
     return { type: 'marked', run, number, reason: '' };
   }

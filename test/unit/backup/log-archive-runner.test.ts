@@ -38,7 +38,6 @@ class Scenario {
   constructor() {
     const { timers, logs, measured, workers, input } = this;
     for (const worker of input.workers.all()) {
-      worker.runId += '.rpo';
       for (const replica of worker.replicas.values()) replica.lastSeq = 1e9;
     }
     const seen = {

@@ -13,7 +13,7 @@ import { verifyTarget } from '../../../backup/verify/verify-target.js';
 import { restorePointFileName } from '../../../core/backup/target-layout.js';
 import { sha256Hex, TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { failedMutations } from '../../support/json-mutations.js';
-import { manifestJson } from '../../support/manifest-json.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 const file = {
   name: 'p000-1-a.sqlite.gz.age',
@@ -24,13 +24,21 @@ const file = {
 };
 const manifest: Manifest = {
   ...{ format: 1, release: '0', clusterId: 'c', life: 'l', id: 'i', outcome: 'good', reason: 'K\u00e4se' },
-  ...{ startedAtMs: 1, endedAtMs: 2, keepUntilMs: 0, dataFormat: 2, partitionCount: 1, highestEpoch: 9 },
+  ...{
+    startedAtMs: 1,
+    endedAtMs: 2,
+    keepUntilMs: 0,
+    dataFormat: oldestDataFormat,
+    partitionCount: 1,
+    highestEpoch: 9,
+  },
   ...{ mark: { wallMs: 1 }, partitions: [{ partition: 0, epoch: 1, seq: 1 }] },
   files: [{ ...file, kind: 'partition', seq: 1 }],
 };
 const restorePoint: RestorePoint = {
   ...{ format: 1, release: '0', number: 1, first: 1, sinceMs: 5, fromEpoch: 1, branch: 0, wallMs: 5 },
-  ...{ dataFormat: 2, highestEpoch: 9, partitions: [[1, 50, 0]], files: [file] },
+  ...{ dataFormat: oldestDataFormat, highestEpoch: 9, partitions: [[1, 50, 0]], files: [file] },
+  timeline: 'c/l',
 };
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString();
 const paths = {
@@ -38,13 +46,22 @@ const paths = {
   mark: `c/l/log/${restorePointFileName(1, new Date(5).toISOString(), 'a')}`,
 };
 
+/** Adds a valid checksum to a JSON object, unless it is nested too deeply to be serialized. */
+function withChecksum(json: string): string {
+  try {
+    return textOf(encodeMetadata(JSON.parse(json) as object));
+  } catch {
+    return json;
+  }
+}
+
 /** Returns an encrypted backup target whose manifest or restore point has the given content. */
 function targetWith(kind: keyof typeof paths, text: string): BackupTarget {
   const files = new Map([
     [`c/l/backups/i/${file.name}`, 'x'],
     [`c/l/log/${file.name}`, 'x'],
-    [paths.manifest, JSON.stringify(manifestJson(manifest))],
-    [paths.mark, JSON.stringify(restorePoint)],
+    [paths.manifest, textOf(encodeManifest(manifest))],
+    [paths.mark, textOf(encodeRestorePoint(restorePoint))],
     [paths[kind], text],
   ]);
   return {
@@ -62,19 +79,17 @@ function targetWith(kind: keyof typeof paths, text: string): BackupTarget {
 describe.each([
   {
     kind: 'manifest' as const,
-    value: manifest,
-    document: manifestJson(manifest),
+    document: manifest,
     encoded: encodeManifest(manifest),
     parse: parseManifest,
   },
   {
     kind: 'mark' as const,
-    value: restorePoint,
     document: restorePoint,
-    encoded: encodeRestorePoint(restorePoint, 'c/l'),
+    encoded: encodeRestorePoint(restorePoint),
     parse: parseRestorePoint,
   },
-])('$kind', ({ kind, value, document, encoded, parse }) => {
+])('$kind', ({ kind, document, encoded, parse }) => {
   const original = parse(textOf(encoded));
 
   /** Returns whether the text is rejected. Any error other than InvalidMetadataError fails the test. */
@@ -88,9 +103,9 @@ describe.each([
     }
   }
 
-  it('backup metadata can be read with and without a checksum', () => {
-    expect(original).toMatchObject({ ...value });
-    expect(parse(JSON.stringify(document))).toEqual(value);
+  it('backup metadata can be read only with its checksum', () => {
+    expect(original).toEqual(document);
+    expect(isRejected(JSON.stringify(document))).toBe(true);
   });
 
   it('backup metadata is written in format 1, with a standard CRC-32 of its compact JSON', () => {
@@ -119,11 +134,12 @@ describe.each([
     expect(await failedMutations(JSON.parse(textOf(encoded)), check)).toEqual([]);
   });
 
-  it('backup metadata without a checksum never crashes parsing or verification, whatever type a field has', async () => {
+  it('backup metadata with a valid checksum never crashes parsing or verification, whatever type a field has', async () => {
     const verify = (text: string) =>
       verifyTarget(targetWith(kind, text), { store: '', backup: '', all: true, workDirectory: '' });
-    expect(await verify(JSON.stringify(document))).toMatchObject({ problems: [] });
-    const check = async (text: string) => {
+    expect(await verify(textOf(encoded))).toMatchObject({ problems: [] });
+    const check = async (json: string) => {
+      const text = withChecksum(json);
       const { problems } = await verify(text);
       if (isRejected(text)) expect(problems).not.toEqual([]);
     };

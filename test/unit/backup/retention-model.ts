@@ -3,14 +3,14 @@
  * that it wrote. Retention runs through the production code: `retentionPolicy` and `pruneBackups`.
  */
 import { Readable } from 'node:stream';
-import type { RestorePoint } from '../../../core/backup/restore-point.js';
-import type { Manifest } from '../../../core/backup/manifest.js';
+import { encodeRestorePoint, type RestorePoint } from '../../../core/backup/restore-point.js';
+import { encodeManifest, type Manifest } from '../../../core/backup/manifest.js';
 import { formatBackupId, restorePointFileName } from '../../../core/backup/target-layout.js';
 import type { RetentionCounts } from '../../../core/backup/retention.js';
 import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import { TargetError, type StoredFile, type BackupTarget } from '../../../backup/targets/target.js';
 import { retentionPolicy } from '../../../operator/kubernetes/backups/plan-backups.js';
-import { manifestJson } from '../../support/manifest-json.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 export class MemoryTarget implements BackupTarget {
   readonly description = 'memory';
@@ -107,11 +107,16 @@ export class ModelCluster {
     const segments = this.segments.splice(0);
     const restorePoint: RestorePoint = {
       ...{ format: 1, release: '0', number, first: range.first, sinceMs: 0, fromEpoch: 1, branch: 0, wallMs },
-      ...{ dataFormat: 2, highestEpoch: 1, files: segments.map((name) => ({ name, ...digest })) },
+      ...{
+        dataFormat: oldestDataFormat,
+        timeline: directory,
+        highestEpoch: 1,
+        files: segments.map((name) => ({ name, ...digest })),
+      },
       partitions: [[1, seq, range.sinceSeq]],
     };
     const name = restorePointFileName(number, new Date(wallMs).toISOString(), 'a');
-    target.write(`${directory}/log/${name}`, Buffer.from(JSON.stringify(restorePoint)));
+    target.write(`${directory}/log/${name}`, Buffer.from(encodeRestorePoint(restorePoint)));
     const files = [name, ...segments].map((file) => `${directory}/log/${file}`);
     const written = { atMs: wallMs, seq, ...range, files };
     this.restorePoints.push(written);
@@ -127,7 +132,7 @@ export class ModelCluster {
     const id = formatBackupId(new Date(startedAtMs).toISOString());
     const manifest: Manifest = {
       ...{ format: 1, release: '0', clusterId: 'c', life: 'l', id, reason: '', startedAtMs, endedAtMs: atMs },
-      ...{ keepUntilMs, dataFormat: 2, partitionCount: 1, highestEpoch: 1 },
+      ...{ keepUntilMs, dataFormat: oldestDataFormat, partitionCount: 1, highestEpoch: 1 },
       outcome: isSuccessful ? 'good' : 'partial',
       mark: isSuccessful ? { wallMs: atMs } : null,
       partitions: [{ partition: 0, epoch: 1, seq }],
@@ -138,7 +143,7 @@ export class ModelCluster {
       `${this.directory}/backups/${id}/manifest.json`,
     ];
     target.write(rows);
-    target.write(manifestFile, Buffer.from(JSON.stringify(manifestJson(manifest))));
+    target.write(manifestFile, encodeManifest(manifest));
     const backup = { id, atMs, seq, isGood: isSuccessful, owner, keepUntilMs, files: [rows, manifestFile] };
     this.backups.push(backup);
     if (owner !== null) this.objects.push(backup);

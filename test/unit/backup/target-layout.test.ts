@@ -8,11 +8,16 @@ import {
   parseRestorePointFileName,
   timelineDirectory,
 } from '../../../core/backup/target-layout.js';
-import { parseManifest, type Manifest, type BackupFile } from '../../../core/backup/manifest.js';
+import {
+  encodeManifest,
+  parseManifest,
+  type Manifest,
+  type BackupFile,
+} from '../../../core/backup/manifest.js';
 import { InvalidMetadataError } from '../../../core/backup/metadata-encoding.js';
 import { describeTarget, parseTarget, validateTargetSpec } from '../../../core/backup/target-spec.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { manifestJson } from '../../support/manifest-json.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 afterEach(() => enableAllRules());
 
@@ -70,12 +75,18 @@ it('a truncated or invalid backup manifest is rejected with a descriptive messag
   };
   const manifest: Manifest = {
     ...{ format: 1, release: '0', clusterId: 'c', life: 'l', id: 'i', outcome: 'good', reason: '' },
-    ...{ startedAtMs: 1, endedAtMs: 2, keepUntilMs: 0, dataFormat: 2, partitionCount: 1, highestEpoch: 9 },
+    ...{
+      startedAtMs: 1,
+      endedAtMs: 2,
+      keepUntilMs: 0,
+      dataFormat: oldestDataFormat,
+      partitionCount: 1,
+      highestEpoch: 9,
+    },
     ...{ mark: { wallMs: 1 }, partitions: [{ partition: 0, epoch: 1, seq: 1 }], files: [file] },
   };
-  const stored = manifestJson(manifest);
-  const text = JSON.stringify(stored);
-  expect(text).toContain('"begunAtMs":1');
+  const textWith = (changes: object) => Buffer.from(encodeManifest({ ...manifest, ...changes })).toString();
+  const text = textWith({});
   expect(parseManifest(text)).toEqual(manifest);
   const rejection = (changed: string) => {
     try {
@@ -86,7 +97,7 @@ it('a truncated or invalid backup manifest is rejected with a descriptive messag
     }
   };
   expect(rejection(text.slice(0, -1))).toContain('truncated');
-  expect(rejection(JSON.stringify({ ...stored, format: 2 }))).toContain('format 2');
-  expect(rejection(JSON.stringify({ ...stored, files: [{ ...file, name: '../a' }] }))).toContain('files');
-  expect(rejection(JSON.stringify({ ...stored, mark: {} }))).toContain('mark');
+  expect(rejection(textWith({ format: 2 }))).toContain('format 2');
+  expect(rejection(textWith({ files: [{ ...file, name: '../a' }] }))).toContain('files');
+  expect(rejection(textWith({ mark: {} }))).toContain('mark');
 });

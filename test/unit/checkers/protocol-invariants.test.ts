@@ -8,6 +8,7 @@ import {
   type ReplicaMemoryState,
 } from '../../simulation/checkers/protocol-invariants.js';
 import type { LogView } from '../../simulation/storage/storage-engine.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 const voters = ['w1', 'w2', 'w3'].map((id) => ({ id, storeId: `store-${id}` }));
 
@@ -24,7 +25,7 @@ function record(epoch: number, attempt: number, primary = 'w1'): PartitionRecord
 function ring(version: number, ...partitions: PartitionRecord[]): RingRecord {
   const epochCounter = Math.max(...partitions.map(({ attempt }) => attempt));
   const shape = {
-    formatVersion: 2 as const,
+    formatVersion: oldestDataFormat,
     clusterId: 'c',
     partitionCount: 1,
     replicationFactor: 3,
@@ -34,7 +35,7 @@ function ring(version: number, ...partitions: PartitionRecord[]): RingRecord {
 }
 
 function entry(epoch: number, seq: number, value = 'v', idempotencyKey = ''): Entry {
-  const content = { kind: 'put' as const, version: { epoch, seq }, logTime: 1, created: true, digest: 0 };
+  const content = { kind: 'put' as const, version: { epoch, seq }, logTime: 1, created: true };
   const texts = { contentType: '', idempotencyKey };
   return encodeEntry({ ...content, ...texts, key: keyBytes('k'), value: keyBytes(value) }, checksum);
 }

@@ -240,8 +240,8 @@ export class FakeCluster {
         if (!worker.alive || this.open.has(key) || this.controllers.get(name) !== controller) return;
         if (this.isCut(name, worker.id)) return;
         this.open.add(key);
-        const { storeId, bootCount } = worker;
-        controller.workerConnected(worker.id, { storeId, bootCount });
+        const { storeId, bootCount, capabilities } = worker;
+        controller.workerConnected(worker.id, { storeId, bootCount, capabilities });
       });
     }
   }

@@ -53,6 +53,15 @@ export class FakeStore {
       votes: this.isConfirmed,
       distrustReason: this.distrustReason,
     };
-    return { type: 'store', storeId, bootCount, runId, ...state, hasDiskPressure: false, quarantined: [] };
+    return {
+      type: 'store',
+      retirement: '',
+      storeId,
+      bootCount,
+      runId,
+      ...state,
+      hasDiskPressure: false,
+      quarantined: [],
+    };
   }
 }

@@ -9,7 +9,6 @@ import type {
   WorkerReport,
 } from '../../../core/protocol/messages/control-message.js';
 import { decodeRing } from '../../../core/protocol/wire/ring-codec.js';
-import { formatBootId, localCapabilities } from '../../../core/protocol/model/boot-id.js';
 import { latestDataFormat } from '../../../core/ring/data-format.js';
 import {
   commitQuorumSize,
@@ -22,6 +21,7 @@ import type { WorkerDependencies } from './fake-cluster.js';
 import { newFakeReplica, type FakeReplica, type Lead } from './fake-replica.js';
 import { replicaReportOf } from './fake-replica-report.js';
 import { FakeStore } from './fake-store.js';
+import { dataFormatCapability } from '../../../core/protocol/model/negotiation.js';
 
 export class FakeWorker {
   storeId: string;
@@ -51,10 +51,12 @@ export class FakeWorker {
     this.beginRun();
   }
 
+  get capabilities(): string[] {
+    return [dataFormatCapability(this.readsFormat), 'unknown-capability'];
+  }
+
   private beginRun(): void {
-    const unsupported = `format${this.readsFormat + 1}`;
-    const capabilities = localCapabilities.filter((capability) => capability !== unsupported);
-    this.runId = formatBootId(this.cluster.freshId(), '', capabilities);
+    this.runId = this.cluster.freshId();
     this.store.open();
   }
 
@@ -156,7 +158,6 @@ export class FakeWorker {
       case 'deleteQuarantined':
       case 'access':
       case 'mark':
-      case 'longHold':
       case 'backup':
       case 'log':
       case 'keyRestore':

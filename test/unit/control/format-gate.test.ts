@@ -1,8 +1,11 @@
-import { afterEach, describe, expect, it } from '@jest/globals';
+import { afterAll, afterEach, describe, expect, it } from '@jest/globals';
 import { latestDataFormat, minReleaseForFormat, requireDataFormat } from '../../../core/ring/data-format.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { expectFullyReplicated, expectIntact, countVoterRoles, settledCluster } from './expectations.js';
 import { FakeCluster } from './fake-cluster.js';
+import { setNextFormatSupported } from '../../support/next-format.js';
+
+setNextFormatSupported(true);
 
 const dayMs = 60_000;
 const next = latestDataFormat();
@@ -29,6 +32,7 @@ function upgrade(cluster: FakeCluster, ids: readonly string[]): void {
 }
 
 afterEach(enableAllRules);
+afterAll(() => setNextFormatSupported(false));
 
 describe('a new data format', () => {
   it('is enabled from the start in a new cluster', () => {

@@ -27,6 +27,7 @@ function answerTo(
   const identity = { storeId: 'new-c', bootCount: 1, runId: 'run-c', home: 'here', position: 1, runs: [] };
   const store: WorkerReportOf<'store'> = {
     type: 'store',
+    retirement: '',
     ...identity,
     votes: false,
     distrustReason: '',

@@ -54,7 +54,7 @@ function reportOf(bootCount: number, change: Partial<StoreReport> = {}): StoreRe
     distrustReason: '',
     hasDiskPressure: false,
   };
-  return { type: 'store', storeId, ...run, ...state, quarantined: [], ...change };
+  return { type: 'store', retirement: '', storeId, ...run, ...state, quarantined: [], ...change };
 }
 
 function receiveReport(report: StoreReport, at: number): WorkerRecord {

@@ -9,6 +9,7 @@ import {
   type RingRecoveryResponse,
 } from '../../../core/control/ring/plan-ring-recovery.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 const epoch = 7;
 const workers = ['a', 'b', 'c', 'd'];
@@ -30,7 +31,7 @@ function ring(
     learners: [],
   }));
   return {
-    formatVersion: 2,
+    formatVersion: oldestDataFormat,
     clusterId: 'cluster',
     version: 20,
     epochCounter: 9,

@@ -14,6 +14,7 @@ function storeReport(change: Partial<WorkerReportOf<'store'>>): WorkerReportOf<'
   const identity = { storeId: 'sc', bootCount: 1, runId: 'run-c', home: '', position: 1, runs: [] };
   return {
     type: 'store',
+    retirement: '',
     ...identity,
     votes: true,
     distrustReason: '',

@@ -11,6 +11,7 @@ import {
 import { defaultLimits } from '../../../core/limits.js';
 import type { ReplicaReport } from '../../../core/protocol/messages/control-message.js';
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 const now = 1_000_000;
 const epoch = 5;
@@ -105,7 +106,7 @@ export class PlannerFixture {
 
   view(): PlannerInput {
     const record: RingRecord = {
-      formatVersion: 2,
+      formatVersion: oldestDataFormat,
       clusterId: 'cluster',
       version: 9,
       epochCounter: 20,
@@ -145,7 +146,10 @@ export class PlannerFixture {
 
 function confirmedStore({ storeId, bootCount, runId }: WorkerRecord): WorkerRecord['store'] {
   const state = { home: '', position: 0, runs: [], votes: true, distrustReason: '', hasDiskPressure: false };
-  return { report: { type: 'store', storeId, bootCount, runId, ...state, quarantined: [] }, lastSeenAt: now };
+  return {
+    report: { type: 'store', retirement: '', storeId, bootCount, runId, ...state, quarantined: [] },
+    lastSeenAt: now,
+  };
 }
 
 /** Builds the report of an in-sync replica: the primary if `serving` is true, otherwise a follower. */

@@ -18,7 +18,7 @@ import type { LocalReplicas } from '../../../node/ports.js';
 const bytes = (text: string) => new Uint8Array(Buffer.from(text));
 
 function entryOf(seq: number, key: string, value: string): Entry {
-  const rest = { contentType: '', idempotencyKey: '', digest: 0, logTime: 0, created: false };
+  const rest = { contentType: '', idempotencyKey: '', logTime: 0, created: false };
   const version = { epoch: 1, seq };
   return encodeEntry({ kind: 'put', version, key: bytes(key), value: bytes(value), ...rest }, () => 0);
 }

@@ -17,6 +17,7 @@ import {
   type ObservedState,
 } from '../../../operator/kubernetes/objects/observed-state.js';
 import { buildCluster } from '../../support/cluster-builder.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 export const wallMs = Date.parse('2026-01-01T01:00:00Z');
 
@@ -173,7 +174,7 @@ function statusOf({ state = 'ready', primaries = 1 }: WorkerDescription, ordinal
 function ringOfHolders(workers: readonly WorkerDescription[], replicationFactor = 3): RingRecord {
   const ids = workers.flatMap(({ holds = true }, ordinal) => (holds ? [`kv-worker-${ordinal}`] : []));
   return {
-    formatVersion: 2,
+    formatVersion: oldestDataFormat,
     clusterId: 'default/kv',
     version: 7,
     epochCounter: 7,

@@ -8,6 +8,7 @@ import {
   encodeRingConfigMapData,
   maxUncompressedRingBytes,
 } from '../../../operator/kubernetes/ring-store/ring-encoding.js';
+import { oldestDataFormat } from '../../../core/ring/data-format.js';
 
 /** Maximum total size of a ConfigMap, in bytes. */
 const objectBytesMax = 1024 * 1024;
@@ -30,7 +31,7 @@ function largeRing(partitionCount: number, workerCount: number): RingRecord {
     },
   ]);
   return {
-    formatVersion: 2,
+    formatVersion: oldestDataFormat,
     clusterId: 'a-namespace/a-cluster-with-a-long-name',
     version: 123_456,
     epochCounter: 2 ** 33,
@@ -85,7 +86,7 @@ describe('the ring configuration in a ConfigMap', () => {
       { data: { 'ring.json': good.replace('"partitionCount":2', '"partitionCount":3') } },
     ],
     ['a negative epoch', { data: { 'ring.json': good.replace('"attempt":8589934592', '"attempt":-1') } }],
-    ['an unknown format', { data: { 'ring.json': good.replace('"formatVersion":3', '"formatVersion":99') } }],
+    ['an unknown format', { data: { 'ring.json': good.replace('"formatVersion":5', '"formatVersion":99') } }],
     ['an unknown field', { data: { 'ring.json': good.replace('{', '{"more":1,') } }],
     ['invalid gzip data', { binaryData: { 'ring.json.gz': 'AAAA' } }],
   ])('is rejected: %s', (_name, contents) => {

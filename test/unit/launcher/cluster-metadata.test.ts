@@ -12,7 +12,7 @@ import {
 
 function agreed(found: Partial<ClusterMetadata> | null, desired: Partial<RequestedTopology>, hasData = true) {
   const known: ClusterMetadata = {
-    formatVersion: 1,
+    formatVersion: 2,
     clusterId: 'c',
     partitions: 256,
     replicationFactor: 3,

@@ -12,6 +12,7 @@ import {
   type RequestedClusterTopology,
 } from '../../../cli/local/data-directory.js';
 import { directoryDigests } from '../../support/directory-digests.js';
+import { obsoleteFormatPattern } from '../../support/release-fixtures.js';
 
 const unspecified: RequestedClusterTopology = { workers: null, partitions: null, replicationFactor: null };
 let directory = '';
@@ -88,7 +89,7 @@ describe('opening the data directory of a local cluster', () => {
       const { clusterId } = opened({ partitions: 8 });
       makeWorkers(3);
       mkdirSync(path.join(directory, 'controller'));
-      const ring = { formatVersion: 3, clusterId, partitionCount: 8, replicationFactor: 3 };
+      const ring = { formatVersion: 5, clusterId, partitionCount: 8, replicationFactor: 3 };
       writeFileSync(path.join(directory, 'controller', 'ring.json'), JSON.stringify({ ring }));
       const note = path.join(directory, 'cluster.json');
       if (left === null) rmSync(note);
@@ -106,7 +107,7 @@ describe('opening the data directory of a local cluster', () => {
   it('takes a non-default replication factor from the ring configuration if cluster.json is missing', () => {
     makeWorkers(5);
     mkdirSync(path.join(directory, 'controller'));
-    const ring = { formatVersion: 3, clusterId: 'c', partitionCount: 8, replicationFactor: 5 };
+    const ring = { formatVersion: 5, clusterId: 'c', partitionCount: 8, replicationFactor: 5 };
     writeFileSync(path.join(directory, 'controller', 'ring.json'), JSON.stringify({ ring }));
     expect(opened()).toMatchObject({ replicationFactor: 5, replicationFactorChosen: true });
   });
@@ -114,12 +115,12 @@ describe('opening the data directory of a local cluster', () => {
   it.each([
     ['cluster.json', { formatVersion: 1, clusterId: 'c', partitions: 256, replicationFactor: 2 }],
     ['controller/ring.json', { ring: { formatVersion: 1 } }],
-    ['controller/ring.json', { ring: { formatVersion: 2 } }],
-  ])('is rejected unchanged if %s predates data format 2: %j', (name, content) => {
+    ['controller/ring.json', { ring: { formatVersion: 4 } }],
+  ])('is rejected unchanged if %s predates data format 4: %j', (name, content) => {
     mkdirSync(path.join(directory, 'controller'));
     writeFileSync(path.join(directory, name), JSON.stringify(content));
     const before = directoryDigests(directory);
-    expect(() => opened()).toThrow(new RegExp(`${name} predates data format 2.*Run release 0.2.0`));
+    expect(() => opened()).toThrow(obsoleteFormatPattern);
     expect(directoryDigests(directory)).toEqual(before);
   });
 });

@@ -26,7 +26,6 @@ const entry = encodeEntry(
     key: Uint8Array.of(107),
     contentType: '',
     idempotencyKey: '',
-    digest: 0,
     value: Uint8Array.of(1, 2),
   },
   checksum,

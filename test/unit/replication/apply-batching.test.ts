@@ -55,7 +55,7 @@ describe('committed log entries', () => {
   });
 
   it('are applied without the batching delay once their total size reaches a threshold', () => {
-    const a = committed(20, { ...longApplyDelay, maxApplyLagBytes: 4_000 });
+    const a = committed(20, { ...longApplyDelay, maxApplyLagBytes: 3_600 });
     a.pass(tickIntervalMs);
     expect(a.applied).toHaveLength(20);
     expect(a.write('another')).toEqual([]);

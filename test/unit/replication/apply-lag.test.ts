@@ -13,7 +13,7 @@ const count = defaultLimits.maxApplyLagBytes / largeBytes;
 
 function large(seq: number): Entry {
   const content = { kind: 'put', version: { epoch: 1, seq }, logTime: 1, created: true } as const;
-  const texts = { contentType: '', idempotencyKey: '', digest: 0 };
+  const texts = { contentType: '', idempotencyKey: '' };
   const key = new Uint8Array([seq]);
   return encodeEntry({ ...content, ...texts, key, value: new Uint8Array(largeBytes) }, checksum);
 }

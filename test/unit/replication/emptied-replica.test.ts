@@ -34,7 +34,7 @@ it.each([
 
 it('a replica whose corrupt log was cleared is deleted only on a command from the controller', () => {
   const a = new ScriptedWorker(emptied);
-  a.worker.controllerConnected('controller', 'controller');
+  a.worker.controllerConnected('controller');
   a.publish({
     epoch: 2,
     voters: [{ id: 'b', storeId: 'store-b' }],

@@ -105,6 +105,7 @@ export class ScriptedWorker {
       rejectedConfiguration: () => [...this.rejectedConfiguration],
       id: 'a',
       clusterId: 'test',
+      deploymentId: '',
       runId: 'run',
       limits: { ...testLimits, ...limits },
       checksum,

@@ -1,7 +1,6 @@
 /** Checks that heartbeats keep a fixed schedule despite late ticks and unscheduled reports. */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { formatBootId } from '../../../core/protocol/model/boot-id.js';
 import { ScriptedWorker } from './harness.js';
 
 const { heartbeatIntervalMs } = defaultLimits;
@@ -17,7 +16,7 @@ function pauses(
   between: (a: ScriptedWorker, tick: number) => void,
 ): number[] {
   const a = new ScriptedWorker();
-  a.worker.controllerConnected('controller', 'run');
+  a.worker.controllerConnected('controller');
   const startedAt = a.now;
   for (let tick = 1; tick <= 60; tick += 1) {
     a.now = startedAt + tick * restMs + latenessOf(tick);
@@ -54,7 +53,7 @@ describe('heartbeats of an idle worker', () => {
 
   it('omit the worker’s unchanged storage status unless the controller requests a full report', () => {
     const a = new ScriptedWorker();
-    a.worker.controllerConnected('controller', formatBootId('run', '', []));
+    a.worker.controllerConnected('controller');
     a.pass(4 * heartbeatIntervalMs);
     const reported = () => a.storeReports.length;
     const before = reported();
@@ -67,7 +66,7 @@ describe('heartbeats of an idle worker', () => {
 
   it('are sent on the next tick when peer connectivity or the disk-full state changes', () => {
     const a = new ScriptedWorker();
-    a.worker.controllerConnected('controller', 'run');
+    a.worker.controllerConnected('controller');
     a.pass(4 * heartbeatIntervalMs);
     for (const change of [
       () => a.worker.peerDisconnected('b'),
@@ -85,15 +84,12 @@ describe('heartbeats of an idle worker', () => {
   });
 });
 
-it.each([
-  ['on each change', 'run.orders.cfg', [[], ['certificate'], []]],
-  ['never to a controller that cannot decode the report', 'run', []],
-])('a worker reports an invalid certificate to the controller %s', (_title, runId, reports) => {
+it('a worker reports an invalid certificate to the controller on each change', () => {
   const a = new ScriptedWorker();
-  a.worker.controllerConnected('controller', runId);
+  a.worker.controllerConnected('controller');
   a.rejectedConfiguration.push('certificate');
   a.pass(4 * heartbeatIntervalMs);
   a.rejectedConfiguration.pop();
   a.pass(4 * heartbeatIntervalMs);
-  expect(a.configurationReports).toEqual(reports);
+  expect(a.configurationReports).toEqual([[], ['certificate'], []]);
 });

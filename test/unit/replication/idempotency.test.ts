@@ -1,9 +1,7 @@
-/** Idempotency records on a primary: their scope, checksum collisions, and clusters with older workers. */
+/** Idempotency records on a primary: their scope and checksum collisions. */
 import { crc32 } from 'node:zlib';
 import { describe, expect, it } from '@jest/globals';
-import { decodeEntryContent, requestDigest } from '../../../core/protocol/wire/log-entry.js';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { formatBootId, localCapabilities } from '../../../core/protocol/model/boot-id.js';
 import { encodeTransaction, type TransactionOperation } from '../../../core/protocol/model/transaction.js';
 import { put, ScriptedWorker } from './harness.js';
 
@@ -22,22 +20,9 @@ function operationOf(type: TransactionOperation['type'] | 'plain', name: string,
 }
 
 class Primary extends ScriptedWorker {
-  private bootCount = 1;
-
   constructor() {
     super();
-    this.connect('b', 'current');
-    this.connect('c', 'current');
     this.serve(epoch);
-  }
-
-  connect(id: string, release: 'current' | 'previous'): void {
-    const abilities = release === 'current' ? localCapabilities : [];
-    const bootCount = (this.bootCount += 1);
-    const runId = formatBootId(`run${bootCount}`, '', abilities);
-    const storeId = `store-${id}`;
-    this.worker.peerConnected({ id, storeId, bootCount, runId });
-    this.settle();
   }
 
   /** Sends the operations in one tick, commits them, applies them to the table, and returns the outcomes. */
@@ -52,10 +37,6 @@ class Primary extends ScriptedWorker {
     this.settle();
     expect(this.replica.leader?.idempotency.size).toBe(0);
     return outcomes;
-  }
-
-  get lastRecord(): { idempotencyKey: string; digest: number } | undefined {
-    return this.applied.map(decodeEntryContent).at(-1);
   }
 }
 
@@ -97,36 +78,5 @@ describe.each(Object.entries(schedules))('an idempotency record %s', (_name, run
       'applied',
       'idempotencyConflict',
     ]);
-  });
-});
-
-describe('idempotency on a primary during a rolling upgrade', () => {
-  const operation = operationOf('plain', 'a');
-  const unscoped = { idempotencyKey, digest: requestDigest(operation, crc32) };
-
-  it('writes records that an older worker can read, even while that worker is down', () => {
-    const primary = new Primary();
-    primary.connect('c', 'previous');
-    primary.from('c', primary.ackMessage(epoch, 0));
-    primary.worker.peerDisconnected('c');
-    expect(primary.submit(operation, operation)).toEqual(['applied', 'replayed']);
-    expect(primary.lastRecord).toMatchObject(unscoped);
-  });
-
-  it('still deduplicates the retry of an earlier write after the last worker is upgraded', () => {
-    const primary = new Primary();
-    primary.connect('c', 'previous');
-    primary.submit(operation);
-    primary.connect('c', 'current');
-    const later = ['a', 'b'].map((name) => ({ ...operationOf('plain', name), idempotencyKey: 'later' }));
-    expect(primary.submit(operation, ...later)).toEqual(['replayed', 'applied', 'applied']);
-  });
-
-  it('deduplicates a retry even if a write to another key has reused its idempotency key', () => {
-    const primary = new Primary();
-    primary.submit(operation);
-    primary.connect('c', 'previous');
-    expect(primary.submit(operationOf('plain', 'b'), operation)).toEqual(['applied', 'replayed']);
-    expect(primary.submit(operation)).toEqual(['replayed']);
   });
 });

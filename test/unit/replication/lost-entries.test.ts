@@ -73,7 +73,7 @@ describe('a follower whose log is shorter than the position that it has acknowle
 function reporting(): ScriptedWorker {
   const a = new ScriptedWorker();
   a.serve(2);
-  a.worker.controllerConnected('controller', 'run');
+  a.worker.controllerConnected('controller');
   a.pass(2 * defaultLimits.heartbeatIntervalMs);
   a.heartbeats.length = 0;
   return a;
@@ -113,7 +113,7 @@ describe('a primary’s heartbeats to the controller', () => {
     const a = reporting();
     const b = { id: 'b', storeId: 'store-b', bootCount: 1, runId: 'run' };
     a.worker.peerDisconnected('b');
-    a.worker.controllerConnected('another', 'run');
+    a.worker.controllerConnected('another');
     a.worker.peerConnected(b);
     a.from('b', a.ackMessage(2, a.replica.log.durable.lastSeq));
     a.pass(2 * defaultLimits.heartbeatIntervalMs);

@@ -11,7 +11,7 @@ const quarantined = [
 describe('a worker with quarantined local stores', () => {
   it('reports them to the controller, together with its disk pressure', () => {
     const a = new ScriptedWorker();
-    a.worker.controllerConnected('c', 'controller');
+    a.worker.controllerConnected('c');
     a.diskMeasured({ freeBytes: 1e11, quarantined });
     a.pass(1_000);
     expect(a.storeReports.at(-1)).toMatchObject({ quarantined, hasDiskPressure: false });
@@ -49,7 +49,7 @@ describe('quarantining a local store', () => {
 
   it('happens only on the controller’s command, even if the worker has detected corruption', () => {
     const a = new ScriptedWorker();
-    a.worker.controllerConnected('c', 'controller');
+    a.worker.controllerConnected('c');
     a.worker.foundCorruption(null);
     a.pass(1_000);
     const distrustReason = 'its table file is corrupt';
@@ -71,7 +71,7 @@ describe('a local store whose disk was rolled back to an earlier state', () => {
   const own = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run', position: 0 };
   const distrusted = () => {
     const a = new ScriptedWorker();
-    a.worker.controllerConnected('c', 'controller');
+    a.worker.controllerConnected('c');
     const distrustReason = 'its disk is stale';
     a.worker.controllerRequest('c', {
       type: 'compared',

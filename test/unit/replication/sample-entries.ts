@@ -7,7 +7,7 @@ const text = new TextEncoder();
 
 export function entry(epoch: number, seq: number, key = `key${seq}`): Entry {
   const content = { kind: 'put', version: { epoch, seq }, logTime: 1, created: true } as const;
-  const texts = { contentType: '', idempotencyKey: '', digest: 0 };
+  const texts = { contentType: '', idempotencyKey: '' };
   return encodeEntry({ ...content, ...texts, key: text.encode(key), value: text.encode('value') }, checksum);
 }
 

@@ -42,7 +42,7 @@ function evaluateOn(
 }
 
 function entryOf(value: Uint8Array): Entry {
-  const rest = { contentType: '', idempotencyKey: '', digest: 0, logTime: 5, created: false };
+  const rest = { contentType: '', idempotencyKey: '', logTime: 5, created: false };
   return encodeEntry({ kind: 'changes', version, key: Buffer.from('a'), value, ...rest }, () => 0);
 }
 

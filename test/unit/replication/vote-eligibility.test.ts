@@ -126,7 +126,7 @@ describe('a worker that checks a peer for a rolled-back disk', () => {
 });
 
 it('a worker persists its deployment ID once the controller has verified its disk, so that a cloned disk can be detected', () => {
-  const self = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run.@here' };
+  const self = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run', deploymentId: 'here' };
   const context = new ReplicaContext(self, 'c', defaultLimits, checksum);
   const { storeId, runId } = self;
   const response = {

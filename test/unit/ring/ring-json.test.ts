@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { decodeRing, encodeRing } from '../../../core/protocol/wire/ring-codec.js';
-import { latestDataFormat } from '../../../core/ring/data-format.js';
+import { oldestDataFormat, latestDataFormat } from '../../../core/ring/data-format.js';
 import {
   formatRing,
   ObsoleteRingError,
@@ -13,7 +13,7 @@ import {
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 
 const record: RingRecord = {
-  formatVersion: 2,
+  formatVersion: oldestDataFormat,
   clusterId: 'c1',
   version: 9,
   epochCounter: 40,
@@ -58,8 +58,8 @@ describe('the ring configuration as JSON', () => {
     expect(parseRing(text).partitions[0]?.learners).toContainEqual({ id: 'b', storeId: 'new' });
   });
 
-  it('is written with the formatVersion value that release 0.2.0 expects', () => {
-    expect(JSON.parse(formatRing(record))).toEqual({ ...record, formatVersion: 3 });
+  it('is written with a formatVersion that is one above its data format', () => {
+    expect(JSON.parse(formatRing(record))).toEqual({ ...record, formatVersion: oldestDataFormat + 1 });
   });
 
   it('preserves the record of a confirmed data loss', () => {
@@ -73,11 +73,11 @@ describe('the ring configuration as JSON', () => {
   it.each([1, 2])('rejects document format %d with the upgrade path', (formatVersion) => {
     const parse = () => parseRing(JSON.stringify({ ...record, formatVersion }));
     expect(parse).toThrow(ObsoleteRingError);
-    expect(parse).toThrow('Run release 0.2.0 until the data format is 2');
+    expect(parse).toThrow('kvorum export');
   });
 
   it('is rejected with upgrade instructions if a peer sends it in data format 1', () => {
-    expect(() => decodeRing(encodeRing({ ...record, formatVersion: 1 }))).toThrow('Run release 0.2.0');
+    expect(() => decodeRing(encodeRing({ ...record, formatVersion: 1 }))).toThrow('kvorum export');
   });
 
   it('is rejected if a newer release wrote it in an unknown data format', () => {

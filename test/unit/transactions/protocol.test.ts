@@ -7,6 +7,7 @@ import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { disableRule, enableAllRules, type SafetyRuleName } from '../../../core/safety-rules.js';
 import { present } from '../../simulation/present.js';
 import { absent, add, bytes, keyIn, op, put, text, TransactionCluster } from './transaction-cluster.js';
+import { writePauseMs } from '../../../core/backup/consistent-cut.js';
 
 let cluster: TransactionCluster;
 /** Keys in the low, the middle and the high partition. */
@@ -342,7 +343,9 @@ scenario(
     transfer();
     const { process, worker } = cluster.primary(cluster.low);
     const lastSeq = cluster.lastSeq(cluster.low);
-    process.enter(() => worker.controllerRequest('test', { type: 'mark', requestId: 1, step: 'hold' }));
+    process.enter(() =>
+      worker.controllerRequest('test', { type: 'mark', requestId: 1, step: 'hold', holdMs: writePauseMs }),
+    );
     resolves.release();
     cluster.pass(10);
     expect(cluster.lastSeq(cluster.low)).toBe(lastSeq);

@@ -94,10 +94,10 @@ parts AS (
   WHERE flags = 0 AND record >= replicas.first_record AND seq > replicas.base_seq
 )
 SELECT partition, seq, epoch, kind, created,
-  CAST(substr(entry, 41, key_bytes) AS TEXT) AS key,
-  CAST(substr(entry, 41 + key_bytes, content_type_bytes) AS TEXT) AS content_type,
-  CAST(substr(entry, 41 + key_bytes + content_type_bytes, idempotency_bytes) AS TEXT) AS idempotency_key,
-  CASE kind WHEN 'put' THEN CAST(substr(entry, 41 + key_bytes + content_type_bytes + idempotency_bytes,
-    length(entry) - 44 - key_bytes - content_type_bytes - idempotency_bytes) AS TEXT) END AS value,
+  CAST(substr(entry, 37, key_bytes) AS TEXT) AS key,
+  CAST(substr(entry, 37 + key_bytes, content_type_bytes) AS TEXT) AS content_type,
+  CAST(substr(entry, 37 + key_bytes + content_type_bytes, idempotency_bytes) AS TEXT) AS idempotency_key,
+  CASE kind WHEN 'put' THEN CAST(substr(entry, 37 + key_bytes + content_type_bytes + idempotency_bytes,
+    length(entry) - 40 - key_bytes - content_type_bytes - idempotency_bytes) AS TEXT) END AS value,
   length(entry) AS entry_bytes
 FROM parts ORDER BY partition, seq;

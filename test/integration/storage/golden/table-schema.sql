@@ -10,20 +10,6 @@ CREATE TABLE replicas (
   checksum INTEGER NOT NULL
 ) STRICT;
 
-CREATE TABLE replies (
-  slot INTEGER NOT NULL,
-  seq INTEGER NOT NULL,
-  epoch INTEGER NOT NULL,
-  idempotency_key TEXT NOT NULL,
-  kind TEXT NOT NULL,
-  created INTEGER NOT NULL,
-  digest INTEGER NOT NULL,
-  log_time REAL NOT NULL,
-  checksum INTEGER NOT NULL,
-  PRIMARY KEY (slot, seq),
-  UNIQUE (slot, idempotency_key)
-) STRICT, WITHOUT ROWID;
-
 CREATE TABLE reply_blocks (
   id INTEGER PRIMARY KEY,
   slot INTEGER NOT NULL,
@@ -76,5 +62,5 @@ FROM replicas JOIN rows ON rows.slot = replicas.slot ORDER BY replicas.partition
 
 CREATE VIEW remembered_replies AS
 SELECT partition, value ->> 0 AS idempotency_key, (value ->> 1) || '-' || (value ->> 2) AS version,
-  value ->> 3 AS kind, value ->> 4 AS created, datetime((value ->> 6) / 1000, 'unixepoch') AS log_time
+  value ->> 3 AS kind, value ->> 4 AS created, datetime((value ->> 5) / 1000, 'unixepoch') AS log_time
 FROM replicas JOIN reply_blocks USING (slot), json_each(replies) ORDER BY partition, value ->> 2;

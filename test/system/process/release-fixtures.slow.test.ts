@@ -1,20 +1,23 @@
 /**
- * The current release starts on data directories, and restores backups, that earlier releases wrote. All
- * processes run with a clock that shows one hour after the fixture was generated.
+ * The current release starts on data directories, and restores backups, that it and earlier releases wrote.
+ * All processes run with a clock that shows one hour after the fixture was generated.
  */
+import { execFileSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterEach, describe, expect, it, jest } from '@jest/globals';
+import { afterAll, afterEach, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { kvorum } from '../cli/command.js';
 import {
   clockAt,
   fixturesOf,
   unpackFixture,
+  type FixtureKind,
   type FixtureRecord,
   type FixtureRows,
 } from '../../support/release-fixtures.js';
 import { ProcessCluster } from './cluster.js';
+import { freePorts } from './free-ports.js';
 
 jest.setTimeout(400_000);
 
@@ -22,6 +25,20 @@ const hourMs = 3_600_000;
 const longTtlSeconds = 8_640_000;
 const cleanups: (() => Promise<void>)[] = [];
 
+let generated: string;
+
+const namesOf = (kind: FixtureKind) => [...fixturesOf(kind), `${kind}-current.tar.gz`];
+const fileOf = (name: string) => (name.includes('current') ? path.join(generated, name) : name);
+
+beforeAll(async () => {
+  generated = await mkdtemp(path.join(tmpdir(), 'kvorum-fixtures-'));
+  const root = path.resolve(import.meta.dirname, '../../../..');
+  const options = [root, String(await freePorts(110)), 'current', generated];
+  execFileSync(process.execPath, [path.join(root, 'test/fixtures/make-backup.mjs'), ...options], {
+    timeout: 300_000,
+  });
+});
+afterAll(() => rm(generated, { recursive: true, force: true }));
 afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
@@ -97,7 +114,7 @@ async function expectFullState(worker: string, { end, retries }: FixtureRecord):
 async function unpack(name: string) {
   const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-fixture-'));
   cleanups.push(() => rm(directory, { recursive: true, force: true }));
-  const record = unpackFixture(name, directory);
+  const record = unpackFixture(fileOf(name), directory);
 
   const environment = clockAt(record.endedAtMs + hourMs);
   if (record.identity !== undefined) environment.KVORUM_BACKUP_IDENTITY = record.identity;
@@ -108,19 +125,19 @@ async function unpack(name: string) {
   return { folder: directory, record, environment, succeed };
 }
 
-describe.each(fixturesOf('data'))('%s', (name) => {
-  it('a data directory from an earlier release still serves all its keys, idempotency records and queued jobs', async () => {
+describe.each(namesOf('data'))('%s', (name) => {
+  it('a data directory still serves all its keys, idempotency records and queued jobs', async () => {
     const { record, environment } = await unpack(name);
-    const fill = (directory: string) => void unpackFixture(name, directory);
+    const fill = (directory: string) => void unpackFixture(fileOf(name), directory);
     await expectFullState(await start(['--workers', '3'], null, fill, environment), record);
   });
 });
 
-const encryptedBackups = fixturesOf('encrypted-backup');
+const encryptedBackups = namesOf('encrypted-backup');
 const plainBackups = encryptedBackups.map((name) => name.replace('encrypted-', ''));
 
 describe.each([...plainBackups, ...encryptedBackups])('%s', (name) => {
-  it('a backup from an earlier release passes verification and can be restored into a new cluster', async () => {
+  it('a backup passes verification and can be restored into a new cluster', async () => {
     const { folder, record, environment, succeed } = await unpack(name);
     await succeed('verify', folder, '--all');
     const restore = (data: string) =>
@@ -130,7 +147,7 @@ describe.each([...plainBackups, ...encryptedBackups])('%s', (name) => {
 });
 
 describe.each(encryptedBackups)('%s', (name) => {
-  it('an encrypted backup from an earlier release can be restored into a running cluster, and its expired keys are omitted', async () => {
+  it('an encrypted backup can be restored into a running cluster, and its expired keys are omitted', async () => {
     const { folder, record, environment, succeed } = await unpack(name);
     const worker = await start(['--workers', '1', '--partitions', '2'], null, undefined, environment);
     await succeed('restore', '', '--from', folder, '--endpoint', worker);
