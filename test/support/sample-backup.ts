@@ -5,7 +5,7 @@ import { partitionOf } from '../../core/ring/hash.js';
 import { LogArchiveHarness } from '../integration/storage/log-archive-harness.js';
 
 /**
- * Writes a backup of four partitions, with five restore points before it and three after it.
+ * Writes a backup of four partitions, with seven restore points before it and three after it.
  *
  * @returns The keys in the full backup.
  */
@@ -20,8 +20,8 @@ export async function writeSampleBackup(directory: string): Promise<string[]> {
     keys.forEach(write);
     for (const partition of partitions) source.apply(partition);
     harness.follow(...partitions);
-    for (let index = 0; index < 5; index += 1) await harness.takeRestorePoint();
-    await harness.backUp();
+    for (let index = 0; index < 7; index += 1) await harness.takeRestorePoint();
+    await harness.backUp({ mark: { wallMs: harness.restorePoints.at(-1)?.wallMs ?? 0 } });
     for (let index = 0; index < 3; index += 1) {
       write(`later-${index}`);
       await harness.takeRestorePoint();

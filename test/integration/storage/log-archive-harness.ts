@@ -15,7 +15,7 @@ import type { BackupTarget } from '../../../backup/targets/target.js';
 import { BackupHarness } from './backup-harness.js';
 import { textOf } from './entries.js';
 import { oldestDataFormat } from '../../../core/ring/data-format.js';
-import { encodeManifest } from '../../../core/backup/manifest.js';
+import { encodeManifest, type Manifest } from '../../../core/backup/manifest.js';
 
 const place = { run: 'r', target: '', directory: 'c/life', branch: 0 };
 
@@ -121,7 +121,7 @@ export class LogArchiveHarness {
   }
 
   /** Creates a full backup of the current state. There must be no concurrent writes. */
-  async backUp(): Promise<void> {
+  async backUp(overrides: Partial<Manifest> = {}): Promise<void> {
     const { source } = this;
     const partitions = [...source.logs.keys()];
     source.run.handleCommand({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions });
@@ -130,7 +130,7 @@ export class LogArchiveHarness {
     const [finished] = await source.report('finished');
     const positions = new Map([...source.logs].map(([partition, log]) => [partition, log.length]));
     const manifest = source.manifest(positions, finished?.files ?? []);
-    const content = encodeManifest(manifest);
+    const content = encodeManifest({ ...manifest, ...overrides });
     expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
   }
 

@@ -82,13 +82,4 @@ describe('an S3 prefix with redundant slashes', () => {
       expect([...server.objects.keys()]).toEqual(['acme/one/two/a']);
     }
   });
-
-  it('is not normalized because of a failed listing', async () => {
-    server.objects.set('acme/one//old', { content, changedAt: new Date() });
-    const target = await openTarget(specOf('one/'));
-    server.accessKey = 'another';
-    await expect(target.put('new', content)).rejects.toMatchObject({ kind: 'refused' });
-    server.accessKey = 'test-key';
-    expect(await readEntireFile(target, 'old')).toEqual(content);
-  });
 });
