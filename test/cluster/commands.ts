@@ -4,6 +4,7 @@
  * depend on how the machines were set up, so their commands come from environment variables.
  */
 import { spawn } from 'node:child_process';
+import { until } from '../support/until.js';
 
 export class CommandError extends Error {
   override readonly name = 'CommandError';
@@ -110,24 +111,12 @@ export function pause(durationMs: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
-/** Polls `probe` until it returns a defined value. On timeout, throws with the last probe's error. */
-export async function waitFor<T>(
+/** Calls {@link until} with a polling interval that suits probes that start kubectl. */
+export function waitFor<T>(
   what: string,
   timeoutMs: number,
   probe: () => Promise<T | undefined>,
   intervalMs = 500,
 ): Promise<T> {
-  const deadline = performance.now() + timeoutMs;
-  for (;;) {
-    let last = 'not yet';
-    try {
-      const found = await probe();
-      if (found !== undefined) return found;
-    } catch (error) {
-      last = error instanceof Error ? error.message : String(error);
-    }
-    if (performance.now() > deadline)
-      throw new Error(`${what}: timed out after ${timeoutMs / 1_000} s (${last})`);
-    await pause(intervalMs);
-  }
+  return until(what, probe, timeoutMs, intervalMs);
 }

@@ -8,7 +8,6 @@ type Found<T> = Exclude<T, false | null | undefined>;
 
 /** Less than Jest's default test timeout, which would hide the last observation. */
 const defaultTimeoutMs = 50_000;
-const maxIntervalMs = 100;
 // Captured here, so that fake timers and mocked clocks do not affect polling.
 const startTimer = setTimeout;
 const now = performance.now.bind(performance);
@@ -25,12 +24,18 @@ const now = performance.now.bind(performance);
  * @example
  * await until('the key to expire', async (observe) => observe((await fetch(url)).status) === 404);
  */
-export function until<T>(what: Description, probe: Probe<T>, timeoutMs?: number): Promise<Found<T>>;
+export function until<T>(
+  what: Description,
+  probe: Probe<T>,
+  timeoutMs?: number,
+  maxIntervalMs?: number,
+): Promise<Found<T>>;
 export function until<T>(probe: Probe<T>): Promise<Found<T>>;
 export async function until(
-  ...args: [Probe<unknown>] | [Description, Probe<unknown>, number?]
+  ...args: [Probe<unknown>] | [Description, Probe<unknown>, number?, number?]
 ): Promise<unknown> {
-  const [what, probe, timeoutMs = defaultTimeoutMs] = args.length === 1 ? [String(args[0]), args[0]] : args;
+  const [what, probe, timeoutMs = defaultTimeoutMs, maxIntervalMs = 100] =
+    args.length === 1 ? [String(args[0]), args[0]] : args;
   const startedAt = now();
   let observed: unknown;
   for (;;) {
