@@ -86,7 +86,7 @@ const paths = ['/', ...apiPaths, '/livez', '/readyz', '/startupz', '/metrics'];
 const requestTimeoutMs = 5_000;
 
 export function createStatusServer(options: StatusServerOptions): Server {
-  const server = createNodeServer({ requestTimeout: requestTimeoutMs }, createApp(options));
+  const server = createNodeServer({ requestTimeout: requestTimeoutMs }, createControllerApp(options));
   server.headersTimeout = requestTimeoutMs;
   return server;
 }
@@ -96,7 +96,8 @@ const requireLoopback: RequestHandler = ({ socket }, _response, next) => {
   next();
 };
 
-function createApp(options: StatusServerOptions): Express {
+/** Creates the Express application with the controller's routes. */
+export function createControllerApp(options: StatusServerOptions): Express {
   const { id, source, metrics, logger, viewers, allowedOrigins = {}, backups } = options;
   const app = express();
   app.disable('x-powered-by');

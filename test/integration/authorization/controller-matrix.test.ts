@@ -1,11 +1,14 @@
 /** The controller's authorization matrix, in local mode and in Kubernetes mode. */
-import type { Server } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { ClientTls } from '../../../node/rest/server/client-tls.js';
 import { createBackupAuthorizer } from '../../../operator/backup/backup-authorizer.js';
 import type { BackupRoutesOptions } from '../../../operator/backup/backup-routes.js';
 import { StatusPage } from '../../../operator/status-page/status-page.js';
-import { createStatusServer, type StatusSource } from '../../../operator/status-server.js';
+import {
+  createControllerApp,
+  createStatusServer,
+  type StatusSource,
+} from '../../../operator/status-server.js';
 import { SystemTimers } from '../../../operator/system-timers.js';
 import { createWriteAccessProof } from '../../../platform/access/write-access-challenge.js';
 import { listenOnAddress } from '../../../platform/listen.js';
@@ -51,7 +54,7 @@ const backups = {
   ...{ scheduler: null, log: { restorable: null }, target: parseTarget('/backups'), recipients: [] },
 } as unknown as BackupRoutesOptions;
 
-function controllerWith(options: { backups?: BackupRoutesOptions; isLoopbackOnly?: boolean }): Server {
+function controllerWith(options: { backups?: BackupRoutesOptions; isLoopbackOnly?: boolean }) {
   const source = {
     ...{ status: () => ({ workers: [] }), ring: () => buildRing(7, 3, 'a'), safety: () => [] },
     ...{ dataBrowser: () => 'http://localhost/ui/', pidOf: () => null, notReady: () => null },
@@ -64,11 +67,12 @@ function controllerWith(options: { backups?: BackupRoutesOptions; isLoopbackOnly
   });
   const write = (line: string) => void logLines.push(line);
   const logger = createLogger({ level: 'info', format: 'json', fields: {}, write });
-  return createStatusServer({ id: 'c', source, metrics: new Metrics(), logger, viewers, ...options });
+  const settings = () => ({ id: 'c', source, metrics: new Metrics(), logger, viewers, ...options });
+  return { server: createStatusServer(settings()), app: createControllerApp(settings()) };
 }
 
-const local = { mode: 'local', server: controllerWith({ backups }), port: 0 };
-const kubernetes = { mode: 'Kubernetes', server: controllerWith({ isLoopbackOnly: true }), port: 0 };
+const local = { mode: 'local', ...controllerWith({ backups }), port: 0 };
+const kubernetes = { mode: 'Kubernetes', ...controllerWith({ isLoopbackOnly: true }), port: 0 };
 
 beforeAll(async () => {
   await Promise.all([secured.api.start(), open.start()]);
@@ -87,7 +91,7 @@ describe.each([
   const entries = [...readOnly, ...mutations];
 
   it('the authorization test matrix has an entry for every controller route', () => {
-    expect(routesWithoutEntry(controller.server.listeners('request')[0], entries)).toEqual([]);
+    expect(routesWithoutEntry(controller.app, entries)).toEqual([]);
   });
 
   it('the controller’s status endpoints need no token for reading, and reject unsupported HTTP methods', async () => {

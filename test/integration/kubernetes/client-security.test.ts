@@ -119,7 +119,7 @@ describe('the serving certificate', () => {
   it('is requested from cert-manager when an issuer is configured', async () => {
     const cluster = kubernetes();
     const issuerRef = { name: 'company-ca', kind: 'ClusterIssuer' };
-    cluster.createCluster({ clients: { issuerRef, names: ['kv.example'] } });
+    cluster.createCluster({ clients: { issuerRef, extraSANs: ['kv.example'] } });
     cluster.startOperator();
     const order = () => cluster.api.find('apis/cert-manager.io/v1/certificates', 'kv-tls');
     await reached(cluster, () => order() !== undefined);

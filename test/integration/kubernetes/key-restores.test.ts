@@ -167,7 +167,7 @@ describe('KvorumRestore', () => {
     });
     await reached(() => statusOf('one')?.phase === 'Done');
     const text = '2 keys restored, such as "users/1"; 1 key unchanged';
-    expect(statusOf('one')).toMatchObject({ message: text, created: 2, equal: 1, backup: '2026' });
+    expect(statusOf('one')).toMatchObject({ message: text, created: 2, unchanged: 1, backup: '2026' });
     await reached(() => events.length === 2);
     // Events omit key names, because their readers may not be authorized to see them.
     expect(events[1]).toBe('KeysRestored: one: 2 keys restored; 1 key unchanged');

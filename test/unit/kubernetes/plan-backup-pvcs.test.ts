@@ -33,7 +33,7 @@ describe('a backup PVC', () => {
   });
 
   it('that is the source of a restore is served by a pod only until the restored cluster has started', () => {
-    const overrides = { spec: { restore: claimed('old') }, noRing: true };
+    const overrides = { spec: { restore: { source: claimed('old').target } }, noRing: true };
     expect(served(overrides)).toEqual({ 'kv-restored': 'old 1' });
     const claimServers = [serverOf('kv-restored', 'old')];
     expect(served({ spec: overrides.spec, claimServers })).toEqual({ 'kv-restored': 'old 0' });
@@ -42,7 +42,7 @@ describe('a backup PVC', () => {
   });
 
   it('has a single pod if it is both the restore source and the backup target', () => {
-    const spec = { restore: claimed('all'), backup: claimed('all') };
+    const spec = { restore: { source: claimed('all').target }, backup: claimed('all') };
     expect(served({ spec, noRing: true })).toEqual({ 'kv-backups': 'all 1' });
   });
 

@@ -5,7 +5,7 @@ import { buildCluster } from '../../support/cluster-builder.js';
 import { buildObservedState, type StateDescription } from './observed-state-builder.js';
 
 const s3 = { bucket: 'acme', prefix: 'kvorum' };
-const fromBucket = { source: { s3 }, credentials: { secretName: 'kv-backup' }, store: 'shop/kv' };
+const fromBucket = { source: { s3 }, credentials: { secretName: 'kv-backup' }, sourceCluster: 'shop/kv' };
 const fromClaim = { source: { persistentVolumeClaim: { claimName: 'backups', subPath: '/nightly' } } };
 
 interface Template {
