@@ -10,8 +10,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '10'
-    kvorum.dev/schema-digest: 622ff038496c0813
+    kvorum.dev/schema-revision: '11'
+    kvorum.dev/schema-digest: f4e1c2bc7f7507d5
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -66,7 +66,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 10
+          title: KvorumCluster, schema revision 11
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -1102,25 +1102,9 @@ spec:
                   type: object
                   description: Markers by which the operator detects an outdated CRD.
                   properties:
-                    revision1:
-                      type: boolean
-                    revision2:
-                      type: boolean
-                    revision3:
-                      type: boolean
-                    revision4:
-                      type: boolean
-                    revision5:
-                      type: boolean
-                    revision6:
-                      type: boolean
-                    revision7:
-                      type: boolean
-                    revision8:
-                      type: boolean
-                    revision9:
-                      type: boolean
                     revision10:
+                      type: boolean
+                    revision11:
                       type: boolean
                 observedGeneration:
                   type: integer

@@ -133,6 +133,8 @@ export class ClusterReconciler {
     const { object, isSuspended } = resource;
     const controller = host.observe();
     const cluster = parseKvorumCluster(object, defaultImage, { deploymentId });
+    // The log archive must not run with encryption or retention settings that may have been pruned.
+    if (!resource.isComplete) cluster.spec.backup.target = null;
     const statefulSet = watches.statefulSets.get(clusterObjectNames(name).workers) ?? null;
     const pods = watches.pods.all();
     const isNew = statefulSet === null && pods.length === 0 && !controller?.ring;

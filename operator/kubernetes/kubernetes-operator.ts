@@ -131,10 +131,12 @@ export class KubernetesOperator {
       ...components,
       schemaVersion: (listedAt) => schemaVersion('kvorumaccesses', listedAt),
     });
+    // Backups, retention and restores wait for a complete spec.
+    const controller = () => (source.current()?.isComplete === true ? host.controller : undefined);
     const backups = new BackupReconciler({
       ...context,
       schemaVersion,
-      backups: () => host.controller?.backups ?? null,
+      backups: () => controller()?.backups ?? null,
       stats: stats.backups,
       tests: new TestRestoreReconciler({ ...context, stats: stats.backups, cluster: () => this.cluster() }),
       target: () => this.backupSource()?.target ?? null,
@@ -142,7 +144,7 @@ export class KubernetesOperator {
     const restores = new RestoreReconciler({
       ...context,
       schemaVersion,
-      restores: () => host.controller?.keyRestores ?? null,
+      restores: () => controller()?.keyRestores ?? null,
       source: () => this.backupSource(),
     });
     this.reconcilers = [this.reconciler, this.access, backups, restores];
@@ -261,7 +263,9 @@ export class KubernetesOperator {
 
   private cluster(): KvorumCluster | null {
     const resource = this.source.current();
-    return resource === null ? null : parseKvorumCluster(resource.object, this.options.defaultImage);
+    return resource?.isComplete === true
+      ? parseKvorumCluster(resource.object, this.options.defaultImage)
+      : null;
   }
 
   private changed(): void {

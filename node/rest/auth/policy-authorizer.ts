@@ -8,7 +8,7 @@
  */
 import { KvorumError } from '../../../core/errors.js';
 import type { CompiledPolicy } from '../../../platform/access/compiled-policy.js';
-import type { AuthMode } from '../../../platform/access/auth-mode.js';
+import type { AuditLevel, AuthMode } from '../../../platform/access/auth-mode.js';
 import type { ApiRequest } from '../request-types.js';
 import { Auditor, type AuditSink } from './auditor.js';
 import {
@@ -51,6 +51,7 @@ export class PolicyAuthorizer implements RequestAuthorizer {
   private readonly authenticator: Authenticator;
   private readonly listeners: (() => void)[] = [];
   private readonly auditor: Auditor;
+  private readonly defaultAuditLevel: AuditLevel;
   /**
    * Number of requests that were allowed only because the mode is `permissive`, by the reason for which they
    * would have been denied.
@@ -59,6 +60,7 @@ export class PolicyAuthorizer implements RequestAuthorizer {
 
   constructor(private readonly options: PolicyAuthorizerOptions) {
     this.auditor = new Auditor(options.audit);
+    this.defaultAuditLevel = options.audit.level;
     const { help = defaultHelp, wall = Date.now, now = () => performance.now(), workers = () => 1 } = options;
     const { isInternal } = options;
     this.authenticator = new Authenticator({ isInternal, help, wall, now, workers }, () => this.changed());
@@ -74,7 +76,7 @@ export class PolicyAuthorizer implements RequestAuthorizer {
 
   adopt(rules: CompiledPolicy): void {
     this.mode = rules.mode;
-    if (rules.audit !== undefined) this.options.audit.level = rules.audit;
+    this.options.audit.level = rules.audit ?? this.defaultAuditLevel;
     this.authenticator.adopt(rules);
     this.changed();
   }

@@ -143,7 +143,8 @@ export class AccessReconciler {
     const cluster = source.current();
     if (cluster === null || isTerminating(cluster.object)) return true;
     const { auth: mode, tls, audit } = parseKvorumCluster(cluster.object, null).spec;
-    const modes = { auth: mode, tls, audit: audit ?? undefined };
+    // Unlike those of `auth` and `tls`, the default of `audit` is not its strictest value.
+    const modes = { auth: mode, tls, audit: audit ?? (cluster.isComplete ? undefined : 'all') };
 
     const isListed = watches.accesses.isListedUnder(schemaVersion);
     const objects = isListed ? watches.accesses.all().filter((object) => belongsToCluster(name, object)) : [];

@@ -53,6 +53,3 @@ export const crdCollectionPath = '/apis/apiextensions.k8s.io/v1/customresourcede
 export function crdPath(name: string): string {
   return `${crdCollectionPath}/${encodeURIComponent(name)}`;
 }
-
-/** Path of the KvorumCluster CRD. */
-export const clusterCrdPath = crdPath(`kvorumclusters.${kvorumGroup}`);

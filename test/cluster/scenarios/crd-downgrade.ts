@@ -34,7 +34,7 @@ export async function uninstall({ kubernetes }: Trial, { wait = true } = {}): Pr
 }
 
 export function crdDowngrade(trial: Trial): Promise<void> {
-  return recordScenario(trial, 'CRD downgrade', 'authentication and backups unchanged', async (row) => {
+  return recordScenario(trial, 'CRD downgrade', 'authentication unchanged, backups resume', async (row) => {
     const own = separateTrial(trial, 'crds');
     try {
       // An operator left by a previous scenario would restore the CRD that must stay outdated.
@@ -104,7 +104,7 @@ async function restartOperator(kubernetes: Kubernetes): Promise<void> {
   await kubernetes.kubectl(['rollout', 'status', `deployment/${kubernetes.release}-operator`], { timeoutMs });
 }
 
-/** Checks that the cluster stays protected, that the CRD becomes current, and that no field was lost. */
+/** Checks that the cluster stays protected, that the CRD becomes current, and that backups still work. */
 async function verify(row: Row, own: Trial, step: string): Promise<void> {
   const { kubernetes } = own;
   await expectProtected(row, own, step);
@@ -113,9 +113,10 @@ async function verify(row: Row, own: Trial, step: string): Promise<void> {
   );
   const spec = JSON.stringify((await kubernetes.cluster()).spec);
   if (!spec.includes('"auth":"enforce"')) row.problems.push(`${step}: the spec is pruned: ${spec}`);
+  await backUp(kubernetes, step);
 }
 
-/** Checks that anonymous writes are rejected throughout a period, and that a backup succeeds. */
+/** Checks that anonymous writes are rejected throughout a period. */
 async function expectProtected(row: Row, own: Trial, step: string): Promise<void> {
   const statuses = new Set<number>();
   for (const end = performance.now() + observationMs; performance.now() < end;) {
@@ -124,8 +125,7 @@ async function expectProtected(row: Row, own: Trial, step: string): Promise<void
   }
   const seen = [...statuses].join();
   if (seen !== '401') row.problems.push(`${step}: anonymous writes returned ${seen}`);
-  await backUp(own.kubernetes, step);
-  row.remarks.push(`${step}: anonymous writes returned ${seen}, and a backup succeeded`);
+  row.remarks.push(`${step}: anonymous writes returned ${seen}`);
 }
 
 /** Returns the status of a write through the Service, which does not use the loopback bypass. */

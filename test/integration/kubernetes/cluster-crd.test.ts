@@ -6,11 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { limitsOfCluster, parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
 import { applyCrd, readCrds } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { describeApiFailure } from '../../../operator/kubernetes/api/api-transport.js';
-import {
-  collectionPath,
-  clusterCrdPath,
-  objectPath,
-} from '../../../operator/kubernetes/api/resource-paths.js';
+import { collectionPath, crdPath, objectPath } from '../../../operator/kubernetes/api/resource-paths.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { realCluster, targets, type Target } from './api-targets.js';
 import { until } from '../../support/until.js';
@@ -149,7 +145,7 @@ if (realCluster !== undefined) {
       const apply = (fieldManager: string, force: string, description: string) =>
         transport.request({
           method: 'PATCH',
-          path: clusterCrdPath,
+          path: crdPath('kvorumclusters.kvorum.dev'),
           query: { fieldManager, force },
           body: withDescription(description),
           contentType: 'application/apply-patch+yaml',

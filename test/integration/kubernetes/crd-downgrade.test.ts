@@ -1,5 +1,6 @@
 /** An administrator replaces the shared CRDs with older ones. */
 import { describe, expect, it, jest } from '@jest/globals';
+import { BackupRunner } from '../../../operator/backup/backup-runner.js';
 import type { ApiObject, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import type { ApiRequest } from '../../../operator/kubernetes/api/api-transport.js';
 import { crdPath } from '../../../operator/kubernetes/api/resource-paths.js';
@@ -167,6 +168,31 @@ describe('while the KvorumCluster CRD is outdated', () => {
     expect([...settings]).toEqual(['enforce required 1']);
     expect(clusterObject(cluster).spec).toMatchObject({ clients, backup });
   });
+
+  it.each(['restart', 'spec edit'])(
+    'auditing is not reduced, and backups wait, after a %s',
+    async (cause) => {
+      const cluster = await running('does not manage', { clients: { ...clients, audit: 'all' }, backup });
+      const configure = jest.spyOn(BackupRunner.prototype, 'configure');
+      install(cluster, older('kvorumclusters', ['clients']));
+      if (cause === 'restart') {
+        killOperators(cluster);
+        cluster.startOperator();
+      } else cluster.patchSpec({ workers: 4 });
+      await cluster.time.run(20_000);
+      create(cluster, `${kvorumApi}/kvorumbackups`, { metadata: { name: 'a' }, spec: { cluster: 'kv' } });
+      const status = () => stored(cluster, `${kvorumApi}/kvorumbackups`, 'a').status;
+      await cluster.time.run(5_000);
+      expect([policyOf(cluster)?.audit, configure.mock.lastCall, status()]).toEqual([
+        'all',
+        [null],
+        undefined,
+      ]);
+      install(cluster, definitions.kvorumclusters);
+      await until(cluster, () => status() !== undefined && configure.mock.lastCall?.[0] !== null);
+      configure.mockRestore();
+    },
+  );
 
   it('a cluster with authentication and TLS explicitly disabled keeps that setting', async () => {
     const cluster = newModel();

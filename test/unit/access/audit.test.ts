@@ -46,6 +46,15 @@ function audited(level: AuditLevel, mode: AuthMode = 'enforce') {
 }
 
 describe('the audit log', () => {
+  it('returns to the startup level when the policy no longer sets one', () => {
+    const { gate, request, read } = audited('denied');
+    for (const audit of ['none', undefined] as const) {
+      gate.adopt({ mode: 'enforce', audit, grants: [], issuers: [] });
+      request(put);
+    }
+    expect(read()).toMatchObject([{ audit: 'denied' }]);
+  });
+
   it('records the identity, verb and key of a write', () => {
     const { request, read } = audited('writes');
     request(put);

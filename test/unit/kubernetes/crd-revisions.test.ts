@@ -20,10 +20,13 @@ it.each(customResources)('the revision of %s is up to date (if not, run `npm run
   });
 });
 
-it('the status schema of the KvorumCluster CRD has one marker field for each revision of the CRD', () => {
+it('the status schema of the KvorumCluster CRD has markers only for revisions whose spec it does not prune', () => {
   const { kvorumclusters } = definitions;
   const markers = schemaOf(kvorumclusters).properties?.status?.properties?.schema?.properties ?? {};
-  const expected = Array.from({ length: crdRevision(kvorumclusters) }, (_, index) => `revision${index + 1}`);
+  const expected = Array.from(
+    { length: crdRevision(kvorumclusters) - 9 },
+    (_, index) => `revision${index + 10}`,
+  );
   expect(Object.keys(markers)).toEqual(expected);
 });
 

@@ -18,6 +18,8 @@ const header = `# Generated from operator/kubernetes/schemas by \`npm run genera
 `;
 const revisionAnnotation = 'kvorum.dev/schema-revision';
 const digestAnnotation = 'kvorum.dev/schema-digest';
+/** Operators of earlier revisions use spec fields that the KvorumCluster CRD prunes, so they get no marker. */
+const oldestCompatibleRevision = 10;
 
 const column = (name, jsonPath, options) => ({ name, type: 'string', jsonPath, ...options });
 const condition = (type, field) => `.status.conditions[?(@.type=="${type}")].${field}`;
@@ -127,9 +129,9 @@ function schemaOf(resource, revision) {
   const [spec, status] = ['spec', 'status'].map((part) =>
     mapSchema(toJsonSchema(resource[part]), toStructural),
   );
-  // The markers of earlier revisions remain, because older operators write them.
+  // The markers of compatible revisions remain, because older operators write them.
   const markers = status.properties.schema?.properties;
-  for (let marked = 1; markers && marked <= revision; marked++)
+  for (let marked = oldestCompatibleRevision; markers && marked <= revision; marked++)
     markers[`revision${marked}`] = { type: 'boolean' };
   const metadata = { type: 'object', ...(name && { properties: { name: { type: 'string', ...name } } }) };
   return {
