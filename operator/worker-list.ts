@@ -1,5 +1,4 @@
 /** Parses and formats the entries of the `--workers` setting. */
-import { hostAndPort } from '../core/address.js';
 import { SettingError } from '../platform/configuration/setting.js';
 import type { ExpectedWorker } from './ports.js';
 
@@ -23,9 +22,4 @@ export function parseWorkerListEntry(text: string): ExpectedWorker {
     throw new SettingError(`must contain ports up to 65535, not '${text}'`);
   }
   return { ...worker, ready: null, desiredState: 'stay' };
-}
-
-export function formatWorkerListEntry(worker: ExpectedWorker): string {
-  const zone = worker.zone === '' ? '' : `/${worker.zone}`;
-  return `${worker.id}@${hostAndPort(worker.host, worker.peerPort)}:${worker.clientPort}${zone}`;
 }

@@ -29,6 +29,7 @@ import {
 import { checkScaleDown } from './scale-down-check.js';
 import { replaceFile } from '../../platform/file-sync.js';
 import { generateClusterKey } from '../../platform/stream/cluster-keys.js';
+import { isObsoleteStoreFile } from '../../platform/store-header.js';
 
 /** Matches the files that the launcher itself writes. */
 const ownFiles = /^(cluster\.json|home\.json|launcher\.(lock|pid))$/;
@@ -186,6 +187,21 @@ function rejectObsoleteDirectory(directory: string): void {
   if (typeof version === 'number' && version < metadataFormatVersion)
     throw new StartupError(obsoleteFormatMessage(directory));
   rejectObsoleteRingStore(path.dirname(ringFile(directory)));
+  for (const name of listDirectory(directory).filter((entry) => entry.startsWith('worker-'))) {
+    const file = ['log.db', 'table.db']
+      .map((one) => path.join(directory, name, one))
+      .find(isObsoleteStoreFile);
+    if (file !== undefined) throw new StartupError(obsoleteFormatMessage(file));
+  }
+}
+
+/** Returns the entries of a directory, or none if it is missing or unreadable. */
+function listDirectory(directory: string): string[] {
+  try {
+    return readdirSync(directory);
+  } catch {
+    return [];
+  }
 }
 
 /** Returns the parsed content of a file, or null if it is missing or invalid. */

@@ -27,11 +27,8 @@ import type { ConsistentCutReport } from './consistent-cut-message.js';
 export interface ConsistentCutDependencies {
   /** Returns the ring, or null if the controller has no usable one. */
   record: () => RingRecord | null;
-  /**
-   * Returns the ID of the worker's current process, which changes at every restart. Returns '' if the worker
-   * has not sent a heartbeat yet.
-   */
-  runIdOf: (worker: WorkerId) => string;
+  /** Returns whether the worker's current process has sent a heartbeat. */
+  hasSentHeartbeat: (worker: WorkerId) => boolean;
   send: (worker: WorkerId, request: ControlRequest) => void;
 }
 
@@ -115,7 +112,7 @@ export class ConsistentCutCoordinator {
     const unavailable = record.partitions.findIndex(({ epoch }) => epoch === 0);
     if (unavailable >= 0) return this.fail(`partition ${unavailable} has no primary`, now);
     const primaries = [...new Set(record.partitions.map(({ primary }) => primary.id))];
-    const silent = primaries.find((id) => this.dependencies.runIdOf(id) === '');
+    const silent = primaries.find((id) => !this.dependencies.hasSentHeartbeat(id));
     if (silent !== undefined) return this.fail(`${silent} has not sent a heartbeat`, now);
     this.requestId += 1;
     const { requestId } = this;

@@ -81,7 +81,7 @@ export class ControllerComponents {
     this.access = new AccessPolicyPublisher(limits, workers, this.requests);
     this.cuts = new ConsistentCutCoordinator({
       record: () => (this.updater.trusted ? this.updater.record : null),
-      runIdOf: (worker) => workers.get(worker)?.runId ?? '',
+      hasSentHeartbeat: (worker) => (workers.get(worker)?.runId ?? '') !== '',
       send: (worker, request) => this.requests.send(worker, request),
     });
     const initializer = { topology: this.topology, home, limits, confirmedLossToken, restore };

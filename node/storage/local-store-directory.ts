@@ -5,7 +5,7 @@
  * New files are created under temporary names and then renamed, the table before the log. An interrupted
  * creation therefore never leaves a log without a table. If the table alone is missing, data has been lost.
  */
-import { closeSync, existsSync, mkdirSync, openSync, readSync, renameSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import Database from 'better-sqlite3';
 import type { Limits } from '../../core/limits.js';
@@ -22,9 +22,7 @@ import {
 } from './storage-error.js';
 import { TableFile } from './table/table-file.js';
 import { obsoleteFormatMessage } from '../../core/ring/data-format.js';
-import { logMigrations } from './log/log-schema.js';
-import { tableMigrations } from './table/table-schema.js';
-import { sqliteApplicationIds } from './schema-migration.js';
+import { isObsoleteStoreFile } from '../../platform/store-header.js';
 
 const sidecars = ['', '-wal', '-shm'];
 const lockWaitMs = 250;
@@ -153,32 +151,11 @@ export function storePaths(directory: string): StorePaths {
 }
 
 /**
- * Rejects database files that predate the oldest supported data format. It reads their headers without SQLite,
- * because even a read-only connection rewrites the WAL index.
+ * Rejects database files that predate the oldest supported data format, without modifying them.
  *
  * @throws StoreIdentityMismatchError, whose message explains how to move the data.
  */
 export function rejectObsoleteFiles(paths: StorePaths): void {
-  const oldest = { log: logMigrations[0], table: tableMigrations[0] };
-  for (const kind of ['log', 'table'] as const) {
-    const header = readSqliteHeader(paths[kind]);
-    if (header?.applicationId === sqliteApplicationIds[kind] && header.schema < (oldest[kind]?.number ?? 0))
-      throw new StoreIdentityMismatchError(obsoleteFormatMessage(paths[kind]));
-  }
-}
-
-/** Returns a file's `user_version` and `application_id`, or null if it is missing or unreadable. */
-function readSqliteHeader(file: string): { schema: number; applicationId: number } | null {
-  const header = Buffer.alloc(100);
-  let descriptor: number | undefined;
-  try {
-    descriptor = openSync(file, 'r');
-    readSync(descriptor, header);
-    return { schema: header.readUInt32BE(60), applicationId: header.readUInt32BE(68) };
-  } catch {
-    // Opening the database reports the cause.
-    return null;
-  } finally {
-    if (descriptor !== undefined) closeSync(descriptor);
-  }
+  const file = [paths.log, paths.table].find(isObsoleteStoreFile);
+  if (file !== undefined) throw new StoreIdentityMismatchError(obsoleteFormatMessage(file));
 }

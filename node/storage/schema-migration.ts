@@ -35,9 +35,6 @@ export interface SqlView {
   sql: string;
 }
 
-/** SQLite `application_id` of the log and table files: 'KVlg' and 'KVtb'. */
-export const sqliteApplicationIds = { log: 0x4b566c67, table: 0x4b567462 } as const;
-
 /**
  * Runs the pending schema migrations when a database file is opened. Migrations that have a `dataFormat` are
  * skipped: they run when data in that format is first written.

@@ -107,7 +107,7 @@ const postOperation = (idSuffix: string) => ({
     '201': writeResponse('The job was enqueued under the returned key.'),
     '200': responseOf('IncrementResult', 'The result of the increment, renewal or release.', writeHeaders),
     ...writeErrorCodes,
-    ...errorResponses('not-an-integer', 'out-of-bounds', 'upgrade-not-finalized', 'precondition-required'),
+    ...errorResponses('not-an-integer', 'out-of-bounds', 'precondition-required'),
     ...errorResponses('length-required', 'value-too-large', 'body-too-large', 'unsupported-media-type'),
   },
 });
@@ -140,7 +140,7 @@ export const buildKeyPathItem = (parameter: object, idSuffix: string) => ({
       '201': writeResponse('The key was created.'),
       ...writeErrorCodes,
       ...errorResponses('length-required', 'value-too-large', 'unsupported-media-type'),
-      ...errorResponses('ttl-expired', 'upgrade-not-finalized', 'body-too-large'),
+      ...errorResponses('ttl-expired', 'body-too-large'),
     },
   },
   post: postOperation(idSuffix),

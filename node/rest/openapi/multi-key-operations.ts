@@ -183,13 +183,7 @@ export const transactionOperations = {
     responses: {
       '200': responseOf('TransactionResult', 'The transaction was committed.', idempotentReplayHeaders),
       ...writeErrorCodes,
-      ...errorResponses(
-        'malformed-body',
-        'too-many-partitions',
-        'not-an-integer',
-        'out-of-bounds',
-        'upgrade-not-finalized',
-      ),
+      ...errorResponses('malformed-body', 'too-many-partitions', 'not-an-integer', 'out-of-bounds'),
       ...errorResponses('value-too-large', 'body-too-large'),
     },
   },
@@ -254,13 +248,7 @@ const importOperation = (operationId: string) => ({
       'unknown-parameter',
       'malformed-header',
     ),
-    ...errorResponses(
-      'overloaded',
-      'method-not-allowed',
-      'origin-not-allowed',
-      'internal',
-      'upgrade-not-finalized',
-    ),
+    ...errorResponses('overloaded', 'method-not-allowed', 'origin-not-allowed', 'internal'),
   },
 });
 

@@ -58,7 +58,7 @@ export const claimOperations = {
       },
       '204': { description: 'No job is available.', headers: waitedSecondsHeaders },
       ...writeErrorCodes,
-      ...errorResponses('upgrade-not-finalized', 'ttl-expired'),
+      ...errorResponses('ttl-expired'),
     },
   },
 };

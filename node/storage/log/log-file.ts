@@ -34,12 +34,7 @@ import {
 import { emptyLogTransactionRows, type LogTransactionRows } from './log-rows.js';
 import type { CommitOutcome } from './log-messages.js';
 import { LogTables } from './log-tables.js';
-import {
-  sqliteApplicationIds,
-  migrateSchema,
-  recreateViewIfChanged,
-  type Migration,
-} from '../schema-migration.js';
+import { migrateSchema, recreateViewIfChanged, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import {
   FileLockedError,
@@ -51,6 +46,7 @@ import {
 } from '../storage-error.js';
 import { enableIncrementalVacuum } from '../vacuum.js';
 import { setWalSizeLimit, makeCommitsDurable } from '../wal.js';
+import { sqliteApplicationIds } from '../../../platform/store-header.js';
 
 export interface LogFileOptions {
   clusterId: string;
@@ -189,15 +185,6 @@ export class LogFile {
   /** Frees the blocks of some compacted entries, as each commit does. Returns whether more remain. */
   releaseCompacted(): boolean {
     return this.state.releaseSome();
-  }
-
-  /** Removes all free blocks from the file in one transaction. Returns false if the disk is full. */
-  shrink(): boolean {
-    const plan = this.slots.planShrink(Infinity, Infinity);
-    if (plan === null) return true;
-    if (this.tables.shrink(plan) === 'full') return false;
-    this.slots.shrunk(plan);
-    return true;
   }
 
   /** Returns the number of blocks written since the last call, including those of failed transactions. */

@@ -6,6 +6,7 @@
 import { blockBytes, logBlockFormatVersion, blockHeaderBytes, entryDescriptorBytes } from './log-block.js';
 import type { Migration, SqlView } from '../schema-migration.js';
 import { entryHeaderBytes } from '../../../core/protocol/wire/log-entry.js';
+import { oldestSchemas } from '../../../platform/store-header.js';
 
 /**
  * Returns SQL that decodes a big-endian integer from a blob, starting at the one-based offset `offset`. Each byte
@@ -95,7 +96,7 @@ ${entryColumns}`;
 
 export const logMigrations: readonly Migration[] = [
   {
-    number: 6,
+    number: oldestSchemas.log,
     sql: `
 CREATE TABLE store (
   id INTEGER PRIMARY KEY CHECK (id = 1),

@@ -29,12 +29,7 @@ import { oldestDataFormat } from '../../../core/ring/data-format.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../ports.js';
 import { truncateWal, makeCommitsDurable, setWalSizeLimit, tryCheckpoint } from '../wal.js';
-import {
-  sqliteApplicationIds,
-  migrateSchema,
-  migrateForDataFormat,
-  type Migration,
-} from '../schema-migration.js';
+import { migrateSchema, migrateForDataFormat, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import {
   isDiskFullError,
@@ -52,6 +47,7 @@ import { freePageBytes, enableIncrementalVacuum } from '../vacuum.js';
 import { TableRows } from './table-rows.js';
 import { tableMigrations } from './table-schema.js';
 import { TableSlots, type TableReplica, type StagedSnapshot } from './table-slots.js';
+import { sqliteApplicationIds } from '../../../platform/store-header.js';
 
 export interface TableFileOptions {
   /** Store ID to use if the file is new. */

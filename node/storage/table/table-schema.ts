@@ -8,6 +8,7 @@
  * The SQL views show the contents of each partition in human-readable form.
  */
 import type { Migration } from '../schema-migration.js';
+import { oldestSchemas } from '../../../platform/store-header.js';
 
 const replyBlocksSql = `
 CREATE TABLE reply_blocks (
@@ -30,7 +31,7 @@ FROM replicas JOIN reply_blocks USING (slot), json_each(replies) ORDER BY partit
 
 export const tableMigrations: readonly Migration[] = [
   {
-    number: 4,
+    number: oldestSchemas.table,
     sql: `
 CREATE TABLE store (
   id INTEGER PRIMARY KEY CHECK (id = 1),

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { LocalRingStore } from '../../../operator/local/local-ring-store.js';
-import { formatWorkerListEntry, parseWorkerListEntry } from '../../../operator/worker-list.js';
+import { parseWorkerListEntry } from '../../../operator/worker-list.js';
 import { ProcessLock } from '../../../platform/process-lock.js';
 import type { RingLoadOutcome, RingUpdateOutcome } from '../../../operator/ports.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
@@ -143,10 +143,15 @@ describe('LocalRingStore', () => {
 });
 
 describe('parseWorkerListEntry', () => {
-  it('round-trips valid worker addresses and rejects invalid ones', () => {
-    for (const text of ['worker-1@127.0.0.1:7501:7401/zone-a', 'w@host.local:1:2', 'w@[::1]:1:2']) {
-      expect(formatWorkerListEntry(parseWorkerListEntry(text))).toBe(text);
-    }
+  it('parses valid worker addresses and rejects invalid ones', () => {
+    expect(parseWorkerListEntry('worker-1@127.0.0.1:7501:7401/zone-a')).toMatchObject({
+      id: 'worker-1',
+      host: '127.0.0.1',
+      peerPort: 7501,
+      clientPort: 7401,
+      zone: 'zone-a',
+    });
+    expect(parseWorkerListEntry('w@host.local:1:2')).toMatchObject({ host: 'host.local', zone: '' });
     expect(parseWorkerListEntry('w@[::1]:1:2').host).toBe('::1');
     for (const text of ['', 'w', 'w@h', 'w@h:1', 'w@h:1:99999', 'w w@h:1:2', 'w@h:1:2/', 'w@h:1:2:3']) {
       expect(() => parseWorkerListEntry(text)).toThrow(/must contain/);

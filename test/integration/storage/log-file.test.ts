@@ -9,8 +9,9 @@ import { decodeEntryContent } from '../../../core/protocol/wire/log-entry.js';
 import { checksumOfFields } from '../../../platform/checksum.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { logMigrations } from '../../../node/storage/log/log-schema.js';
-import { sqliteApplicationIds, migrateSchema } from '../../../node/storage/schema-migration.js';
+import { migrateSchema } from '../../../node/storage/schema-migration.js';
 import { append, bytesOf, entries, entry, promise, corruptEntry, sync } from './entries.js';
+import { sqliteApplicationIds } from '../../../platform/store-header.js';
 
 const identity = { clusterId: 'c', newStoreId: 'a1' };
 

@@ -9,6 +9,7 @@ import { LogShrinker } from '../../../node/storage/log/log-shrinker.js';
 import { LogTables } from '../../../node/storage/log/log-tables.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
 import '../../support/property-seed.js';
+import { shrinkLog } from '../../support/shrink-log.js';
 import { append, entryOfSize } from './entries.js';
 import { initialBoot, open as openLog, slotCount } from './log-contents.js';
 import {
@@ -64,7 +65,7 @@ describe('shrinking the log file', () => {
             expect([contentsOf(log), contentsOf(openLog(database))]).toEqual([before, before]);
           }
         }
-        log.shrink();
+        shrinkLog(log, database);
         expect(log.freeSlots).toBeLessThanOrEqual(1);
         expect(contentsOf(openLog(database))).toEqual(contentsOf(log));
         database.close();

@@ -5,12 +5,12 @@ import { latestDataFormat } from '../../../core/ring/data-format.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { logEntriesSqlView, logMigrations } from '../../../node/storage/log/log-schema.js';
 import {
-  sqliteApplicationIds,
   migrateSchema,
   migrateForDataFormat,
   recreateViewIfChanged,
 } from '../../../node/storage/schema-migration.js';
 import { tableMigrations } from '../../../node/storage/table/table-schema.js';
+import { sqliteApplicationIds } from '../../../platform/store-header.js';
 
 // KVORUM_REWRITE_GOLDEN=1 regenerates the golden files. Review the diff afterwards.
 const rewrite = process.env.KVORUM_REWRITE_GOLDEN === '1';

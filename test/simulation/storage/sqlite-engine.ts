@@ -21,6 +21,7 @@ import { TableFile } from '../../../node/storage/table/table-file.js';
 import { freePageBytes } from '../../../node/storage/vacuum.js';
 import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
 import { corruptEntry } from '../../integration/storage/entries.js';
+import { shrinkLog } from '../../support/shrink-log.js';
 import type { Random } from '../random.js';
 import type {
   Ending,
@@ -110,7 +111,7 @@ export class SqliteEngine implements StorageEngine {
   checkpoint(): AppliedPosition[] {
     const positions = this.openTable().checkpoint();
     // A worker shrinks its log far less often. Doing it here exposes moved blocks to every fault.
-    this.openLog().shrink();
+    shrinkLog(this.openLog(), this.databases.log);
     this.markSynced();
     return positions;
   }

@@ -23,10 +23,10 @@ function ringOfTwo(): RingRecord {
 
 class PlannerFixture {
   readonly sent: (ConsistentCutRequest & { to: string })[] = [];
-  runId = 'run';
+  hasSentHeartbeat = true;
   readonly restorePoints = new ConsistentCutCoordinator({
     record: ringOfTwo,
-    runIdOf: () => this.runId,
+    hasSentHeartbeat: () => this.hasSentHeartbeat,
     send: (to, request) => {
       if (request.type === 'mark')
         this.sent.push({ to, requestId: request.requestId, step: request.step, holdMs: request.holdMs });
@@ -104,7 +104,7 @@ describe('taking a consistent cut (one log position per partition, recorded whil
 
   it('fails with a reason if it repeatedly cannot be completed', () => {
     const fixture = new PlannerFixture();
-    fixture.runId = '';
+    fixture.hasSentHeartbeat = false;
     fixture.restorePoints.begin(0);
     let outcome = fixture.restorePoints.tick(0);
     for (let now = 0; outcome === 'waiting' && now < 120_000; now += 100)
@@ -120,7 +120,7 @@ function takeOverSlowLinks(roundTripMs: number, silent = '') {
   let now = 0;
   const coordinator = new ConsistentCutCoordinator({
     record: ringOfTwo,
-    runIdOf: () => 'run',
+    hasSentHeartbeat: () => true,
     send: (to, request) => inFlight.push({ at: now + roundTripMs, to, request }),
   });
   coordinator.begin(now);

@@ -12,7 +12,7 @@ import {
   type RequestedClusterTopology,
 } from '../../../cli/local/data-directory.js';
 import { directoryDigests } from '../../support/directory-digests.js';
-import { obsoleteFormatPattern } from '../../support/release-fixtures.js';
+import { obsoleteFormatPattern, unpackFixture } from '../../support/release-fixtures.js';
 
 const unspecified: RequestedClusterTopology = { workers: null, partitions: null, replicationFactor: null };
 let directory = '';
@@ -119,6 +119,15 @@ describe('opening the data directory of a local cluster', () => {
   ])('is rejected unchanged if %s predates data format 4: %j', (name, content) => {
     mkdirSync(path.join(directory, 'controller'));
     writeFileSync(path.join(directory, name), JSON.stringify(content));
+    const before = directoryDigests(directory);
+    expect(() => opened()).toThrow(obsoleteFormatPattern);
+    expect(directoryDigests(directory)).toEqual(before);
+  });
+
+  it('is rejected unchanged if only the worker files of an unsupported format remain', () => {
+    unpackFixture('data-0.3.0.tar.gz', directory);
+    for (const name of ['cluster.json', 'controller'])
+      rmSync(path.join(directory, name), { recursive: true });
     const before = directoryDigests(directory);
     expect(() => opened()).toThrow(obsoleteFormatPattern);
     expect(directoryDigests(directory)).toEqual(before);

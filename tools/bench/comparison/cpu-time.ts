@@ -14,7 +14,7 @@ import type { Benchmark, Comparison, Reading } from './results.js';
 
 export const baselineOption: OptionSpec<string> = {
   help: 'Git revision with which to compare CPU time',
-  defaultText: '66adfb2',
+  defaultText: 'caeb3307',
   parse: (revision) => revision,
 };
 

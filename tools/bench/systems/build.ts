@@ -17,20 +17,11 @@ import path from 'node:path';
 export const distDirectory = path.resolve(import.meta.dirname, '../../..');
 
 const root = path.dirname(distDirectory);
-/** Paths of the launcher in a build, in the current layout and in that of release 0.2.0 and earlier. */
-const launchers = ['cli/local/main.js', 'launcher/main.js'];
-const serverSource = /^(backup|cli|client|core|launcher|node|operator|page|platform|ui)\/.*(?<!\.d)\.tsx?$/;
+const serverSource = /^(backup|cli|client|core|node|operator|platform|ui)\/.*(?<!\.d)\.tsx?$/;
 
 /** Returns the path of a compiled program in `tools/bench/programs`. */
 export function programPath(name: string): string {
   return path.join(distDirectory, `tools/bench/programs/${name}.js`);
-}
-
-/** Returns the path of the launcher in a directory of compiled code. */
-export function launcherPath(dist: string): string {
-  const found = launchers.map((file) => path.join(dist, file)).find((file) => existsSync(file));
-  if (found === undefined) throw new Error(`${dist} contains no launcher`);
-  return found;
 }
 
 /** Returns the abbreviated commit of the working tree, or `unknown` outside a Git repository. */

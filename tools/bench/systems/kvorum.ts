@@ -11,7 +11,7 @@ import type { ProcessGroup } from '../harness/process-group.js';
 import { cpuMicros, memoryMegabytes, resetPeakMemory } from '../harness/procfs.js';
 import { sum } from '../harness/statistics.js';
 import { HttpConnection, type Credentials } from '../wire/http-connection.js';
-import { distDirectory, launcherPath } from './build.js';
+import { distDirectory } from './build.js';
 import type { Connection, Endpoint, System } from './system.js';
 
 /** The fields of the controller's `/v1/status` that the benchmarks use. */
@@ -58,7 +58,8 @@ export class Cluster {
     const directory = harness.path(name);
     const controllerUrl = new URL(`http://127.0.0.1:${port}`);
     const processes = harness.createProcessGroup();
-    const launcherArgs = [launcherPath(dist), '--port', String(port), '--data-dir', directory, ...args];
+    const launcher = path.join(dist, 'cli/local/main.js');
+    const launcherArgs = [launcher, '--port', String(port), '--data-dir', directory, ...args];
     processes.start(process.execPath, launcherArgs, `${directory}.log`, env);
     const ready = await processes.waitUntilReady(name, async () => {
       const status = await getJson<Status>(controllerUrl, '/v1/status');
