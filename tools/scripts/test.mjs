@@ -58,6 +58,9 @@ function selectSteps() {
     process.exit(2);
   }
   const { values, positionals } = parsed;
+  // Unlike a pattern, a path that matches no file fails the run.
+  if (positionals.length > 0 && positionals.every((word) => /^test\/.*\.test\.ts$/.test(word)))
+    return { tests: () => jest('--runTestsByPath', ...positionals) };
   if (positionals.length > 0) return { tests: () => jest(...positionals) };
   const names = Object.keys(values.all ? tiers : values);
   if (names.length === 0) return tiers.default;
