@@ -3,7 +3,7 @@
  * process it. In-memory caches are checked before the SQLite table, because a table lookup is the most
  * expensive part of an operation on the primary.
  */
-import { valueBytesUpperBound } from '../../core/limits.js';
+import { largeValueThresholdBytes, valueBytesUpperBound } from '../../core/limits.js';
 import type { ReadOperation, Row, Version, WriteOperation } from '../../core/protocol/model/operation.js';
 import { findKeyChange } from '../../core/protocol/wire/log-entry-changes.js';
 import { toKeyString } from '../../core/protocol/wire/log-entry.js';
@@ -46,6 +46,8 @@ export class KeyLookup {
     private readonly machine: ReplicaStateMachine,
     /** Called when a row fails its checksum. */
     private readonly foundCorruption: (partition: number) => void,
+    /** Called with the size of each large value that is loaded for a write. */
+    private readonly loadedLargeValue?: (bytes: number) => void,
   ) {
     this.queues = new QueueLookup(table, machine);
   }
@@ -73,7 +75,7 @@ export class KeyLookup {
     const known = this.machine.known(partition, operation, false);
     if (known !== undefined) return known.version;
     if (operation.precondition.type !== 'none') {
-      const row = this.rowInTable(partition, operation.key);
+      const row = this.rowForWrite(partition, operation.key);
       return row === 'corrupt' ? row : (row?.version ?? null);
     }
     const found = this.table.has(partition, operation.key);
@@ -201,7 +203,14 @@ export class KeyLookup {
    */
   private storedRow(partition: number, key: Uint8Array, keyText: string): Row | null | 'corrupt' {
     const known = this.machine.known(partition, { key, keyText }, false);
-    return known?.version === null ? null : this.rowInTable(partition, key);
+    return known?.version === null ? null : this.rowForWrite(partition, key);
+  }
+
+  private rowForWrite(partition: number, key: Uint8Array): Row | null | 'corrupt' {
+    const row = this.rowInTable(partition, key);
+    if (row !== null && row !== 'corrupt' && row.value.length >= largeValueThresholdBytes)
+      this.loadedLargeValue?.(row.value.length);
+    return row;
   }
 
   private rowInTable(partition: number, key: Uint8Array): Row | null | 'corrupt' {

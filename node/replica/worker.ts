@@ -98,7 +98,12 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
       position: () => options.log.position,
       heldAccess: options.access?.stored,
     });
-    this.lookup = new KeyLookup(options.table, this.machine, (partition) => this.foundCorruption(partition));
+    this.lookup = new KeyLookup(
+      options.table,
+      this.machine,
+      (partition) => this.foundCorruption(partition),
+      (bytes) => this.largeReads.spend(bytes),
+    );
     this.locks = new LockGate(this.machine.transactions, this, (...request) =>
       this.run(this.machine.waitForLocks(this.readClocks(), ...request)),
     );
@@ -251,12 +256,22 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
       (machine.holdsWrites && machine.waitForWrites(() => this.write(partition, epoch, operation, done))) ||
       (machine.transactions.hasLocks && this.locks.delaysWrite(partition, epoch, operation, done));
     if (isDelayed) return;
+    // These writes may load a value that they do not return, so `transactionValues` does not limit them.
+    const loadsValue = operation.headOnly === true || operation.precondition.type !== 'none';
+    if (loadsValue && this.mustWaitToLoad(partition, operation.key))
+      return this.largeReads.wait(() => this.write(partition, epoch, operation, done));
     if (operation.type === 'transaction') return this.transact(partition, epoch, operation, done);
     const version = this.lookup.version(partition, operation);
     if (version === 'corrupt') return done(corruptRow);
     const idempotency = lookUpIdempotency(this.options.table, partition, operation);
     const stored: StoredWriteState = { version, idempotency };
     this.run(this.machine.write(this.readClocks(), partition, epoch, operation, stored, done));
+  }
+
+  private mustWaitToLoad(partition: number, key: Uint8Array): boolean {
+    return (
+      this.largeReads.isSpent && this.options.table.valueBytes(partition, key) >= largeValueThresholdBytes
+    );
   }
 
   private transact(
@@ -288,9 +303,9 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
 
   read(partition: number, epoch: number, operation: ReadOperation, done: ReadCallback): void {
     if (this.effects.ended) return done(shuttingDown);
-    const { largeReads, machine, options } = this;
+    const { largeReads, machine } = this;
     if (machine.transactions.hasLocks && this.locks.delaysRead(partition, epoch, operation, done)) return;
-    if (largeReads.isSpent && options.table.valueBytes(partition, operation.key) >= largeValueThresholdBytes)
+    if (this.mustWaitToLoad(partition, operation.key))
       return largeReads.wait(() => this.read(partition, epoch, operation, done));
     const row = this.lookup.row(partition, operation);
     if (row === 'corrupt') return done(corruptRow);

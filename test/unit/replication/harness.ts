@@ -72,7 +72,7 @@ export class ScriptedWorker {
   readonly transactions: number[] = [];
   /** Number of key lookups in the table. */
   lookups = 0;
-  private readonly rows = new Map<string, Row>();
+  readonly rows = new Map<string, Row>();
   private readonly replies = new Map<string, IdempotencyRecord>();
   private tableSeq = 0;
   readonly stops: string[] = [];

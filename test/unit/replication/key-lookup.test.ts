@@ -1,9 +1,10 @@
 /** Tests which stored values a primary keeps in memory while it evaluates a transaction. */
-import { expect, it } from '@jest/globals';
+import { expect, it, jest } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
-import { encodeTransactionWrite } from '../../../node/service/store-operations.js';
+import { buildSingleKeyTransaction, encodeTransactionWrite } from '../../../node/service/store-operations.js';
 import { KeyLookup } from '../../../node/replica/key-lookup.js';
+import { put, ScriptedWorker } from './harness.js';
 
 const row = { version: { epoch: 1, seq: 7 }, contentType: '', value: new Uint8Array(100) };
 const plain = { contentType: '', value: new Uint8Array(0), by: 0, min: null, max: null };
@@ -47,5 +48,35 @@ it.each([
       encodeTransactionWrite({ conditions: [], operations, reads: [] }, '', defaultLimits),
     );
     expect(reads).toBe(expected);
+  },
+);
+
+it.each(['increment', 'expire', 'release', 'redrive', 'conditional put'] as const)(
+  'a burst of %s operations loads large values over several event loop iterations',
+  (type) => {
+    const a = new ScriptedWorker();
+    a.serve(2);
+    const keys = Array.from({ length: 64 }, (_, at) => `k${at}`);
+    const value = new Uint8Array(1024 * 1024);
+    for (const key of keys) a.rows.set(key, { ...row, value });
+    const lookups = jest.spyOn(
+      KeyLookup.prototype,
+      type === 'conditional put' ? 'version' : 'transactionRows',
+    );
+    const precondition = { type: 'ifMatch' as const, versions: [{ epoch: 9, seq: 9 }] };
+    for (const write of keys.map((key) => put(key))) {
+      const { key } = write;
+      const operation =
+        type === 'conditional put'
+          ? { ...write, precondition }
+          : buildSingleKeyTransaction(key, precondition, [{ ...plain, type, key, by: 1 }], '', defaultLimits);
+      a.worker.write(0, 0, operation, () => undefined);
+    }
+    const immediate = lookups.mock.calls.length;
+    keys.forEach(() => a.endTick());
+    const total = lookups.mock.calls.length;
+    lookups.mockRestore();
+    expect(immediate).toBeLessThanOrEqual(16);
+    expect(total).toBe(keys.length);
   },
 );
