@@ -70,6 +70,7 @@ export interface Lease<Value> {
    * @param options - Abort signal and timeout.
    * @returns A promise that resolves when the lease's value no longer exists.
    * @throws {@link KvorumError} if the request fails. The key then expires, unless the call is repeated.
+   * @throws {@link UnknownOutcomeError} if a `put` with an unknown outcome within the last TTL may have left a value.
    * @example
    * await registration.delete('api/host-1');
    */
@@ -80,7 +81,8 @@ export interface Lease<Value> {
    *
    * @param options - Abort signal, and the timeout for all deletions together.
    * @returns A promise that resolves when the keys have been deleted.
-   * @throws {@link UnknownOutcomeError} if some keys may remain. They expire after their TTL.
+   * @throws {@link UnknownOutcomeError} if some keys may remain, including those of a `put` with an unknown
+   *   outcome within the last TTL. They expire after their TTL.
    * @example
    * await registration.revoke({ timeoutMs: 5000 });
    */
@@ -144,23 +146,32 @@ class KeyLease<Value> implements Lease<Value> {
   private readonly renewed = new Map<string, LeasedKey>();
   /** The last call in progress for each key. These promises never reject. */
   private readonly calls = new Map<string, Promise<void>>();
+  /** For each key whose last put had an unknown outcome, the monotonic time at which that value's TTL ends. */
+  private readonly unconfirmed = new Map<string, number>();
+  /** A lower bound on the timing of all keys, so that most clock checks do not visit them. */
+  private earliest: KeepaliveTiming;
   private renewals: Promise<void> | undefined;
   private renewalError: unknown;
 
   constructor(
     private readonly store: HttpCollection<Value>,
     private readonly ttl: number,
-  ) {}
+  ) {
+    this.earliest = this.timing();
+  }
 
   get signal(): AbortSignal {
-    if (remainingLockTimeMs(this.timing(), readClocks()) === 0) this.markLost();
+    const now = readClocks();
+    if (remainingLockTimeMs(this.earliest, now) === 0) this.earliest = this.timing();
+    if (remainingLockTimeMs(this.earliest, now) === 0) this.markLost();
     return this.ended.signal;
   }
 
   async put(key: string, value: Value, options: LeasePutOptions = {}): Promise<WriteResult> {
     checkOptions(options, ['ifAbsent', 'signal', 'timeoutMs']);
     return this.runInOrder(key, async () => {
-      this.ended.signal.throwIfAborted();
+      this.signal.throwIfAborted();
+      options.signal?.throwIfAborted();
       const { store, ttl } = this;
       const previous = options.ifAbsent === true ? undefined : this.renewed.get(key);
       const condition = previous && { ifMatch: previous.version };
@@ -169,8 +180,11 @@ class KeyLease<Value> implements Lease<Value> {
         .put(key, value, { ...options, ...condition, ttl })
         .catch((error: unknown) => {
           if (previous !== undefined && error instanceof ConflictError) this.markChanged(key, error);
+          if (error instanceof UnknownOutcomeError || options.signal?.aborted === true)
+            this.unconfirmed.set(key, readClocks().monotonicMs + ttl * 1_000);
           throw error;
         });
+      this.unconfirmed.delete(key);
       this.written.set(key, { key, version });
       const held = {
         collection: store,
@@ -189,12 +203,17 @@ class KeyLease<Value> implements Lease<Value> {
     checkOptions(options, ['signal', 'timeoutMs']);
     return this.runInOrder(key, async () => {
       const entry = this.written.get(key);
-      if (entry === undefined) return;
       this.renewed.delete(key);
-      await this.store.delete(key, { ...options, ifMatch: entry.version }).catch((error: unknown) => {
+      try {
+        if (entry !== undefined) {
+          await this.store.delete(key, { ...options, ifMatch: entry.version });
+          this.markDeleted(entry, true);
+        }
+      } catch (error) {
         if (!(error instanceof ConflictError)) throw error;
-      });
-      this.written.delete(key);
+        this.written.delete(key);
+      }
+      this.throwIfUnconfirmed(key);
     });
   }
 
@@ -211,7 +230,7 @@ class KeyLease<Value> implements Lease<Value> {
       const idle = [...written.values()].filter(({ key }) => !calls.has(key));
       const callOptions = { signal, timeoutMs: remainingMs() };
       try {
-        await applyIfUnchanged(store, { op: 'delete' }, idle, callOptions, ({ key }) => written.delete(key));
+        await applyIfUnchanged(store, { op: 'delete' }, idle, callOptions, this.markDeleted);
       } catch (error) {
         throw error instanceof KvorumError && error !== signal?.reason
           ? incompleteRevocationError(error)
@@ -221,6 +240,20 @@ class KeyLease<Value> implements Lease<Value> {
       if (idle.some(({ key }) => written.has(key))) await sleep(pauseMs, signal);
       else await withTimeout(pauseMs, signal, [], () => Promise.all(calls.values()));
     }
+    for (const key of this.unconfirmed.keys()) this.throwIfUnconfirmed(key);
+  }
+
+  private readonly markDeleted = ({ key }: WriteResult, wasUnchanged: boolean): void => {
+    this.written.delete(key);
+    // An update that requires the deleted version can no longer be applied.
+    if (wasUnchanged) this.unconfirmed.delete(key);
+  };
+
+  /** Throws if `key` may have a value that the lease cannot delete, because its version is unknown. */
+  private throwIfUnconfirmed(key: string): void {
+    if (readClocks().monotonicMs >= (this.unconfirmed.get(key) ?? 0)) return;
+    const message = `The key ${JSON.stringify(key)} may remain until it expires: a put had an unknown outcome.`;
+    throw new UnknownOutcomeError(message, { code: 'no-response', applied: 'unknown' });
   }
 
   /** Runs `call` after the earlier calls for `key`, whose resulting version it needs. */
@@ -240,6 +273,7 @@ class KeyLease<Value> implements Lease<Value> {
     const { signal } = this.ended;
     const { key, timing } = entry;
     this.renewed.set(key, entry);
+    this.earliest = earliestTiming(this.earliest, timing);
     // The next periodic check would be too late for this key.
     if (remainingLockTimeMs(timing, readClocks()) < expiryCheckIntervalMs(timing.ttlMs)) this.markLost();
     this.renewals ??= renewUntilDone(

@@ -199,6 +199,15 @@ describe('loss', () => {
     expect(held.signal.reason).toBeInstanceOf(LockLostError);
   });
 
+  it('prevents a put after a pause in which no timer ran', async () => {
+    await putKeys(1);
+    await advance(2 * ttlMs);
+    await putKeys(1);
+    jest.setSystemTime(Date.now() + ttlMs);
+    await expect(held.put('late', '')).rejects.toThrow(LockLostError);
+    expect(await other.get('late')).toBeUndefined();
+  });
+
   it('names an overwritten key, and does not extend its TTL', async () => {
     await putKeys(2);
     await other.put('k1', '', { ttl: 6 });
@@ -220,6 +229,30 @@ describe('a write with an unknown outcome', () => {
     expect(signal.aborted).toBe(isLost);
     await advance(2 * ttlMs);
     expect(await count(other)).toBe(isLost ? 0 : 1);
+  });
+
+  describe.each([
+    ['delete', (key: string) => held.delete(key)],
+    ['revoke', () => held.revoke()],
+  ])('followed by %s', (_, remove) => {
+    it.each(['new', 'k0'])('reports that the key %s may remain, until it expires', async (key) => {
+      await putKeys(1);
+      network = slow('PUT', 0, 200);
+      await outcomeOf(held.put(key, '', { timeoutMs: 100 }), 200);
+      await expect(remove(key)).rejects.toThrow(UnknownOutcomeError);
+      await expect(remove(key)).rejects.toThrow(UnknownOutcomeError);
+      await advance(ttlMs);
+      await remove(key);
+      expect(await other.get(key)).toBeUndefined();
+    });
+
+    it('succeeds if the update was not applied', async () => {
+      await putKeys(1);
+      network = slow('PUT', 60_000, 0);
+      await outcomeOf(held.put('k0', '', { timeoutMs: 100 }), 200);
+      await remove('k0');
+      expect(await count(other)).toBe(0);
+    });
   });
 
   it('a key whose deletion failed expires', async () => {
