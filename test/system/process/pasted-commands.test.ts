@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest } from '@jest/globals';
 import { readRepositoryFile, repositoryRoot, shellBlocks } from '../../support/code-blocks.js';
-import { isAvailable } from '../../support/optional-dependencies.js';
 import { itWith } from '../../support/conditional-tests.js';
 import { longTimeouts, ProcessCluster } from './cluster.js';
 import { runInShell } from './interactive-shell.js';
@@ -48,12 +47,19 @@ afterAll(async () => {
 });
 
 describe.each(documents)('the commands in %s.md', (document) => {
-  const blocks = shellBlocks(readRepositoryFile(`${document}.md`))
-    .filter(({ commands }) => !elsewhere.test(commands))
-    .filter(({ commands }) => !commands.includes('sqlite3') || isAvailable('sqlite3'));
+  const blocks = shellBlocks(readRepositoryFile(`${document}.md`)).filter(
+    ({ commands }) => !elsewhere.test(commands),
+  );
+  const programs = (['sqlite3'] as const).filter((name) =>
+    blocks.some(({ commands }) => commands.includes(name)),
+  );
 
   for (const shell of ['bash', 'zsh'] as const) {
-    itWith(shell, 'curl')(`can be pasted into ${shell}`, async () => {
+    itWith(
+      shell,
+      'curl',
+      ...programs,
+    )(`can be pasted into ${shell}`, async () => {
       expect(blocks.length).toBeGreaterThan(0);
       const place = path.join(directory, `${shell}-${path.basename(document)}`);
       mkdirSync(place);

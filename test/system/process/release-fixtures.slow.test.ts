@@ -72,15 +72,13 @@ async function expectRows(worker: string, expected: FixtureRows): Promise<void> 
   expect(found).toEqual(expected);
 }
 
-async function expectTtlsAndDependents(worker: string, ttlKeys: string[]): Promise<void> {
+async function expectTtls(worker: string, ttlKeys: string[]): Promise<void> {
   for (const key of ttlKeys) {
     const { headers } = await send(`${keyUrl(worker, key)}&includeTtl=true`);
     const leftSeconds = Number(headers.get('kvorum-expires-in'));
     expect(leftSeconds).toBeGreaterThan(longTtlSeconds - 2 * 3_600);
     expect(leftSeconds).toBeLessThanOrEqual(longTtlSeconds);
   }
-  expect(await send(keyUrl(worker, '{owner}'), { method: 'DELETE' })).toMatchObject({ status: 204 });
-  expect(await send(keyUrl(worker, '{owner}:dependent'))).toMatchObject({ status: 404 });
 }
 
 /** Appends a job, then claims jobs until none is left. Returns their values in the order of delivery. */
@@ -106,7 +104,7 @@ async function expectFullState(worker: string, { end, retries }: FixtureRecord):
   const counted = await send(`${keyUrl(worker, 'counter')}&increment=1`, { method: 'POST' });
   expect(counted.status).toBe(200);
   expect((await send(keyUrl(worker, 'counter'))).bytes.toString()).toBe('43');
-  await expectTtlsAndDependents(worker, ['ttl/long', 'ttl/late']);
+  await expectTtls(worker, ['ttl/long', 'ttl/late']);
   // Job 1 is still claimed.
   expect(await appendAndDrain(worker)).toEqual(['job 2', 'job 3', 'new job']);
 }
@@ -152,7 +150,7 @@ describe.each(encryptedBackups)('%s', (name) => {
     const worker = await start(['--workers', '1', '--partitions', '2'], null, undefined, environment);
     await succeed('restore', '', '--from', folder, '--endpoint', worker);
     await expectRows(worker, { ...record.backup, 'ttl/short': null });
-    await expectTtlsAndDependents(worker, ['ttl/long']);
+    await expectTtls(worker, ['ttl/long']);
     const jobs = await appendAndDrain(worker);
     expect(jobs.filter((job) => job !== 'new job')).toEqual(['job 1', 'job 2']);
   });

@@ -10,6 +10,7 @@ import { checksum } from '../../../platform/checksum.js';
 import { createLogger, type Logger } from '../../../platform/logger.js';
 import { Shutdown } from '../../../platform/shutdown.js';
 import { ThreadClock } from '../../../platform/time/thread-clock.js';
+import { itIf } from '../../support/conditional-tests.js';
 
 function linesLogger(): { logger: Logger; lines: Record<string, unknown>[] } {
   const lines: Record<string, unknown>[] = [];
@@ -119,8 +120,8 @@ describe('ThreadClock', () => {
     expect(now).toBeLessThanOrEqual(performance.now());
   });
 
-  it('reads the scheduler statistics of its own thread, not of the process', async () => {
-    if (!existsSync('/proc/thread-self/schedstat')) return;
+  const itWithStatistics = itIf(existsSync('/proc/thread-self/schedstat'));
+  itWithStatistics('reads the scheduler statistics of its own thread, not of the process', async () => {
     const clockFile = new URL('../../../platform/time/thread-clock.js', import.meta.url).href;
     const thread = new Worker(
       `const { readFileSync } = require('node:fs');
