@@ -228,7 +228,7 @@ type Comparison =
 
 /**
  * Reads a key and compares its value and content type with the imported row. If `onConflict` is `overwrite`,
- * their expiry is compared too (see {@link hasSameExpiry}).
+ * they also differ if only one of them has a TTL.
  */
 function compareWithCurrentValue(
   store: Pick<KvBackend, 'read' | 'write'>,
