@@ -110,7 +110,7 @@ describe.each([
 });
 
 it('on Kubernetes, the controller serves only probes and metrics to other hosts', async () => {
-  const server = controllerWith({ isLoopbackOnly: true });
+  const { server } = controllerWith({ isLoopbackOnly: true });
   // The test host may have no other address than the loopback address.
   server.on('connection', (socket) => Object.defineProperty(socket, 'localAddress', { value: '10.0.0.7' }));
   const port = await listenOnAddress(server, '127.0.0.1', 0);

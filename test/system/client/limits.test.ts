@@ -62,6 +62,7 @@ const functions: Record<string, (kv: Collection<string>) => Promise<unknown>> = 
   history: (kv) => client.history(kv, 'key').next(),
   importKeys: (kv) => client.importKeys(kv, exportFile, { timeoutMs }),
   increment: (kv) => client.increment(kv, 'key'),
+  lease: (kv) => client.lease(kv).put('key', 'value'),
   list: (kv) => client.list(kv).next(),
   listKeys: (kv) => client.listKeys(kv).next(),
   mirror: (kv) => client.mirror(kv, { timeoutMs }),
