@@ -1,5 +1,5 @@
 /** Exact rate limit of 100 requests per minute per user, shared by all instances of this application. */
-import { connect, increment, OutOfBoundsError } from '@kvorum/client';
+import { connect, increment, KvorumError } from '@kvorum/client';
 import express from 'express';
 
 const kv = connect();
@@ -11,7 +11,8 @@ async function isAllowed(user: string): Promise<boolean> {
     await increment(kv, `requests/${user}`, 1, limit);
     return true;
   } catch (error) {
-    if (error instanceof OutOfBoundsError) return false;
+    // If an earlier attempt got no response, this code arrives in an UnknownOutcomeError.
+    if (error instanceof KvorumError && error.code === 'out-of-bounds') return false;
     throw error;
   }
 }

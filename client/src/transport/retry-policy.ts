@@ -8,9 +8,6 @@
  * - It succeeds. The idempotency key then prevents the earlier attempt from being applied as well.
  * - It fails because the key does not have the required version. Versions are never reused, so the earlier
  *   attempt cannot succeed later either.
- *
- * The second case does not apply to deletions. Deleting a key also deletes the keys that it owns, and the
- * earlier attempt may already have deleted some of those.
  */
 import type { Applied } from '../errors.js';
 import type { ParsedResponse } from './response.js';

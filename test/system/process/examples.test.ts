@@ -1,11 +1,14 @@
 /** Runs each example application as a user would, and kills the primary of its keys while it runs. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { createConnection, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { pipeline } from 'node:stream';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, jest } from '@jest/globals';
 import { connect, count } from '@kvorum/client';
 import { parse } from 'yaml';
+import { listenOnAddress } from '../../../platform/listen.js';
 import { readRepositoryFile, shellBlocks } from '../../support/code-blocks.js';
 import { itWith } from '../../support/conditional-tests.js';
 import { program as kvorum } from '../cli/command.js';
@@ -156,6 +159,23 @@ it('example rate-limit: the limit is exact during a failover', async () => {
   await killed;
   expect(statuses.filter((status) => status === 200)).toHaveLength(100);
   expect(statuses.filter((status) => status === 429)).toHaveLength(50);
+});
+
+it('example rate-limit: a request over the limit gets 429 even if its first attempt is lost', async () => {
+  await connect(urls).put('requests/bob', '100');
+  let connections = 0;
+  const proxy = createServer((socket) => {
+    connections += 1;
+    if (connections === 1) socket.once('data', () => socket.destroy());
+    else pipeline(socket, createConnection(cluster.port + 1, '127.0.0.1'), socket, () => undefined);
+  });
+  try {
+    const port = await listenOnAddress(proxy, '127.0.0.1', 0);
+    const [server = ''] = await servers('rate-limit', { KVORUM_URL: `http://127.0.0.1:${port}` });
+    expect((await fetch(`${server}/bob`)).status).toBe(429);
+  } finally {
+    proxy.close();
+  }
 });
 
 it('example leader-election: there is one leader at a time, and another takes over when it exits', async () => {
