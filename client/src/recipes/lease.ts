@@ -296,6 +296,8 @@ class KeyLease<Value> implements Lease<Value> {
   private async renew(callOptions: CallOptions): Promise<void> {
     const { store, ttl, renewed } = this;
     const timing = startKeepaliveTiming(readClocks(), ttl * 1_000);
+    for (const [key, expiresAt] of this.unconfirmed)
+      if (expiresAt <= timing.since.monotonicMs) this.unconfirmed.delete(key);
     const due = [...renewed.values()].filter((entry) => isRenewalDueSoon(entry.timing, timing.since));
     const onResult = (entry: LeasedKey, wasUnchanged: boolean) => {
       if (wasUnchanged) entry.timing = timing;
