@@ -56,11 +56,10 @@ import type { KeyLockState } from '../../core/replication/transactions/lock-tabl
 const largeBytesPerIteration = 512 * 1024;
 
 /**
- * The outcome returned for a transaction when other transactions have used up the memory budget for reading
- * large values. The worker that received the client's request retries the transaction until the request's
- * deadline.
+ * The outcome of a request when others have used up a budget for reading large values. The worker that
+ * received the request from the client retries it until its deadline.
  */
-const tooManyValues = notAppliedOutcome('unavailable', 'too many transactions are reading large values');
+const tooManyValues = notAppliedOutcome('unavailable', 'too many requests are reading large values');
 const tooLargeToReplay: WriteOutcome = {
   type: 'unknown',
   reason: 'the idempotency key was used before, and the values that the transaction needs are too large',
@@ -259,7 +258,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     // These writes may load a value that they do not return, so `transactionValues` does not limit them.
     const loadsValue = operation.headOnly === true || operation.precondition.type !== 'none';
     if (loadsValue && this.mustWaitToLoad(partition, operation.key))
-      return this.largeReads.wait(() => this.write(partition, epoch, operation, done));
+      return this.waitToLoad(() => this.write(partition, epoch, operation, done), done);
     if (operation.type === 'transaction') return this.transact(partition, epoch, operation, done);
     const version = this.lookup.version(partition, operation);
     if (version === 'corrupt') return done(corruptRow);
@@ -272,6 +271,13 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     return (
       this.largeReads.isSpent && this.options.table.valueBytes(partition, key) >= largeValueThresholdBytes
     );
+  }
+
+  /** Queues `run`, and calls `reject` instead after a long wait, so that expired requests do not accumulate. */
+  private waitToLoad(run: () => void, reject: (outcome: typeof tooManyValues) => void): void {
+    const { clock, limits } = this.options;
+    const deadline = clock.now() + limits.requestDeadlineMs / 4;
+    this.largeReads.wait(() => (clock.now() < deadline ? run() : reject(tooManyValues)));
   }
 
   private transact(
@@ -306,7 +312,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     const { largeReads, machine } = this;
     if (machine.transactions.hasLocks && this.locks.delaysRead(partition, epoch, operation, done)) return;
     if (this.mustWaitToLoad(partition, operation.key))
-      return largeReads.wait(() => this.read(partition, epoch, operation, done));
+      return this.waitToLoad(() => this.read(partition, epoch, operation, done), done);
     const row = this.lookup.row(partition, operation);
     if (row === 'corrupt') return done(corruptRow);
     if (row !== null && row.value.length >= largeValueThresholdBytes) largeReads.spend(row.value.length);

@@ -80,3 +80,17 @@ it.each(['increment', 'expire', 'release', 'redrive', 'conditional put'] as cons
     expect(total).toBe(keys.length);
   },
 );
+
+it('rejects reads and writes that have waited too long to load a large value', () => {
+  const a = new ScriptedWorker();
+  a.serve(2);
+  a.rows.set('k', { ...row, value: new Uint8Array(1024 * 1024) });
+  a.startRead('k');
+  const outcomes: unknown[] = a.startRead('k');
+  const precondition = { type: 'ifMatch' as const, versions: [row.version] };
+  a.worker.write(0, 0, { ...put('k'), precondition }, (outcome) => outcomes.push(outcome));
+  a.now += defaultLimits.requestDeadlineMs;
+  a.endTick();
+  const rejection = { type: 'notApplied', detail: 'too many requests are reading large values' };
+  expect(outcomes).toMatchObject([rejection, rejection]);
+});
