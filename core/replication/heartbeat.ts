@@ -123,11 +123,10 @@ export class Heartbeat {
   private reportStore(controller: string, state: ControllerConnectionState): void {
     const { context } = this;
     const report = context.eligibility.report();
-    const quarantined = report.quarantined.map(({ number, bytes }) => `${number}:${bytes}`).join();
-    const { position, home, hasDiskPressure, votes, distrustReason } = report;
-    const summary = `${position} ${home} ${hasDiskPressure} ${quarantined} ${votes} ${distrustReason}`;
+    // The boot history is long, and does not change while the process runs.
+    const summary = JSON.stringify({ ...report, runs: null });
     // Repeat the report until the local store may vote, because the controller's response may have been lost.
-    if (summary === state.lastStoreReport && votes) return;
+    if (summary === state.lastStoreReport && report.votes) return;
     state.lastStoreReport = summary;
     context.report(controller, report);
   }
