@@ -3,7 +3,19 @@
 import { availableParallelism } from 'node:os';
 
 // The patterns are regular expressions that match the beginning of a path under test/.
-const slow = ['.*\\.slow\\.test'];
+
+/** Tests that take too long for the CI gate. */
+const slow = [
+  '.*\\.slow\\.test',
+  'system/(browser|integrations)/',
+  'system/cli/(kubernetes|kubernetes-operations|real-cluster|unreachable)\\.test',
+  'system/client/(module-formats|real-cluster)\\.test',
+  'system/process/(examples|kind-demo|other-languages|pasted-commands)\\.test',
+  'system/process/(full-disk|full-disk-start|locked-files|low-replication-factor|quarantine)\\.test',
+  'system/process/(access-on-kubernetes|hang-up|ipv6|traces)\\.test',
+  'integration/(kubernetes/operator-faults|launcher/launcher)\\.test',
+  'unit/(backup/retention-guarantees|kubernetes/fuzz-objects|repository/(layering|release))\\.test',
+];
 /** Tests that saturate the CPU and check failure detection, so no other test may run at the same time. */
 const exclusive = ['.*\\.exclusive\\.test'];
 const smoke = ['system/process/smoke\\.test'];
@@ -16,14 +28,13 @@ const system = [
   'integration/authorization/worker-matrix\\.test',
   // These load the Kubernetes client, whose thousand modules take long to compile on the first run.
   'integration/kubernetes/(api-contract|client-transport|cluster-crd)\\.test',
-  'integration/kubernetes/(crd-downgrade|obsolete-ring|operator-faults)\\.test',
+  'integration/kubernetes/(crd-downgrade|obsolete-ring)\\.test',
   'integration/peers/streams\\.test',
   'simulation/scenarios/',
   'integration/storage/(corruption|full-disk|locked-files|log-store|open-local-store|power-loss)\\.test',
   'integration/storage/(log-shrinking|process-crash|quarantine|real-s3|table-vacuum)\\.test',
   'unit/(bench|repository|monitoring|simulation)/',
-  'unit/backup/(metadata|retention-guarantees)\\.test',
-  'unit/kubernetes/fuzz-objects\\.test',
+  'unit/backup/metadata\\.test',
   'unit/platform/age-encryption\\.test',
 ];
 

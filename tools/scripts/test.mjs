@@ -1,7 +1,7 @@
 // Runs a test tier and prints the totals in the last line, as "N passed, N failed".
 //   npm test                    unit and integration tests, a smoke test on real processes, simulation seeds
-//   npm test -- --system        real processes, CLI, client, browser, disk faults, development tools
-//   npm test -- --slow          soak, restore, upgrade and other long tests
+//   npm test -- --system        real processes, CLI, client, disk faults, development tools
+//   npm test -- --slow          browser, soak, restore, upgrade and other long tests
 //   npm test -- --simulation    2,000 simulation seeds, fault profiles, mutations
 //   npm test -- --all           all of the above
 //   npm test -- ring storage    only the test files whose path contains one of the words
