@@ -1,6 +1,5 @@
 /** The `history` and `undo` commands. */
 import type { Command } from 'commander';
-import { rejectedOwnerOption } from './keys.js';
 import {
   history as listVersions,
   KvorumError,
@@ -15,7 +14,7 @@ import {
   type ArchiveLookupOptions,
 } from '../archived-versions.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
-import { runInterruptibleWrite } from './keys.js';
+import { rejectedOwnerOption, runInterruptibleWrite } from './keys.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import { createClient } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';

@@ -16,7 +16,7 @@ describe('the error of a single-key request', () => {
     const write = api.store.write.bind(api.store);
     api.store.write = (operation, done) =>
       write(operation, (outcome) => {
-        resultBytes = (outcome.type === 'unchanged' ? outcome.result?.length : undefined) ?? Infinity;
+        resultBytes = outcome.type === 'unchanged' ? outcome.result.length : Infinity;
         done(outcome);
       });
   });

@@ -27,7 +27,6 @@ import { until } from '../../support/until.js';
 // A generous timeout, so that a busy host does not fail the tests.
 jest.setTimeout(120_000);
 
-
 function versionOf(reply: ApiResponse): string {
   return reply.type === 'unanswered' ? '' : ((reply.body as ApiObject).metadata?.resourceVersion ?? '');
 }

@@ -59,7 +59,7 @@ function rotate(data: string, by: 1 | -1): void {
  * Copies the data directory of a running cluster. Its processes are paused meanwhile, because they would
  * rename temporary files and modify databases during the copy.
  */
-async function copyWhilePaused(launcher: ProcessCluster, target: string): Promise<void> {
+function copyWhilePaused(launcher: ProcessCluster, target: string): void {
   expect(launcher.processes.signal('SIGSTOP')).toBe(true);
   try {
     cpSync(launcher.directory, target, { recursive: true });
@@ -96,7 +96,7 @@ describe('a data directory', () => {
     expect(quarantinedFiles(data)).toEqual([]);
 
     // The copy is made while the original cluster runs, and must not affect it.
-    await copyWhilePaused(original, path.join(directory, 'copy'));
+    copyWhilePaused(original, path.join(directory, 'copy'));
     const copy = await start('copy');
     await copy.settled();
     await writeAll(copy, 'copy');

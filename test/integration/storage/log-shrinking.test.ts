@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import fc from 'fast-check';
-import { LogFile } from '../../../node/storage/log/log-file.js';
+import type { LogFile } from '../../../node/storage/log/log-file.js';
 import { LogShrinker } from '../../../node/storage/log/log-shrinker.js';
 import { LogTables } from '../../../node/storage/log/log-tables.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';

@@ -23,14 +23,8 @@ let cluster: ProcessCluster;
 let store: Collection<string>;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.start([
-    ...longTimeouts,
-    '--workers',
-    '3',
-    '--partitions',
-    '8',
-    '--no-restart',
-  ]);
+  const options = ['--workers', '3', '--partitions', '8', '--no-restart'];
+  cluster = await ProcessCluster.start([...longTimeouts, ...options]);
   store = connect([0, 1, 2].map((index) => cluster.workerUrl(index)));
 });
 

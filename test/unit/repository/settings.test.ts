@@ -22,11 +22,11 @@ it('the configuration reference mentions only existing settings', () => {
   expect(named.filter((flag) => flag !== '--config' && !flags.has(flag))).toEqual([]);
 });
 
-it('the configuration reference documents the minimum of each limit that has one', () => {
+it('the configuration reference documents the minimum of each supported limit that has one', () => {
   for (const [key, setting] of Object.entries(limitSettings)) {
     const rejection = refusalOf(() => setting.parse('0'));
     const least = /at least ([\d.]+)(ms|s|KiB|MiB)?/.exec(rejection);
-    if (least?.[1] === '1') continue;
+    if (setting.isInternal === true || least?.[1] === '1') continue;
     const row = page.split('\n').find((line) => line.startsWith(`| \`${flagNames(key)[0]} `));
     expect(row?.split(' | ')[2]).toBe(`\`${least?.[1]}${least?.[2] ?? ''}\``);
   }
