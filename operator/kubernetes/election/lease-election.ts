@@ -76,7 +76,12 @@ export class LeaseElection {
     this.follow('');
     if (!this.isActive || this.held === null) return;
     this.isActive = false;
-    await this.put({ ...this.held, spec: { ...this.held.spec, holderIdentity: '' } });
+    const release = (lease: Lease) => this.put({ ...lease, spec: { ...lease.spec, holderIdentity: '' } });
+    if (!hasErrorStatus(await release(this.held), 409)) return;
+    // The conflict may be with a renewal by this operator that was still in progress.
+    const response = await getObject(this.options, 'leases', this.options.name, this.timeoutMs());
+    const lease = response.type === 'done' ? (response.body as Lease) : null;
+    if (lease?.spec?.holderIdentity === this.options.identity) await release(lease);
   }
 
   private async poll(): Promise<void> {

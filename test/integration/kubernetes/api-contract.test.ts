@@ -272,8 +272,9 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
           identity,
           hasExited: () => Promise.resolve(false),
           watchHolder: () => () => undefined,
-          durationMs: 50_000,
-          retryMs: 100,
+          durationMs: 600_000,
+          // This is also the timeout of each request.
+          retryMs: 5_000,
           acquired: () => reported.push(identity),
           lost: () => reported.push(`${identity} lost`),
           following: () => followers.add(identity),
@@ -282,9 +283,19 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     for (const election of elections) election.start();
     await until(() => reported.length > 0 && followers.size > 0);
     expect(reported).toHaveLength(1);
+    // Changes the resource version, as a renewal does whose response has not arrived yet.
+    const path = objectPath('leases', target.namespace, 'kv-operator');
+    await until('a renewal of the Lease', async () => {
+      const current = await send('GET', path);
+      if (current.type !== 'done') return false;
+      const held = current.body as Lease;
+      const body = { ...held, spec: { ...held.spec, leaseDurationSeconds: 601 } };
+      return (await target.transport.request({ method: 'PUT', path, body })).type === 'done';
+    });
     await elections.find((election) => election.isActive)?.stop();
+    expect(await send('GET', path)).not.toMatchObject({ body: { spec: { holderIdentity: reported[0] } } });
     await until(() => reported.length > 1);
-    const lease = await send('GET', objectPath('leases', target.namespace, 'kv-operator'));
+    const lease = await send('GET', path);
     expect(lease.type === 'done' && (lease.body as Lease).spec?.holderIdentity).toBe(reported[1]);
     for (const election of elections) await election.stop();
   });
