@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
+import { kvorum } from '../cli/command.js';
 import { longTimeouts, ProcessCluster } from './cluster.js';
 import { until } from '../../support/until.js';
 
@@ -47,9 +48,10 @@ const allAnswer = (token: string, desired: number) => async () => {
   return responses.every(({ status }) => status === desired) || undefined;
 };
 
-function command(token: string, ...args: string[]) {
-  const env = { ...process.env, KVORUM_TOKEN: token, KVORUM_URL: cluster.workerUrl(0) };
-  return spawnSync(process.execPath, [path.join(dist, 'cli/main.js'), ...args], { env, encoding: 'utf8' });
+async function command(token: string, ...args: string[]) {
+  const environment = { KVORUM_TOKEN: token, KVORUM_URL: cluster.workerUrl(0) };
+  const { code, stdout, stderr } = await kvorum(args, { environment });
+  return { status: code, stdout: stdout.toString(), stderr };
 }
 
 it('every worker authenticates a token and limits it to its permitted keys', async () => {
@@ -68,33 +70,33 @@ it('every worker authenticates a token and limits it to its permitted keys', asy
   expect((await fetch(`${cluster.controller}/v1/status`)).status).toBe(200);
 });
 
-it('the CLI authenticates with a token, and can generate tokens', () => {
-  expect(command(shop, 'get', 'shop/1')).toMatchObject({ status: 0, stdout: 'x' });
-  expect(command(shop, 'get', 'other').status).toBe(4);
-  expect(command('', 'get', 'shop/1').status).toBe(4);
-  expect(command(shop, 'whoami').stdout).toMatch(
+it('the CLI authenticates with a token, and can generate tokens', async () => {
+  expect(await command(shop, 'get', 'shop/1')).toMatchObject({ status: 0, stdout: 'x' });
+  expect((await command(shop, 'get', 'other')).status).toBe(4);
+  expect((await command('', 'get', 'shop/1')).status).toBe(4);
+  expect((await command(shop, 'whoami')).stdout).toMatch(
     /^shop via the token .*\n {2}read, write, delete, view: shop/,
   );
-  const [token = '', line] = command('', 'token', 'new').stdout.split('\n');
+  const [token = '', line] = (await command('', 'token', 'new')).stdout.split('\n');
   expect(line).toBe(`tokenSha256: '${hashToken(token)}'`);
 });
 
 it('a backup can be started only with a token that may read all keys', async () => {
   const backup = (token: string) =>
     command(token, 'backup', '--to', path.join(directory, 'backup'), '--controller', cluster.controller);
-  expect([backup('').status, backup(shop).status]).toEqual([4, 4]);
+  expect([(await backup('')).status, (await backup(shop)).status]).toEqual([4, 4]);
   expect(await (await fetch(`${cluster.controller}/v1/backups`)).json()).toMatchObject({ recent: [] });
   expect((await request(0, '/v1/kv/canary-key', admin, { method: 'PUT', body: 'canary' })).status).toBe(201);
-  expect(backup(admin)).toMatchObject({ status: 0 });
+  expect(await backup(admin)).toMatchObject({ status: 0 });
   const views = ['/v1/status', '/v1/restart-safety', '/v1/ring', '/v1/backups', '/metrics'];
   for (const url of [...views.map((view) => cluster.controller + view), `${cluster.workerUrl(0)}/metrics`])
     // The server may have closed an idle connection while the command was running.
     expect(await until(url, async () => (await fetch(url)).text())).not.toContain('canary');
 });
 
-it('the CLI refuses to send a token to a remote controller over HTTP when the cluster uses HTTPS', () => {
+it('the CLI refuses to send a token to a remote controller over HTTP when the cluster uses HTTPS', async () => {
   const remote = ['--endpoint', 'https://kv.example:7401', '--controller', 'http://kv.example:7400'];
-  expect(command(admin, 'backup', ...remote)).toMatchObject({
+  expect(await command(admin, 'backup', ...remote)).toMatchObject({
     status: 2,
     stderr: expect.stringContaining('without TLS') as unknown,
   });
@@ -133,8 +135,8 @@ it('a rejected access policy is reported in the status and the metrics until it 
     ],
   });
   expect(await metrics()).toContain('kvorum_configuration_rejected{kind="access_policy"} 1');
-  expect(command(admin, 'status').stdout).toMatch(/access policy rejected by worker-1: .*peek/);
-  expect(command(admin, 'status', '--controller', cluster.controller).stdout).toContain(
+  expect((await command(admin, 'status')).stdout).toMatch(/access policy rejected by worker-1: .*peek/);
+  expect((await command(admin, 'status', '--controller', cluster.controller)).stdout).toContain(
     'access policy rejected by worker-1, worker-2, worker-3\n',
   );
   await until('the warning of the launcher', () =>

@@ -21,7 +21,8 @@ export interface ClusterState extends Status.ClusterStatus {
 const stableMs = 600;
 
 async function fetchJson<T>(url: string): Promise<T> {
-  const reply = await fetch(url, { signal: AbortSignal.timeout(20_000) });
+  // The server may close an idle connection unnoticed while a test runs a command synchronously.
+  const reply = await fetch(url, { headers: { Connection: 'close' }, signal: AbortSignal.timeout(20_000) });
   if (!reply.ok) throw new Error(`${url} returned ${reply.status}: ${await reply.text()}`);
   return (await reply.json()) as T;
 }
