@@ -16,6 +16,8 @@ export type LogEventName =
   | 'ring_created'
   | 'worker_not_started'
   | 'worker_recovered'
+  | 'worker_degraded'
+  | 'worker_restored'
   | 'worker_unreachable'
   // Controller and worker
   | 'vote_suspended'

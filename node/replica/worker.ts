@@ -6,6 +6,7 @@ import { largeValueThresholdBytes } from '../../core/limits.js';
 import type { ControlRequest, ControlRequestOf } from '../../core/protocol/messages/control-message.js';
 import type { PeerBootRecord } from '../../core/protocol/messages/log-writer-command.js';
 import type { ReadOperation, WriteOperation, WriteOutcome } from '../../core/protocol/model/operation.js';
+import type { DegradedWorker } from '../../core/protocol/model/degradation.js';
 import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
 import type { ChangeFeedReadRequest } from '../../core/protocol/messages/change-feed-message.js';
 import type { LogRangeReadRequest } from '../../core/protocol/messages/history-message.js';
@@ -206,6 +207,16 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
 
   get controllerCount(): number {
     return this.machine.context.controllers.size;
+  }
+
+  /** Returns the workers that the controller has declared degraded. */
+  degradedWorkers(): readonly DegradedWorker[] {
+    return [];
+  }
+
+  /** Returns why clients should use another worker, or null if this one is fit to serve them. */
+  unfitReason(): string | null {
+    return null;
   }
 
   get snapshotsBeingSent(): number {

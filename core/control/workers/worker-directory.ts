@@ -3,6 +3,7 @@
  * reports. It only records observations. The failure detector decides whether a worker is alive.
  */
 import type { ConfigurationKind } from '../../protocol/model/configuration-kind.js';
+import type { Suspect } from '../../protocol/model/degradation.js';
 import type { ReplicaReport, WorkerReportOf } from '../../protocol/messages/control-message.js';
 import type { ReplicaIdentity, WorkerId } from '../../ring/ring-record.js';
 import type { ExpectedWorker } from '../control-event.js';
@@ -71,6 +72,8 @@ export interface WorkerRecord {
   diskFull: boolean;
   /** Monotonic time at which the disk was reported full. Meaningful only if `diskFull` is true. */
   diskFullSince: number;
+  /** The likely cause and the monotonic start time of the degraded state, or null if the worker is not degraded. */
+  degraded: { suspect: Suspect; since: number } | null;
   liveness: Liveness;
   /** Time at which the worker was declared dead, or null if it is not dead. */
   deadAt: number | null;
@@ -127,6 +130,7 @@ function createWorkerRecord(id: WorkerId, now: number): WorkerRecord {
     reportRequestedAt: -Infinity,
     peersAt: -Infinity,
     diskFullSince: -Infinity,
+    degraded: null,
     liveness: 'unknown',
     deadAt: null,
     missed: false,
