@@ -31,7 +31,11 @@ export interface Limits {
   probeTimeoutMs: number;
   /** Number of unanswered probes after which an unresponsive worker is declared dead. */
   maxFailedProbes: number;
-  /** How long a voter may be down before it is replaced. */
+  /** Sustained disk or network delay above which a worker is degraded, unless the other workers share it. */
+  degradedLatencyMs: number;
+  /** Time without faults after which a failed worker regains its primaries. It doubles with each relapse. */
+  rejoinDelayMs: number;
+  /** How long a voter may be down or degraded before it is replaced. */
   replacementDelayMs: number;
   /** Time without messages after which a peer connection is closed. */
   peerIdleTimeoutMs: number;
@@ -133,6 +137,8 @@ export const defaultLimits: Limits = {
   heartbeatTimeoutMs: 1_500,
   probeTimeoutMs: 300,
   maxFailedProbes: 2,
+  degradedLatencyMs: 100,
+  rejoinDelayMs: 10_000,
   replacementDelayMs: 60_000,
   peerIdleTimeoutMs: 1_500,
   peerConnectTimeoutMs: 500,

@@ -223,6 +223,16 @@ export const safetyRules = {
   'placement-needs-format-support':
     'A worker that cannot read the enabled data format is assigned no partitions.',
 
+  // Availability under partial failures
+  'degraded-primary-replaced': 'A degraded worker loses its primaries.',
+  'degraded-worker-not-ready': 'A degraded worker reports that it is not ready.',
+  'degraded-replicas-rebuilt': 'The replicas of a worker that stays degraded are rebuilt on other workers.',
+  'eviction-needs-quorum': 'A degraded primary is fenced only if the other voters form a working quorum.',
+  'all-disk-queues-measured': 'The health signal covers log reads and table writes as well as log syncs.',
+  'only-outliers-degraded': 'A worker is degraded only if it is much slower than the others.',
+  'busy-worker-not-degraded': 'A busy worker is degraded only if it stalls.',
+  'rejoin-after-delay': 'A worker that has failed regains its primaries only after a period without faults.',
+
   // Backups and restores
   'cut-needs-write-pause':
     'A consistent cut is valid only if every primary paused writes until all primaries had responded.',

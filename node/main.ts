@@ -71,6 +71,7 @@ import { ClusterKeyError, type ClusterKeys } from '../platform/stream/cluster-ke
 import { createStreamSettings } from '../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../platform/stream/stream-metrics.js';
 import { SliceScheduler } from '../platform/time/slice-scheduler.js';
+import { ThreadClock } from '../platform/time/thread-clock.js';
 import { Ticker } from '../platform/time/ticker.js';
 import { startTracer } from '../platform/traces/start-tracer.js';
 import type { Tracer } from '../platform/traces/tracer.js';
@@ -152,7 +153,6 @@ async function run(): Promise<void> {
     seen: (peer: string, storeId?: string) => worker.recordedBoot(peer, storeId),
   };
   const restorer = createRestorer(configuration, { clock, store, logger, end: () => worker.end() });
-  const tablePath = store.paths.table;
   const peers: TcpPeerConnections = new TcpPeerConnections(streams, () => inbox);
   const controllers: TcpControllerConnections = new TcpControllerConnections(logger, () => inbox);
   const worker: Worker = new Worker({
@@ -165,11 +165,18 @@ async function run(): Promise<void> {
     table: store.table,
     peers,
     queuedTo: (peer) => peers.loadOf(peer)?.urgentBytes ?? 0,
+    resourceUsage: measureResourceUsage(streamMetrics),
     controllers,
     access: policyFile,
     rejectedConfiguration: rejected.kinds,
     restorer,
-    backups: createBackupHandlers({ id, logger, tablePath, controllers, worker: () => worker }),
+    backups: createBackupHandlers({
+      id,
+      logger,
+      tablePath: store.paths.table,
+      controllers,
+      worker: () => worker,
+    }),
     keyRestores: createKeyRestoreSupervisor(configuration, controllers, () => gateway),
     checksum,
     defer: endOfTick.defer,
@@ -186,6 +193,7 @@ async function run(): Promise<void> {
     local: tracer === null ? worker : withReplicaTracing(worker, tracer, clock),
     traces: tracer !== null,
     ...createGatewayTransport(peers),
+    isDegraded: (peer) => worker.degradedWorkers().some((found) => found.id === peer),
     defer: endOfTick.defer,
     nextSlice: new SliceScheduler(clock).next,
     checksum,
@@ -199,6 +207,11 @@ async function run(): Promise<void> {
 function startWorkerTracer(): Promise<Tracer | null> {
   const { tracesEndpoint: endpoint, traceSampleRatio: ratio } = values;
   return startTracer({ endpoint, ratio, service: 'kvorum-worker', instance: id });
+}
+
+function measureResourceUsage({ traffic }: StreamMetrics) {
+  const thread = new ThreadClock();
+  return () => ({ cpuMs: thread.cpuDemandMs(), peerBytes: traffic.sent + traffic.received });
 }
 
 function createTicker(worker: Worker, gateway: Gateway): Ticker {
@@ -265,6 +278,7 @@ async function serve(
     store: tracer === null ? gateway : withBackendTracing(gateway, tracer, clock),
     statusProviders: createStatusProviders(sources),
     probes: createWorkerProbes(sources),
+    isUnfit: () => worker.unfitReason() !== null,
     limits,
     clock,
     logger,

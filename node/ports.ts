@@ -43,6 +43,7 @@ import type { Clock } from '../platform/time/clock.js';
 import type { Change } from './cluster/watch/change.js';
 import type { PartitionLogPositions } from './cluster/watch/cursor.js';
 import type { WatchTarget } from './cluster/watch/watch-index.js';
+import type { ResourceUsage } from '../core/replication/state/replica-context.js';
 import type { ReadCallback, WriteCallback } from '../core/replication/state/replica-effect.js';
 import type {
   ChangeFeedReadCallback,
@@ -380,6 +381,8 @@ export interface WorkerOptions {
   peers: WorkerPeerConnections;
   /** Returns the bytes queued for a peer, excluding low-priority messages. Defaults to 0. */
   queuedTo?: (peer: WorkerId) => number;
+  /** Measures the load of the process. If omitted, the worker never counts as busy. */
+  resourceUsage?: () => ResourceUsage;
   controllers: ControllerConnections;
   /** Restores this worker's database files from a backup. If omitted, the worker cannot do that. */
   restorer?: BackupRestorer;

@@ -52,6 +52,8 @@ cluster:
     intervalMs: 500
     # Time without a heartbeat after which a worker is probed and, if it does not respond, failed over. At least twice the interval.
     timeoutMs: 1500
+    # -- Sustained disk or network delay above which a worker that is much slower than the others is degraded.
+    degradedLatencyMs: 100
   # How long a worker can be unreachable before its replicas are rebuilt on other workers. It should outlast a pod restart.
   replacementDelaySeconds: 60
   rebalance:

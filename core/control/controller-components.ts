@@ -19,9 +19,15 @@ import { RingInitializer } from './ring/ring-initializer.js';
 import { PartitionHealthTracker } from './status/partition-health.js';
 import { WorkerRequestSender } from './worker-request-sender.js';
 import { ControllerStats } from './workers/controller-stats.js';
+import { DegradationDetector } from './workers/degradation-detector.js';
 import { FailureDetector } from './workers/failure-detector.js';
 import { LocalStoreRegistry } from './workers/local-store-registry.js';
-import { arePromisedEpochsVerified, isWorkerUp, WorkerDirectory } from './workers/worker-directory.js';
+import {
+  arePromisedEpochsVerified,
+  isDegraded,
+  isWorkerUp,
+  WorkerDirectory,
+} from './workers/worker-directory.js';
 
 export interface ControllerMachineOptions extends ConfiguredTopology {
   id: string;
@@ -51,6 +57,7 @@ export class ControllerComponents {
   readonly updater: RingUpdater;
   readonly topology: DesiredTopology;
   readonly detector: FailureDetector;
+  readonly degradation: DegradationDetector = new DegradationDetector(this);
   readonly requests: WorkerRequestSender;
   readonly access: AccessPolicyPublisher;
   readonly initializer: RingInitializer;
@@ -103,6 +110,7 @@ export class ControllerComponents {
       updater: this.updater,
       send: (worker, request) => this.requests.send(worker, request),
       isUp: (identity) => isWorkerUp(workers.get(identity.id), identity),
+      isDegraded: (worker) => isDegraded(workers.get(worker)),
       isCompared: (identity) => arePromisedEpochsVerified(workers.get(identity.id), identity),
       bootCountOf: (worker) => workers.get(worker)?.bootCount ?? 0,
       timeoutFactor: (partition) => this.retries.timeoutFactor(partition),

@@ -123,6 +123,7 @@ export class ControllerStateMachine {
     const { updater, detector, reconfigurations, requests } = this.components;
     updater.tick(now);
     detector.tick(now);
+    this.components.degradation.tick(now);
     reconfigurations.tick(now);
     this.components.sweep();
     requests.republish(now);

@@ -51,6 +51,8 @@ export class ControllerCommandRouter {
       case 'access':
         access.offer(request, 'controller');
         return access.reportToController(controller);
+      case 'degraded':
+        return this.components.health.announce(request.workers);
       case 'mark':
         return writeBarrier.handleRequest(controller, request);
       // These commands are handled outside the state machine.

@@ -1,8 +1,9 @@
 /**
  * Worker heartbeats. The first heartbeat to a controller reports all replicas, and later ones only those that
- * changed. Every heartbeat also reports which peers are reachable.
+ * changed. Every heartbeat also reports which peers are reachable, and the health signal.
  */
 import type { ReplicaReport } from '../protocol/messages/control-message.js';
+import type { HealthMonitor } from './health/health-monitor.js';
 import type { ReplicaContext, ControllerConnectionState } from './state/replica-context.js';
 import type { FollowerProgress } from './state/leader.js';
 import { isServingPrimary } from './primary/read-lease.js';
@@ -43,7 +44,10 @@ export class Heartbeat {
   private isWanted = false;
   private reportedDiskPressure = false;
 
-  constructor(private readonly context: ReplicaContext) {}
+  constructor(
+    private readonly context: ReplicaContext,
+    private readonly health: HealthMonitor,
+  ) {}
 
   tick(): void {
     const { now, limits } = this.context;
@@ -104,6 +108,7 @@ export class Heartbeat {
       replicas,
       deleted: [...context.deleted],
       peers: this.reachability(),
+      health: this.health.report(),
       leaving: context.leaving,
       diskFull: context.diskPressure.isHigh,
     });
@@ -150,8 +155,7 @@ export class Heartbeat {
       .filter((id) => id !== context.self.id)
       .map((id) => {
         const peer = context.peers.get(id);
-        const silentMs = peer === undefined ? 0 : Math.max(0, context.now - peer.lastSeenAt);
-        return { id, connected: peer !== undefined && !peer.distrusted, silentMs };
+        return { id, connected: peer !== undefined && !peer.distrusted };
       });
   }
 }

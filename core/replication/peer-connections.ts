@@ -23,7 +23,7 @@ export class PeerConnections {
     const trust = { distrusted, isMember: isRingMember(context.ring, run.id) };
     const clock = context.peerClocks.of(run);
     const share = new PeerFlowControl(() => context.queuedTo(run.id));
-    const peer = { run, isRemembered, lastSeenAt: context.now, clock, share, ...comparison, ...trust };
+    const peer = { run, isRemembered, clock, share, ...comparison, ...trust };
     context.peers.set(run.id, peer);
     heartbeat.reportToPeers();
     if (seen !== undefined) {

@@ -23,12 +23,16 @@ export class PeerMessageRouter {
       case 'ack':
         this.recordBoot(from);
         return this.toLeader(from, message);
+      case 'ping':
+        return this.components.health.ping(from, message);
+      case 'pong':
+        return this.components.health.pong(from, message);
       default:
         return this.routeInfrequent(from, message);
     }
   }
 
-  /** Handles all messages except `append` and `ack`, which are on the path of every write. */
+  /** Handles all messages that are neither periodic nor on the path of every write. */
   private routeInfrequent(from: WorkerId, message: Exclude<PeerMessage, { type: 'append' | 'ack' }>): void {
     if ('partition' in message && !this.context.isPartition(message.partition)) return;
     if (isTransactionMessage(message)) return this.components.transactions.receive(from, message);

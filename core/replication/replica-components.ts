@@ -5,6 +5,7 @@
 import { PolicyReplicator } from './policy-replicator.js';
 import { FollowerCatchUp } from './follower/catch-up.js';
 import { LogReceiver } from './follower/log-receiver.js';
+import { HealthMonitor } from './health/health-monitor.js';
 import { Heartbeat } from './heartbeat.js';
 import { ChangeFeedReader } from './primary/change-feed-reads.js';
 import { ClockJumpDetector } from './primary/clock-jump-detector.js';
@@ -36,11 +37,13 @@ export function createReplicaComponents(context: ReplicaContext, host: Transacti
   const leadership = new Leadership(context, applier, snapshots, transactions);
   const catchUp = new FollowerCatchUp(context, applier);
   const logReceiver = new LogReceiver(context, applier, catchUp, leadership);
+  const health = new HealthMonitor(context);
   return {
     context,
     applier,
     clocks: new ClockJumpDetector(context),
-    heartbeat: new Heartbeat(context),
+    health,
+    heartbeat: new Heartbeat(context, health),
     access: new PolicyReplicator(context),
 
     // The primary role

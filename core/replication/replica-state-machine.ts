@@ -30,6 +30,7 @@ import type { ReadMode } from './primary/read-lease.js';
 import type { OperationKey } from './primary/reads.js';
 import type { StoredWriteState } from './primary/writes.js';
 import { ControllerCommandRouter } from './controller-command-router.js';
+import type { HealthMonitor } from './health/health-monitor.js';
 import { PeerConnections } from './peer-connections.js';
 import { PeerMessageRouter } from './peer-message-router.js';
 import { createReplicaComponents, type ReplicaComponents } from './replica-components.js';
@@ -73,6 +74,7 @@ export interface ReplicaMachineOptions {
   position?: () => number;
   /** Returns the size of a peer's send queue, in bytes. */
   queuedTo?: (peer: WorkerId) => number;
+  resourceUsage?: ReplicaContext['resourceUsage'];
 }
 
 type RefusalCallback = (refusal: NotAppliedOutcome) => void;
@@ -88,6 +90,7 @@ export class ReplicaStateMachine {
   readonly queues: QueueReader;
   /** The state of cross-partition transactions, for queries between steps. */
   readonly transactions: Pick<TransactionProtocol, 'hasLocks' | 'locksOf' | 'open' | 'isIdle'>;
+  readonly health: Pick<HealthMonitor, 'disk' | 'degradedWorkers' | 'unfitReason'>;
   private readonly components: ReplicaComponents;
   private readonly ticks: ReplicaTimers;
   private readonly peerRouter: PeerMessageRouter;
@@ -102,9 +105,11 @@ export class ReplicaStateMachine {
     this.queues = new QueueReader(context);
     context.reads = options.reads ?? 'lease';
     context.queuedTo = options.queuedTo ?? context.queuedTo;
+    context.resourceUsage = options.resourceUsage ?? context.resourceUsage;
     context.rejectedConfiguration = options.rejectedConfiguration ?? null;
     this.components = createReplicaComponents(context, options.transactionHost);
     this.transactions = this.components.transactions;
+    this.health = this.components.health;
     this.peerRouter = new PeerMessageRouter(this.components);
     this.peerConnections = new PeerConnections(this.components);
     this.controllerRouter = new ControllerCommandRouter(this.components);
@@ -313,10 +318,9 @@ export class ReplicaStateMachine {
   }
 
   peerMessages(at: ClockReading, from: WorkerId, messages: readonly PeerMessage[]): ReplicaEffect[] {
-    if (!this.begin(at)) return [];
+    if (!this.begin(at, !messages.every(isPingOrPong))) return [];
     const peer = this.context.peers.get(from);
     if (peer !== undefined) {
-      peer.lastSeenAt = at.now;
       for (const message of messages) {
         if (this.context.stopped) break;
         if (peer.distrusted && message.type !== 'remembered') continue;
@@ -421,15 +425,19 @@ export class ReplicaStateMachine {
     return this.end();
   }
 
-  /** Starts a step. Returns false if the machine has stopped, in which case the event must be ignored. */
-  private begin(at: ClockReading): boolean {
+  /**
+   * Starts a step. Returns false if the machine has stopped, in which case the event must be ignored.
+   *
+   * @param isActivity - False if the event cannot give an idle replica any work.
+   */
+  private begin(at: ClockReading, isActivity = true): boolean {
     const { context } = this;
     if (context.stopped) return false;
     advanceUptime(context, at.now);
     context.previousStepAt = context.now;
     context.now = at.now;
     context.wall = at.wall;
-    this.ticks.wake();
+    if (isActivity) this.ticks.wake();
     this.components.clocks.compare(at);
     return true;
   }
@@ -439,4 +447,5 @@ export class ReplicaStateMachine {
   }
 }
 
+const isPingOrPong = ({ type }: PeerMessage) => type === 'ping' || type === 'pong';
 const unservable = notAppliedOutcome('moved', 'this worker has no replica of the partition');

@@ -66,7 +66,7 @@ export class ReplicaTimers {
     this.components.transactions.tick();
     if (scope.isDue) this.tickReplicas(scope);
     else this.isActive = false;
-    if (context.diskPressure.needsProbe && scope.isReview) this.probeDisk();
+    if (context.diskPressure.needsProbe && scope.isReview) context.probeDisk();
     context.submitUnwritten();
     context.diskPressure.tick();
     fencing.settle();
@@ -74,6 +74,7 @@ export class ReplicaTimers {
     for (const peer of context.peers.values()) logSender.resumeSending(peer);
     if (scope.isDue) applier.measureLag();
     applier.run();
+    this.components.health.tick();
     heartbeat.tick();
     this.components.access.tick();
   }
@@ -104,11 +105,5 @@ export class ReplicaTimers {
     logReceiver.tick(replica);
     if (replica.receiver !== null) catchUp.tick(replica);
     if (replica.unresolved.length > 0 || leader?.active === false || isReview) ringReconciler.review(replica);
-  }
-
-  /** Attempts a small write. Success shows that the disk is writable again. */
-  private probeDisk(): void {
-    const { context } = this.components;
-    context.submit({ type: 'lease', leaseMs: context.limits.readLeaseDurationMs });
   }
 }

@@ -5,6 +5,7 @@
  */
 import type { WorkerReport } from '../../core/protocol/messages/control-message.js';
 import type { LogWriterCommand, LogWriterResult } from '../../core/protocol/messages/log-writer-command.js';
+import type { DiskGauges } from '../../core/replication/health/health-monitor.js';
 import type { ReplicaEffect } from '../../core/replication/state/replica-effect.js';
 import type { WorkerOptions } from '../ports.js';
 
@@ -40,6 +41,7 @@ export class EffectRunner {
 
   constructor(
     private readonly options: WorkerOptions,
+    private readonly gauges: DiskGauges,
     private readonly handlers: EffectHandlers,
   ) {}
 
@@ -74,9 +76,11 @@ export class EffectRunner {
     const { commands, commandsDone } = this;
     this.commands = [];
     this.commandsDone = [];
-    this.options.log.submit(commands, (results) => {
-      this.handlers.resume(() => results.forEach((result, index) => commandsDone[index]?.(result)));
-    });
+    const done = (results: LogWriterResult[]) =>
+      results.forEach((result, index) => commandsDone[index]?.(result));
+    // The log delays notes on purpose, so their latency says nothing about the disk.
+    const isUrgent = commands.some(({ type }) => type !== 'note');
+    this.options.log.submit(commands, isUrgent ? this.timed('logWrites', done) : this.resuming(done));
   }
 
   private execute(effect: ReplicaEffect): void {
@@ -114,29 +118,45 @@ export class EffectRunner {
     return (result) => this.handlers.resume(() => done(result));
   }
 
+  /** Works like {@link resuming}, and records the operation for the health signal. */
+  private timed<T = void>(queue: keyof DiskGauges, done: (result: T) => void): (result: T) => void {
+    const gauge = this.gauges[queue];
+    gauge.begin(this.options.clock.now());
+    return (result) => {
+      gauge.end(this.options.clock.now());
+      this.handlers.resume(() => done(result));
+    };
+  }
+
   private executeOnDisk(effect: DiskEffect): void {
     const { log, table } = this.options;
-    const { resume, applied } = this.handlers;
     switch (effect.type) {
       case 'readLog':
-        return log.read(effect.partition, effect.fromSeq, effect.bytesMax, this.resuming(effect.done));
-      case 'apply':
+        return log.read(
+          effect.partition,
+          effect.fromSeq,
+          effect.bytesMax,
+          this.timed('logReads', effect.done),
+        );
+      case 'apply': {
+        const done = this.timed('table', effect.done);
         return table.apply(effect.batches, effect.dataFormat, (outcome) => {
-          if (outcome === 'applied') applied();
-          resume(() => effect.done(outcome));
+          if (outcome === 'applied') this.handlers.applied();
+          done(outcome);
         });
+      }
       case 'openSnapshot':
-        return table.openSnapshot(effect.partition, this.resuming(effect.done));
+        return table.openSnapshot(effect.partition, this.timed('table', effect.done));
       case 'readSnapshot':
-        return table.readSnapshot(effect.handle, effect.bytesMax, this.resuming(effect.done));
+        return table.readSnapshot(effect.handle, effect.bytesMax, this.timed('table', effect.done));
       case 'closeSnapshot':
         return table.closeSnapshot(effect.handle);
       case 'stage':
-        return table.stage(effect.partition, effect.stage, this.resuming(effect.done));
+        return table.stage(effect.partition, effect.stage, this.timed('table', effect.done));
       case 'installSnapshot':
-        return table.installSnapshot(effect.partition, effect.number, this.resuming(effect.done));
+        return table.installSnapshot(effect.partition, effect.number, this.timed('table', effect.done));
       case 'drop':
-        return table.drop(effect.partition, () => resume(effect.done));
+        return table.drop(effect.partition, this.timed('table', effect.done));
       case 'keepAccess':
         return this.options.access?.save(effect.policy, this.resuming(effect.done));
       case 'adoptAccess':

@@ -113,7 +113,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     this.checkpoints = new CheckpointScheduler(options.table, options.clock, (positions) => {
       if (!this.effects.ended) this.run(this.machine.checkpointed(this.readClocks(), positions));
     });
-    this.effects = new EffectRunner(options, {
+    this.effects = new EffectRunner(options, this.machine.health.disk, {
       resume,
       flush: () => {
         if (!this.effects.ended) this.run(this.machine.flush(this.readClocks()));
@@ -211,12 +211,12 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
 
   /** Returns the workers that the controller has declared degraded. */
   degradedWorkers(): readonly DegradedWorker[] {
-    return [];
+    return this.machine.health.degradedWorkers();
   }
 
   /** Returns why clients should use another worker, or null if this one is fit to serve them. */
   unfitReason(): string | null {
-    return null;
+    return this.machine.health.unfitReason();
   }
 
   get snapshotsBeingSent(): number {

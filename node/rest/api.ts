@@ -31,6 +31,8 @@ export interface ApiOptions extends AllowedOrigins {
   store: KvBackend;
   statusProviders: StatusProviders;
   probes: HealthProbes;
+  /** Returns whether clients should use another worker. Defaults to false. */
+  isUnfit?: () => boolean;
   limits: Limits;
   clock: Clock;
   /** The timers that end long polls and other waiting requests. Defaults to the system's timers. */
@@ -111,6 +113,7 @@ export function createApi(options: ApiOptions): Api {
     }),
     clock,
     timers,
+    isUnfit: options.isUnfit,
     httpLimits,
     tls,
     ...shared,

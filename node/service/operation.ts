@@ -40,7 +40,7 @@ export interface Caller {
    * it, and uses it to avoid authorizing the same request twice.
    */
   authorized: TypeTaggedValue | null;
-  /** Registers a callback that ends a waiting request if the client loses its permissions. */
+  /** Registers a callback that ends a waiting request if the client loses its permissions or must reconnect. */
   onRevoked(end: () => void): void;
 }
 

@@ -25,7 +25,11 @@ const descriptions: Record<keyof Limits, string> = {
   heartbeatTimeoutMs: 'time without heartbeats after which the controller probes a worker',
   probeTimeoutMs: 'timeout of one probe',
   maxFailedProbes: 'number of failed probes after which a worker is declared dead',
-  replacementDelayMs: 'time that a worker may be down before its replicas are rebuilt on other workers',
+  degradedLatencyMs:
+    'sustained disk or network delay above which a worker that is much slower than the others is degraded',
+  rejoinDelayMs: 'time without faults after which a failed worker regains its primaries',
+  replacementDelayMs:
+    'time that a worker may be down or degraded before its replicas are rebuilt on other workers',
   peerIdleTimeoutMs:
     'time without messages after which a peer connection is closed; failover from a hung primary takes at least this long',
   peerConnectTimeoutMs: 'timeout for establishing a peer connection, excluding the handshake',
@@ -68,6 +72,7 @@ const descriptions: Record<keyof Limits, string> = {
 const minimums: Partial<Record<keyof Limits, number>> = {
   heartbeatIntervalMs: 50,
   probeTimeoutMs: 50,
+  degradedLatencyMs: 50,
   peerIdleTimeoutMs: 300,
   peerConnectTimeoutMs: 100,
   ringUpdateTimeoutMs: 100,
@@ -88,6 +93,7 @@ const internalLimits = new Set<keyof Limits>([
   'idleHeartbeatIntervalMs',
   'probeTimeoutMs',
   'maxFailedProbes',
+  'rejoinDelayMs',
   'peerIdleTimeoutMs',
   'peerConnectTimeoutMs',
   'ringUpdateTimeoutMs',

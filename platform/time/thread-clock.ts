@@ -42,6 +42,12 @@ export class ThreadClock {
     return Math.max(0, this.now() - startedAt);
   }
 
+  /** Returns the CPU time of the whole process plus this thread's wait for a CPU, in milliseconds. */
+  cpuDemandMs(): number {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1_000 + this.waitedMs();
+  }
+
   /** Returns the total time that this thread has waited for a CPU, in milliseconds. */
   waitedMs(): number {
     if (this.descriptor === null) return 0;

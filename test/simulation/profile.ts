@@ -141,6 +141,7 @@ function drawnLimits(random: Random, maxValueBytes: number): Limits {
   return {
     ...defaultLimits,
     requestDeadlineMs: random.pick([2_000, 3_000, 5_000]),
+    rejoinDelayMs: 200,
     replacementDelayMs: random.pick([2_500, 4_000, 8_000]),
     maxLogBytesPerPartition: random.pick([4_096, 32_768, 1_048_576]),
     maxSyncBytes: random.pick([5_000, 65_536, 8 * 1_048_576]),

@@ -190,6 +190,7 @@ export class WorkerRun implements Endpoint {
       local: this.worker,
       send: (peer, message) => queue(this.peerOutbox, peer, message),
       isConnected: (peer) => this.worker.connectedPeers().includes(peer),
+      isDegraded: (peer) => this.worker.degradedWorkers().some(({ id }) => id === peer),
       defer: (run) => this.process.defer(run),
       checksum,
     });

@@ -43,6 +43,7 @@ spec:
   heartbeat:
     intervalMs: {{ $cluster.heartbeat.intervalMs }}
     timeoutMs: {{ $cluster.heartbeat.timeoutMs }}
+    degradedLatencyMs: {{ $cluster.heartbeat.degradedLatencyMs }}
   replacementDelaySeconds: {{ $cluster.replacementDelaySeconds }}
   rebalance:
     {{- with $cluster.rebalance.maxConcurrentTransfers }}

@@ -35,7 +35,7 @@ export class DesiredPlacement {
     changesByOthers: number,
     now: number,
   ): readonly PartitionPlacement[] | null {
-    const members: PlacementMember[] = [];
+    let members: PlacementMember[] = [];
     for (const worker of workers.all()) {
       if (!canRead(record, worker)) continue;
       const isUnreported = worker.expected !== null && this.isUnreportedVoter(record, worker, now);
@@ -44,6 +44,9 @@ export class DesiredPlacement {
     }
     members.sort((a, b) => (a.id < b.id ? -1 : 1));
     const { partitionCount, replicationFactor } = record;
+    // A replica on a degraded worker is better than none.
+    const healthy = members.filter(({ id }) => workers.get(id)?.isPersistentlyDegraded !== true);
+    if (healthy.length >= replicationFactor && isRuleEnabled('degraded-replicas-rebuilt')) members = healthy;
     const key = JSON.stringify([members, partitionCount, replicationFactor, changesByOthers]);
     if (key === this.key) return this.placement;
     this.key = key;

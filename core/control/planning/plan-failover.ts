@@ -5,6 +5,7 @@ import {
   type PartitionRecord,
   type WorkerId,
 } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
 import {
   hasQuorum,
   isReplicaCorrupt,
@@ -12,10 +13,10 @@ import {
   countPrimariesPerWorker,
   type PlannerInput,
 } from './planner-input.js';
-import { countPrimaryReachability, isPrimaryPartitioned } from './reachability.js';
+import { countPrimaryReachability, hasHealthyQuorum, isPrimaryPartitioned } from './reachability.js';
 import { planEmergencyReplacement } from './plan-voter-replacement.js';
 import type { ReconfigurationTask } from '../reconfiguration-task.js';
-import { isWorkerUp } from '../workers/worker-directory.js';
+import { isDegraded, isWorkerUp } from '../workers/worker-directory.js';
 
 export interface FailoverPlan {
   tasks: ReconfigurationTask[];
@@ -97,6 +98,10 @@ function failoverCause(
     return { reason: 'an earlier reconfiguration did not complete', keepPrimary: true };
   if (isPrimaryPartitioned(view, partition) && view.lastsMs(`cutOff ${partition}`) >= partitionedMs)
     return { reason: `its primary ${id} cannot reach a quorum`, avoidPrimary: true };
+  if (primary.degraded !== null && isRuleEnabled('degraded-primary-replaced')) {
+    if (hasHealthyQuorum(view, partition, record) || !isRuleEnabled('eviction-needs-quorum'))
+      return { reason: `its primary ${id} is degraded` };
+  }
 
   // Detect a primary that is up and has the current ring, but can no longer lead in its epoch.
   if (primary.liveness !== 'alive' || !primary.complete) return null;
@@ -148,12 +153,12 @@ function isForeignAttemptPending(
  * - The controller recently lost contact with all workers, so the fault may be its own. This case ends early
  *   if so many followers report the primary as disconnected that it cannot have a quorum.
  *
- * There is no delay if a reconfiguration of the partition has already started.
+ * There is no delay if a reconfiguration of the partition has already started, or if the primary is degraded.
  */
 function shouldWaitForPrimary(view: PlannerInput, record: PartitionRecord): boolean {
   const worker = view.workers.get(record.primary.id);
   if (worker?.lostBy !== 'silence' || worker.liveness !== 'dead') return false;
-  if (record.attempt > record.epoch) return false;
+  if (record.attempt > record.epoch || worker.degraded !== null) return false;
   const quorum = commitQuorumSize(record.voters.length);
   const { connected, disconnected } = countPrimaryReachability(view, record);
   if (view.now < worker.graceUntil) return record.voters.length - disconnected >= quorum;
@@ -175,6 +180,7 @@ function failoverTask(
   }
   const excluded = new Set(state.excluded(partition));
   if (cause.avoidPrimary === true) excluded.add(record.primary.id);
+  for (const { id } of record.voters) if (isDegraded(view.workers.get(id))) excluded.add(id);
   const ordered = rankLeaderCandidates(view, partition, initialMembers ?? record.voters, loads);
   const keep = cause.keepPrimary === true && !isReplicaCorrupt(view, partition, record.primary.id);
   const preferred = keep ? [record.primary.id, ...ordered] : ordered;

@@ -22,6 +22,7 @@ import {
   shouldPauseWrites,
   type PlannerInput,
 } from './planner-input.js';
+import { canFollow } from './reachability.js';
 import type { ReconfigurationTask } from '../reconfiguration-task.js';
 import { canAcceptReplicaRole } from '../workers/worker-directory.js';
 
@@ -81,6 +82,8 @@ function handoverReason(view: PlannerInput, partition: number, record: Partition
   if (worker.expected.desiredState === 'restart') return `${id} is about to restart`;
   if (worker.expected.desiredState === 'remove' && isRuleEnabled('leader-stays-voter'))
     return `${id} is being removed`;
+  // This applies where the primary is needed for a quorum. Otherwise a failover has already started.
+  if (worker.degraded !== null) return `${id} is degraded`;
   if (isOnlyPrimaryFull(view, record)) return `the disk of ${id} is full or not writable`;
   if (isReplicaCorrupt(view, partition, id)) return `its replica on ${id} is corrupt`;
   const desired = view.desired?.[partition]?.voters;
@@ -126,6 +129,7 @@ function bestTarget(
     (voter) =>
       voter.id !== record.primary.id &&
       canAcceptReplicaRole(view.workers.get(voter.id)) &&
+      canFollow(view, record.primary.id, voter.id) &&
       !isReplicaCorrupt(view, partition, voter.id) &&
       isFollowerCaughtUp(report, voter),
   );
@@ -145,6 +149,7 @@ function balanceTarget(
   if (record.learners.length > 0 || !isPartitionHealthy(view, partition)) return null;
   if (record.voters.some(({ id }) => isNewlyFull(view, id))) return null;
   if (!hasQuorumWithSpace(view, record)) return null;
+  if (view.now < (view.workers.get(desired.primary)?.rejoinAt ?? 0)) return null;
   const target = record.voters.find((voter) => voter.id === desired.primary);
   return target !== undefined && canAcceptReplicaRole(view.workers.get(target.id)) ? target : null;
 }

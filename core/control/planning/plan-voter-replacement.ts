@@ -21,7 +21,7 @@ import {
   type PlannerInput,
 } from './planner-input.js';
 import type { LearnerChange, ReconfigurationTask } from '../reconfiguration-task.js';
-import { isWorkerUp, isWorkerStable, isLocalStoreVerified } from '../workers/worker-directory.js';
+import { isDegraded, isWorkerUp, isWorkerStable, isLocalStoreVerified } from '../workers/worker-directory.js';
 
 export interface ReplacementPlan {
   changes: LearnerChange[];
@@ -94,12 +94,24 @@ export function voterLossReason(view: PlannerInput, voter: ReplicaIdentity): str
   return '';
 }
 
+/**
+ * Finds a voter whose replacement must not wait for the partition to be healthy: one that is lost, or else a
+ * degraded follower that the placement no longer includes.
+ */
+function findFailedVoter(view: PlannerInput, record: PartitionRecord, desired: readonly string[]) {
+  const lost = record.voters.find((voter) => voterLossReason(view, voter) !== '');
+  if (lost !== undefined) return { lost, reason: voterLossReason(view, lost) };
+  const degraded = record.voters.find(
+    ({ id }) => id !== record.primary.id && !desired.includes(id) && isDegraded(view.workers.get(id)),
+  );
+  return { lost: degraded, reason: degraded === undefined ? 'placement' : `${degraded.id} is degraded` };
+}
+
 /** Returns the next change of a partition's voters, or null if none is needed or possible at the moment. */
 function nextVoterChange(view: PlannerInput, partition: number, record: PartitionRecord): VoterChange | null {
   const desired = view.desired?.[partition]?.voters;
   if (desired === undefined || servingPrimaryReport(view, partition) === null) return null;
-  const lost = record.voters.find((voter) => voterLossReason(view, voter) !== '');
-  const reason = lost === undefined ? 'placement' : voterLossReason(view, lost);
+  const { lost, reason } = findFailedVoter(view, record, desired);
   if (lost !== undefined && record.voters.length > view.record.replicationFactor) {
     return { reason, lost: true, leaving: lost, joining: null };
   }
@@ -209,8 +221,9 @@ function selectReplacedVoter(
 ) {
   const desired = view.desired?.[partition]?.voters ?? [];
   const former = record.voters.find((voter) => voter.id === learner.id);
-  const lost = former ?? record.voters.find((voter) => voterLossReason(view, voter) !== '');
-  if (lost !== undefined) return { leaving: lost, reason: voterLossReason(view, lost) };
+  if (former !== undefined) return { leaving: former, reason: voterLossReason(view, former) };
+  const { lost, reason } = findFailedVoter(view, record, desired);
+  if (lost !== undefined) return { leaving: lost, reason };
   if (record.voters.length < view.record.replicationFactor)
     return { leaving: null, reason: 'too few voters' };
   return { leaving: leavingVoter(view, record, desired), reason: 'placement' };
@@ -227,6 +240,7 @@ function learnerDropReason(
   if (worker === undefined) return 'the worker is unknown';
   if (worker.storeId !== '' && worker.storeId !== learner.storeId) return 'it has a different local store';
   if (worker.retirement !== '') return 'its local store is being replaced';
+  if (worker.degraded !== null) return 'the worker is degraded';
   if (worker.deadAt !== null && view.now - worker.deadAt >= learnerDownMs) return 'the worker is unreachable';
   const desired = view.desired?.[partition]?.voters;
   if (desired === undefined || view.unsettled) return '';

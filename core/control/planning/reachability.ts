@@ -3,8 +3,9 @@
  * as alive, but it cannot commit. If the followers can reach each other, one of them should lead.
  */
 import { commitQuorumSize, type PartitionRecord, type WorkerId } from '../../ring/ring-record.js';
-import { liveVoters, type PlannerInput } from './planner-input.js';
-import { isWorkerUp } from '../workers/worker-directory.js';
+import { hasDiscardedLog, liveVoters, type PlannerInput } from './planner-input.js';
+import { HealthComparison } from '../workers/health-comparison.js';
+import { isLocalStoreVerified, isWorkerUp } from '../workers/worker-directory.js';
 
 /**
  * Returns whether worker `from` reports a connection to worker `to`. Returns true if there is no report, so
@@ -33,11 +34,40 @@ export function primaryReachesQuorum(view: PlannerInput, record: PartitionRecord
 export function isPrimaryPartitioned(view: PlannerInput, partition: number): boolean {
   const record = view.record.partitions[partition];
   if (record === undefined || primaryReachesQuorum(view, record)) return false;
-  const quorum = commitQuorumSize(record.voters.length);
   const others = liveVoters(view, record).flatMap(({ id }) => (id === record.primary.id ? [] : [id]));
-  return others.some(
-    (leader) => 1 + others.filter((id) => id !== leader && areConnected(view, leader, id)).length >= quorum,
+  return formConnectedQuorum(view, record, others);
+}
+
+function formConnectedQuorum(view: PlannerInput, record: PartitionRecord, voters: WorkerId[]): boolean {
+  const quorum = commitQuorumSize(record.voters.length);
+  return voters.some(
+    (leader) => 1 + voters.filter((id) => id !== leader && areConnected(view, leader, id)).length >= quorum,
   );
+}
+
+/** Returns whether the voters that are not degraded can select a leader and commit writes by themselves. */
+export function hasHealthyQuorum(view: PlannerInput, partition: number, record: PartitionRecord): boolean {
+  const healthy = liveVoters(view, record).filter(({ id }) => {
+    const worker = view.workers.get(id);
+    if (worker?.liveness !== 'alive' || worker.degraded !== null || worker.diskFull) return false;
+    return isLocalStoreVerified(worker) && !hasDiscardedLog(worker, partition);
+  });
+  return formConnectedQuorum(
+    view,
+    record,
+    healthy.map(({ id }) => id),
+  );
+}
+
+/**
+ * Returns whether a primary can hand over to `target` and then follow it. A degraded primary can if its fault lies
+ * only in its connections to other workers.
+ */
+export function canFollow(view: PlannerInput, primary: WorkerId, target: WorkerId): boolean {
+  const [from, to] = [view.workers.get(primary), view.workers.get(target)];
+  if (from === undefined || to === undefined || from.degraded === null) return true;
+  const health = new HealthComparison(view.limits, view.now);
+  return Math.max(health.disk(from).maxMs, health.link(from, to).maxMs) <= view.limits.degradedLatencyMs;
 }
 
 export interface PrimaryReachability {

@@ -52,6 +52,7 @@ export interface ReconfigurationDependencies {
   send(worker: WorkerId, request: ControlRequest): void;
   /** Returns whether the worker is believed to be alive with this local store. */
   isUp(identity: ReplicaIdentity): boolean;
+  isDegraded(worker: WorkerId): boolean;
   isCompared(identity: ReplicaIdentity): boolean;
   /** Returns the boot count that the worker last reported. */
   bootCountOf: (worker: WorkerId) => number;
@@ -227,7 +228,7 @@ export class Reconfiguration {
 
   /**
    * Chooses a leader for each partition whose voters have responded to the fence request. Once a quorum has
-   * responded, voters that are down or late are not awaited.
+   * responded, voters that are down, degraded or late are not awaited.
    */
   private chooseReady(now: number): void {
     for (const item of this.inState('fencing')) {
@@ -235,7 +236,9 @@ export class Reconfiguration {
       if (counted.length >= requiredFenceResponseCount(item.base)) item.quorumAt ??= now;
       const missing = item.base.voters.filter((voter) => !item.responded.has(voter.id));
       const late = this.isLate(item, now);
-      const complete = missing.every((voter) => !this.dependencies.isUp(voter));
+      const complete = missing.every(
+        (voter) => !this.dependencies.isUp(voter) || this.dependencies.isDegraded(voter.id),
+      );
       const hasty = !isRuleEnabled('fence-before-selection') && item.responses.size > 0;
       if (late || hasty || (complete && item.quorumAt !== null) || missing.length === 0)
         this.choose(item, now);
@@ -251,6 +254,8 @@ export class Reconfiguration {
     const { quorumAt, task, base, responded } = item;
     if (quorumAt === null || now - quorumAt < this.dependencies.limits.reconfigurationBatchWaitMs)
       return false;
+    // A quorum that depends on a degraded voter might select it as the leader.
+    if ([...responded].some((id) => task.excluded.has(id) && this.dependencies.isDegraded(id))) return false;
     const desired = base.voters.find((voter) => voter.id === task.preferred[0]);
     const planned = task.kind === 'move' || task.kind === 'replace';
     return !planned || desired === undefined || responded.has(desired.id) || !this.dependencies.isUp(desired);

@@ -3,7 +3,7 @@
  * reports. It only records observations. The failure detector decides whether a worker is alive.
  */
 import type { ConfigurationKind } from '../../protocol/model/configuration-kind.js';
-import type { Suspect } from '../../protocol/model/degradation.js';
+import type { Delay, Suspect } from '../../protocol/model/degradation.js';
 import type { ReplicaReport, WorkerReportOf } from '../../protocol/messages/control-message.js';
 import type { ReplicaIdentity, WorkerId } from '../../ring/ring-record.js';
 import type { ExpectedWorker } from '../control-event.js';
@@ -51,6 +51,8 @@ export interface WorkerRecord {
   peers: Map<WorkerId, boolean>;
   /** Monotonic time at which the worker last reported its connections to other workers (`peers`). */
   peersAt: number;
+  /** The health signal that arrived at `peersAt`, or null if the worker's current process has sent none. */
+  health: { disk: Delay; network: Map<WorkerId, Delay>; isBusy: boolean } | null;
   /**
    * The worker's latest report about its database files, or null if it has sent none. `lastSeenAt` is the
    * time of the first such report from the worker's current process.
@@ -74,6 +76,10 @@ export interface WorkerRecord {
   diskFullSince: number;
   /** The likely cause and the monotonic start time of the degraded state, or null if the worker is not degraded. */
   degraded: { suspect: Suspect; since: number } | null;
+  /** Whether the fault of a degraded worker has lasted for the replacement delay. */
+  isPersistentlyDegraded: boolean;
+  /** Monotonic time before which the worker does not regain its primaries after a fault. */
+  rejoinAt: number;
   liveness: Liveness;
   /** Time at which the worker was declared dead, or null if it is not dead. */
   deadAt: number | null;
@@ -105,6 +111,7 @@ function initialBootState() {
     compared: false,
     replicas: new Map<number, ReplicaReport>(),
     peers: new Map<WorkerId, boolean>(),
+    health: null,
     store: null,
     distrustReason: '',
     retirement: '',
@@ -131,6 +138,8 @@ function createWorkerRecord(id: WorkerId, now: number): WorkerRecord {
     peersAt: -Infinity,
     diskFullSince: -Infinity,
     degraded: null,
+    isPersistentlyDegraded: false,
+    rejoinAt: -Infinity,
     liveness: 'unknown',
     deadAt: null,
     missed: false,
@@ -242,6 +251,8 @@ export function mergeHeartbeat(
   const peersChanged = [...peers].some(([id, connected]) => worker.peers.get(id) !== connected);
   worker.peers = peers;
   worker.peersAt = now;
+  const { health } = heartbeat;
+  worker.health = { ...health, network: new Map(health.network.map((link) => [link.id, link])) };
   const replicasChanged = heartbeat.replicas.length > 0 || heartbeat.deleted.length > 0;
   return replicasChanged || peersChanged || before !== summary(worker);
 }
@@ -271,11 +282,11 @@ export function arePromisedEpochsVerified(
 }
 
 /**
- * Returns whether the worker may be given new replicas or primaries: it is alive, is not being restarted or
- * removed, and has free disk space.
+ * Returns whether the worker may be given new replicas or primaries: it is alive, is not degraded, is not being
+ * restarted or removed, and has free disk space.
  */
 export function canAcceptReplicaRole(worker: WorkerRecord | undefined): boolean {
-  if (worker?.liveness !== 'alive') return false;
+  if (worker?.liveness !== 'alive' || worker.degraded !== null) return false;
   return !worker.leaving && !worker.diskFull && worker.expected?.desiredState === 'stay';
 }
 
@@ -293,4 +304,8 @@ export function isWorkerStable(worker: WorkerRecord): boolean {
  */
 export function isLocalStoreVerified({ store, distrustReason }: WorkerRecord): boolean {
   return distrustReason === '' && store?.report.votes === true;
+}
+
+export function isDegraded(worker: WorkerRecord | undefined): boolean {
+  return worker !== undefined && worker.degraded !== null;
 }

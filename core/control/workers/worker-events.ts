@@ -75,6 +75,7 @@ export class WorkerEventHandler {
         // Plan on the next tick, so that changes from several workers are handled together.
         if (mergeHeartbeat(worker, report, now)) schedule.planWithNextTick();
         requests.refreshReport(worker, now);
+        this.components.degradation.remind(worker);
         return updater.observeReplicas(worker, now);
       case 'store':
         if (stores.recordReport(worker, report, now)) updater.reload(now);

@@ -10,6 +10,7 @@ import { keyRestoreCommandCodec, keyRestoreReportCodec } from '../../backup/key-
 import { maxRecordedDataLosses } from '../../ring/ring-metadata.js';
 import { serializedPolicyCodec } from './access-policy-message.js';
 import { configurationKinds } from '../model/configuration-kind.js';
+import { suspects } from '../model/degradation.js';
 import {
   bootIdentityFields,
   bootHistoryCodec,
@@ -200,6 +201,8 @@ export const controlRequestCodec = taggedUnion({
   access: serializedPolicyCodec,
   log: struct({ order: logArchiveCommandCodec }),
   keyRestore: struct({ order: keyRestoreCommandCodec }),
+  /** The complete list of degraded workers. */
+  degraded: struct({ workers: list(struct({ id: identifierCodec, suspect: stringEnum(suspects) }), 1_024) }),
 });
 /** Codec for the payload of a frame from the controller. */
 export const controlRequestFrameCodec = list(controlRequestCodec, 65_536);
@@ -228,6 +231,8 @@ export const replicaReportCodec = struct({
 });
 export type ReplicaReport = CodecValue<typeof replicaReportCodec>;
 
+const delayFields = { medianMs: timeCodec, maxMs: timeCodec };
+
 const heartbeat = struct({
   ...bootIdentityFields,
   ringVersion: safeIntegerCodec,
@@ -239,7 +244,13 @@ const heartbeat = struct({
   replicas: list(replicaReportCodec, maxPartitionsPerMessage),
   /** Partitions whose replicas were deleted since the previous heartbeat. */
   deleted: list(u16, maxPartitionsPerMessage),
-  peers: list(struct({ id: identifierCodec, connected: boolean, silentMs: timeCodec }), 1_024),
+  peers: list(struct({ id: identifierCodec, connected: boolean }), 1_024),
+  /** See `HealthReport`. */
+  health: struct({
+    disk: struct(delayFields),
+    network: list(struct({ id: identifierCodec, ...delayFields }), 1_024),
+    isBusy: boolean,
+  }),
   /** True if the worker is shutting down and requests a handover of its primaries. */
   leaving: boolean,
   diskFull: boolean,

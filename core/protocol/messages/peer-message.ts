@@ -288,6 +288,13 @@ const alive = struct({});
 const ringVersion = struct({ version: safeIntegerCodec });
 const ring = struct({ payload: entryBytesCodec });
 
+/**
+ * Measures the round-trip time. `sentAt` is the sender's monotonic time, which the `pong` repeats. `isDiskSlow` asks
+ * the receiver to measure its own disk for comparison.
+ */
+const ping = struct({ sentAt: timeCodec, isDiskSlow: boolean, padding: entryBytesCodec });
+const pong = struct({ sentAt: timeCodec });
+
 /** The codec of each peer message kind. Kinds are numbered by position, so add new ones at the end. */
 export const peerMessageCodecs = {
   append,
@@ -322,6 +329,8 @@ export const peerMessageCodecs = {
   accessVersion,
   access: serializedPolicyCodec,
   ...transactionMessageCodecs,
+  ping,
+  pong,
 };
 
 /** The reference codec for all peer messages. The hand-written codecs are tested against it. */

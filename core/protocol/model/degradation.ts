@@ -9,3 +9,19 @@ export interface DegradedWorker {
   id: WorkerId;
   suspect: Suspect;
 }
+
+/** How long a worker has recently waited for its disk or for a peer, in milliseconds. */
+export interface Delay {
+  /** The median of the recent samples. A pause of less than a second does not affect it. */
+  medianMs: number;
+  maxMs: number;
+}
+
+/** A worker's measurements of about the last two seconds. */
+export interface HealthReport {
+  disk: Delay;
+  /** The round-trip time to each other member of the ring. */
+  network: (Delay & { id: WorkerId })[];
+  /** True if the worker's load, or a lack of CPU on its host, explains moderate delays. */
+  isBusy: boolean;
+}

@@ -35,6 +35,14 @@ export interface ClockReading {
   wall: number;
 }
 
+/** Totals since the process started. */
+export interface ResourceUsage {
+  /** Time spent running or waiting for a CPU. */
+  cpuMs: number;
+  /** Bytes sent to and received from other processes of the cluster. */
+  peerBytes: number;
+}
+
 /** The state of one connected peer. */
 export interface PeerState {
   run: PeerBootRecord;
@@ -55,7 +63,6 @@ export interface PeerState {
   sentPosition: number;
   /** True if the peer reported an implausibly high boot count, in which case its messages are ignored. */
   distrusted: boolean;
-  lastSeenAt: number;
   clock: PeerClock;
   /** Flow control for log data sent to the peer. */
   share: PeerFlowControl;
@@ -130,6 +137,7 @@ export class ReplicaContext {
   stopped = false;
   /** Returns the size of a peer's send queue, in bytes. */
   queuedTo: (peer: WorkerId) => number = () => 0;
+  resourceUsage: () => ResourceUsage = () => ({ cpuMs: 0, peerBytes: 0 });
   /**
    * True if the worker may connect to the peer addresses in its ring configuration. If its disk was cloned
    * from another cluster, the stored addresses still point to that cluster. They are then not used until the
@@ -333,6 +341,11 @@ export class ReplicaContext {
     const commands = [...this.unwritten.values()];
     this.unwritten.clear();
     for (const command of commands) this.submit(command);
+  }
+
+  /** Attempts a small write, to find out whether the disk is writable and how fast it is. */
+  probeDisk(): void {
+    this.submit({ type: 'lease', leaseMs: this.limits.readLeaseDurationMs });
   }
 
   private recordResult({ status }: LogWriterResult): void {

@@ -12,6 +12,8 @@ export interface CoordinatorOptions {
   /** Sends a message to a peer. It may be dropped if the peer is not connected or its queue is full. */
   send: (peer: WorkerId, message: PeerMessage) => void;
   isConnected: (peer: WorkerId) => boolean;
+  /** Returns whether a peer is degraded. Defaults to false. */
+  isDegraded?: (peer: WorkerId) => boolean;
   /** Returns the size of the large read responses that are queued for a peer, in bytes. */
   bulkBytesTo?: (peer: WorkerId) => number;
   /**

@@ -138,7 +138,7 @@ export class Coordinator {
   peerDisconnected(peer: WorkerId): void {
     this.inbound.peerDisconnected(peer);
     for (const request of this.retryQueue.waitingForCapacity(peer)) this.retry(request);
-    for (const request of this.outbound.takeAllOf(peer)) {
+    for (const request of this.outbound.takeAll((_, to) => to === peer)) {
       this.counts.forwardFailures += 1;
       const detail = `the connection to ${peer} closed before it responded`;
       if (request.kind === 'write') this.onWriteOutcome(request, { type: 'unknown', reason: detail }, 0);
@@ -153,6 +153,20 @@ export class Coordinator {
   ringChanged(): void {
     const ring = this.options.local.ring();
     if (ring === null) return;
+    // A degraded worker keeps its connection open, but may never learn the outcome of its last writes.
+    const isAbandoned = (request: Request, peer: WorkerId) =>
+      request.kind === 'write' &&
+      request.operation.idempotencyKey !== '' &&
+      ring.partitions[request.partition]?.primary.id !== peer &&
+      this.options.isDegraded?.(peer) === true;
+    for (const request of this.outbound.takeAll(isAbandoned)) {
+      if (request.kind === 'write')
+        this.onWriteOutcome(
+          request,
+          { type: 'unknown', reason: 'the primary was replaced before it responded' },
+          0,
+        );
+    }
     for (const request of this.retryQueue.forRing(ring)) {
       request.backoffMs = 0;
       this.retry(request);

@@ -79,12 +79,12 @@ export class RequestForwarder {
   }
 
   /**
-   * Removes and yields the unanswered requests that were forwarded to `peer`. Called when that worker
-   * disconnects. A request is skipped if it completes or is rerouted while the caller handles an earlier one.
+   * Removes and yields the unanswered requests that match, given the peer to which each was forwarded.
+   * A request is skipped if it completes or is rerouted while the caller handles an earlier one.
    */
-  *takeAllOf(peer: WorkerId): Generator<Request> {
+  *takeAll(matches: (request: Request, peer: WorkerId) => boolean): Generator<Request> {
     for (const request of [...this.pending.values()]) {
-      if (request.stage.type !== 'forwarded' || request.stage.peer !== peer) continue;
+      if (request.stage.type !== 'forwarded' || !matches(request, request.stage.peer)) continue;
       this.deletePending(request);
       yield request;
     }

@@ -118,6 +118,15 @@ export class Connection {
     else if (this.stream?.isEndless === true) this.stream.stop();
   }
 
+  /**
+   * Makes the client reconnect soon, and ends a watch or a long poll. An idle connection is closed only by a second
+   * call, because a request may be in transit.
+   */
+  dismiss(): void {
+    this.finish({ closeIdle: !this.keepAlive });
+    this.request.endWaiting?.();
+  }
+
   destroy(): void {
     if (this.stream === null) this.socket.destroy();
     else this.stream.abort();

@@ -24,11 +24,18 @@ export interface HttpServerOptions extends ConnectionOptions {
   fallbackHandler: RequestListener;
   clock: Clock;
   timers: Timers;
+  /**
+   * Returns whether clients should use another worker. A load balancer does not move open connections, so the server
+   * then closes them.
+   */
+  isUnfit?: () => boolean;
   /** Reports that the connection limit caused an idle connection to be evicted or a new one to be dropped. */
   onConnectionDropped(action: 'evicted' | 'rejected'): void;
 }
 
 const sweepMs = 250;
+/** Interval at which an unfit worker ends its connections. A client may return before the load balancer is updated. */
+const dismissIntervalMs = 2_000;
 /** Time that a new connection has for its first request before it is preferred for eviction, in milliseconds. */
 const firstRequestGraceMs = 1_000;
 /**
@@ -55,6 +62,8 @@ export class HttpServer {
   private readonly fallback;
   private readonly context: ConnectionContext<Connection>;
   private leaving = false;
+  /** Time at which the connections were last ended, or null while the worker is fit. */
+  private dismissedAt: number | null = null;
   private stopSweeping: (() => void) | null = null;
   /** The number of connections accepted so far. */
   private accepted = 0;
@@ -210,7 +219,7 @@ export class HttpServer {
       }),
       writer: new ResponseWriter(clock, httpLimits.idleMs),
       now: () => clock.now(),
-      isLeaving: () => this.leaving && !this.isStoppingListener,
+      isLeaving: () => (this.leaving || this.dismissedAt !== null) && !this.isStoppingListener,
       bodyMemory: new BodyMemoryBudget(httpLimits),
       handOver: (socket, unread) => this.handOver(socket, unread),
       secure: (socket, unread) => {
@@ -243,9 +252,19 @@ export class HttpServer {
   private sweep(): void {
     const now = this.options.clock.now();
     for (const connection of [...this.connections]) connection.sweep(now);
+    this.dismissIfUnfit(now);
     if (this.connections.size > 0) return;
     this.stopSweeping?.();
     this.stopSweeping = null;
+  }
+
+  private dismissIfUnfit(now: number): void {
+    if (this.connections.size === 0 || this.options.isUnfit?.() !== true) {
+      this.dismissedAt = null;
+    } else if (now - (this.dismissedAt ?? -Infinity) >= dismissIntervalMs) {
+      this.dismissedAt = now;
+      for (const connection of [...this.connections]) connection.dismiss();
+    }
   }
 
   private checkEmptied(): void {

@@ -37,7 +37,7 @@ const maxTailLatencyMs = 10;
  * Commit duration, in milliseconds, that counts as a disk stall. After a stall, commits stay off the main
  * thread for a while.
  */
-const stallMs = 250;
+const stallMs = 100;
 /**
  * How long commits stay off the main thread after a disk stall, as a multiple of the stall's duration. Stalls
  * thus block the main thread at most about 1% of the time.

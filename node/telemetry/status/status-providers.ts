@@ -81,17 +81,6 @@ function createLocalState(sources: StatusSources): LocalWorkerState {
 }
 
 /**
- * Returns whether this worker is cut off from the cluster, in which case its readiness probe fails. That is
- * so if it is connected to no controller and cannot reach a quorum of any partition. A worker with a
- * controller connection stays ready, because it can still serve eventually consistent reads.
- */
-function isIsolated(sources: StatusSources): boolean {
-  if (sources.worker.controllerCount > 0) return false;
-  const { partitions } = buildStatusResponse(sources.worker.ring(), createLocalState(sources));
-  return partitions.withoutQuorum === partitions.total;
-}
-
-/**
  * Returns the health probes. Liveness requires only a responsive event loop, because losing the quorum must
  * not get a worker killed.
  */
@@ -105,9 +94,7 @@ export function createWorkerProbes(sources: StatusSources): HealthProbes {
       if (isPolicyMissing()) return 'the access policy is not loaded; see the worker log';
       if (tls.isCertificateMissing) return 'the serving certificate is not loaded; see the worker log';
       if (worker.ring() === null) return 'this worker has not received a ring yet';
-      return isIsolated(sources)
-        ? 'this worker reaches neither a controller nor a quorum of any partition'
-        : null;
+      return worker.unfitReason();
     },
   };
 }

@@ -102,6 +102,7 @@ function resolveSpec(parsed: ParsedFields<ClusterSpecFields>, defaultImage: stri
     resources: (fields.resources ?? {}) as Resources,
     heartbeatIntervalMs: heartbeat.intervalMs,
     heartbeatTimeoutMs: heartbeat.timeoutMs,
+    degradedLatencyMs: heartbeat.degradedLatencyMs,
     replacementDelayMs: fields.replacementDelaySeconds * 1_000,
     maxConcurrentTransfers: rebalance.maxConcurrentTransfers ?? defaultLimits.maxConcurrentTransfers,
     maxTransferRate: rebalance.maxBytesPerSecond,
@@ -173,9 +174,9 @@ function resolveBackup({ fields, isInvalid }: ParsedFields<ClusterSpecFields>, n
 
 /** Returns `base` with the overrides from the spec. The controller and the workers both use these limits. */
 export function limitsOfCluster(spec: ClusterSpec, base: Limits): Limits {
-  const { heartbeatIntervalMs, heartbeatTimeoutMs, replacementDelayMs } = spec;
+  const { heartbeatIntervalMs, heartbeatTimeoutMs, degradedLatencyMs, replacementDelayMs } = spec;
   const { maxConcurrentTransfers, maxTransferRate } = spec;
-  const timing = { heartbeatIntervalMs, heartbeatTimeoutMs, replacementDelayMs };
+  const timing = { heartbeatIntervalMs, heartbeatTimeoutMs, degradedLatencyMs, replacementDelayMs };
   return { ...base, ...timing, maxConcurrentTransfers, maxTransferRate };
 }
 

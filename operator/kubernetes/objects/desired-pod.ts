@@ -162,6 +162,7 @@ function workerVariables(cluster: KvorumCluster): Record<string, string> {
     KVORUM_LOG_FORMAT: 'json',
     KVORUM_HEARTBEAT_INTERVAL: `${heartbeatIntervalMs}ms`,
     KVORUM_HEARTBEAT_TIMEOUT: `${heartbeatTimeoutMs}ms`,
+    KVORUM_DEGRADED_LATENCY: `${cluster.spec.degradedLatencyMs}ms`,
     KVORUM_MAX_CONCURRENT_TRANSFERS: String(maxConcurrentTransfers),
     KVORUM_MAX_TRANSFER_RATE: String(maxTransferRate),
     KVORUM_READ_MODE: readMode,

@@ -10,6 +10,7 @@ const reservedSettings = [
   ...['clusterKeyFile', 'accessPolicyFile', 'waitForAccessPolicy', 'allowUnauthenticatedLoopback'],
   ...['auditLevel', 'allowedHosts', 'allowedOrigins', 'tls', 'tlsCert', 'tlsKey'],
   ...['backupCredentials', 'backupIdentity', 'readMode', 'shutdownDelayMs', 'logLevel', 'logFormat'],
+  'degradedLatencyMs',
   ...['heartbeatIntervalMs', 'heartbeatTimeoutMs', 'maxConcurrentTransfers', 'maxTransferRate'],
 ];
 

@@ -62,6 +62,14 @@ const heartbeat = z.object({
     .max(600_000)
     .default(defaultLimits.heartbeatTimeoutMs)
     .describe('Time without a heartbeat after which a worker is probed, in milliseconds.'),
+  degradedLatencyMs: z
+    .int32()
+    .min(50)
+    .max(600_000)
+    .default(defaultLimits.degradedLatencyMs)
+    .describe(
+      'Sustained disk or network delay above which a worker that is much slower than the others is degraded, in milliseconds.',
+    ),
 });
 
 const rebalance = z.object({
@@ -245,7 +253,9 @@ export const clusterSpec = z
       .min(5)
       .max(86_400)
       .default(defaultLimits.replacementDelayMs / 1_000)
-      .describe('How long a worker can be unreachable before its replicas are rebuilt on other workers.'),
+      .describe(
+        'How long a worker can be unreachable or degraded before its replicas are rebuilt on other workers.',
+      ),
     rebalance: rebalance.prefault({}).describe('Limits for rebuilding and moving replicas.'),
     paused: z
       .boolean()

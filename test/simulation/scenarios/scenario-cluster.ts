@@ -36,6 +36,7 @@ function scenarioProfile(sizes: Map<string, number>): Profile {
     ...defaultLimits,
     applyDelayMs: 1,
     requestDeadlineMs: 3_000,
+    rejoinDelayMs: 1,
     replacementDelayMs: 4_000,
     maxLogBytesPerPartition: 600,
   };

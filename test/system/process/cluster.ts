@@ -37,7 +37,7 @@ const launcher = path.resolve(import.meta.dirname, '../../../cli/local/main.js')
  */
 export const longTimeouts: readonly string[] = [
   ...['--heartbeat-timeout', '30s', '--peer-idle-timeout', '30s'],
-  ...['--probe-timeout', '5s', '--peer-connect-timeout', '5s'],
+  ...['--probe-timeout', '5s', '--peer-connect-timeout', '5s', '--degraded-latency', '30s'],
 ];
 
 export function sleep(ms: number): Promise<void> {
@@ -134,7 +134,8 @@ export class ProcessCluster {
     await this.killAll();
     const settings = ['--port', String(this.port), '--data-dir', this.directory, ...options];
     const command = [process.execPath, launcher, ...settings];
-    const env = { ...process.env, ...this.environment };
+    // Tests kill the same workers repeatedly, which would otherwise keep their primaries away for minutes.
+    const env = { ...process.env, KVORUM_REJOIN_DELAY: '100ms', ...this.environment };
     this.group = new ProcessGroup(this.disks?.wrap(this.directory, command) ?? command, env);
     this.disks?.startedAs(this.group.pid);
     const { stdout, stderr } = this.group.leader;

@@ -77,7 +77,7 @@ export class FakeCluster {
   private readonly open = new Set<string>();
 
   constructor(readonly options: FakeClusterOptions = {}) {
-    this.limits = { ...defaultLimits, replacementDelayMs: 5_000, ...options.limits };
+    this.limits = { ...defaultLimits, replacementDelayMs: 5_000, rejoinDelayMs: 100, ...options.limits };
     const problems = validateLimits(this.limits);
     if (problems.length > 0) throw new Error(problems.join('; '));
     const zones = options.zones ?? ['z'];

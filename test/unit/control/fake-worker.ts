@@ -362,11 +362,12 @@ export class FakeWorker {
     this.all = false;
     const peers = [...this.cluster.workers.keys()]
       .filter((id) => id !== this.id)
-      .map((id) => ({ id, connected: this.cluster.joined(this.id, id), silentMs: 0 }));
+      .map((id) => ({ id, connected: this.cluster.joined(this.id, id) }));
     const { leaving, diskFull, runId } = this;
     const ringVersion = this.ring?.version ?? 0;
     const report: WorkerReport = {
       type: 'heartbeat',
+      health: { disk: { medianMs: 0, maxMs: 0 }, network: [], isBusy: false },
       ...this.identity(),
       runId,
       ringVersion,

@@ -1,0 +1,74 @@
+/**
+ * Compares the health reports of workers. A delay identifies a faulty worker only if the others do not share it:
+ * when all disks or connections are slow, evicting one worker would not help.
+ */
+import type { Limits } from '../../limits.js';
+import type { Delay, Suspect } from '../../protocol/model/degradation.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { WorkerRecord } from './worker-directory.js';
+
+/** Factor by which a worker's usual delay must exceed the longest delay of a typical other worker. */
+const outlierFactor = 4;
+const noDelay: Delay = { medianMs: 0, maxMs: 0 };
+
+export class HealthComparison {
+  constructor(
+    private readonly limits: Limits,
+    private readonly now: number,
+  ) {}
+
+  /** Returns the part of `worker` that is much slower than those of `others`, or null if there is none. */
+  findSuspect(worker: WorkerRecord, others: readonly WorkerRecord[]): Suspect | null {
+    // The network comes first, because a process that stalls as a whole also overestimates its disk's delay.
+    if (this.hasFaultyNetwork(worker, others)) return 'network';
+    const otherDisks = () => others.flatMap((other) => this.reportOf(other)?.disk ?? []);
+    const { medianMs } = this.disk(worker);
+    return medianMs > this.toleratedMs(worker) && isOutlier(medianMs, otherDisks()) ? 'disk' : null;
+  }
+
+  disk(worker: WorkerRecord): Delay {
+    return this.reportOf(worker)?.disk ?? noDelay;
+  }
+
+  /** Returns the delay between two workers, as seen by the one that waits longer. */
+  link(a: WorkerRecord, b: WorkerRecord): Delay {
+    const there = this.reportOf(a)?.network.get(b.id) ?? noDelay;
+    const back = this.reportOf(b)?.network.get(a.id) ?? noDelay;
+    return { medianMs: Math.max(there.medianMs, back.medianMs), maxMs: Math.max(there.maxMs, back.maxMs) };
+  }
+
+  private hasFaultyNetwork(worker: WorkerRecord, others: readonly WorkerRecord[]): boolean {
+    let worstMs = 0;
+    for (const peer of others) {
+      const { medianMs } = this.link(worker, peer);
+      if (medianMs <= Math.max(worstMs, this.toleratedMs(worker))) continue;
+      // A slow connection is attributed to the end that has more of them. In a tie, it could be either end.
+      const lead = this.countSlowLinks(worker, others) - this.countSlowLinks(peer, [worker, ...others]);
+      if (lead > 0 || (lead === 0 && medianMs > this.toleratedMs(peer))) worstMs = medianMs;
+    }
+    if (worstMs === 0) return false;
+    const otherLinks = others.flatMap((a, index) => others.slice(index + 1).map((b) => this.link(a, b)));
+    return isOutlier(worstMs, otherLinks);
+  }
+
+  private countSlowLinks(worker: WorkerRecord, peers: readonly WorkerRecord[]): number {
+    return peers.filter((peer) => this.link(worker, peer).maxMs > this.limits.degradedLatencyMs).length;
+  }
+
+  /** Returns the longest acceptable delay. A busy worker may be slow, because its load would follow its primaries. */
+  private toleratedMs(worker: WorkerRecord): number {
+    const { degradedLatencyMs, peerIdleTimeoutMs } = this.limits;
+    const isExcused = this.reportOf(worker)?.isBusy === true && isRuleEnabled('busy-worker-not-degraded');
+    return isExcused ? Math.max(degradedLatencyMs, peerIdleTimeoutMs) : degradedLatencyMs;
+  }
+
+  private reportOf({ health, peersAt }: WorkerRecord): WorkerRecord['health'] {
+    return this.now - peersAt <= this.limits.heartbeatTimeoutMs ? health : null;
+  }
+}
+
+function isOutlier(delayMs: number, others: readonly Delay[]): boolean {
+  const sorted = others.map(({ maxMs }) => maxMs).sort((a, b) => a - b);
+  const typicalMs = sorted[Math.floor(sorted.length / 2)] ?? Infinity;
+  return delayMs > outlierFactor * typicalMs || !isRuleEnabled('only-outliers-degraded');
+}

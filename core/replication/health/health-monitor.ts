@@ -1,0 +1,155 @@
+/**
+ * Produces a worker's health signal: how long it waits for its disk and for each peer, and how busy it is. The
+ * controller compares the signals of all workers (see `degradation-detector.ts`) and announces which of them are
+ * degraded.
+ */
+import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
+import type { DegradedWorker, HealthReport } from '../../protocol/model/degradation.js';
+import { commitQuorumSize, type WorkerId } from '../../ring/ring-record.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import type { ReplicaContext, ResourceUsage } from '../state/replica-context.js';
+import { DelayGauge, SampleWindow } from './delay-gauge.js';
+
+const sampleIntervalMs = 250;
+/** Makes a ping larger than an Ethernet frame, so that it cannot pass an MTU black hole. */
+const padding = new Uint8Array(1_600);
+/** Time that a new member of the ring is given to connect. */
+const connectGraceMs = 3_000;
+/** Time without log writes after which the disk is tested with one. */
+const idleDiskProbeMs = 4_000;
+/** Normal durations of the disk operations that run in large batches. Only the excess counts as a delay. */
+const allowanceMs = { logReads: 1_000, table: 3_000 };
+/** A worker is busy if its use of the CPU and of the network add up to one of these rates. */
+const busyRate = { cpuMsPerMs: 0.5, peerBytesPerMs: 4_000 };
+/** Number of heartbeats for which the controller's announcement is valid. It is repeated on each of them. */
+const announcementHeartbeats = 20;
+
+/** One gauge for each queue of disk operations. The I/O shell records the operations. */
+export type DiskGauges = Record<'logWrites' | 'logReads' | 'table', DelayGauge>;
+
+/** The measurements of one process of a peer. They outlive a connection, because reconnecting is not progress. */
+class Link {
+  readonly gauge = new DelayGauge();
+  readonly delays = new SampleWindow();
+
+  constructor(
+    readonly runId: string | undefined,
+    readonly measuredFrom: number,
+  ) {}
+}
+
+export class HealthMonitor {
+  readonly disk: DiskGauges = {
+    logWrites: new DelayGauge(),
+    logReads: new DelayGauge(),
+    table: new DelayGauge(),
+  };
+  private readonly diskDelays = new SampleWindow();
+  private readonly load = new SampleWindow();
+  private readonly links = new Map<WorkerId, Link>();
+  private usage: ResourceUsage = { cpuMs: 0, peerBytes: 0 };
+  private sampledAt = -Infinity;
+  private isDiskProbeWanted = false;
+  private announcement = { workers: [] as readonly DegradedWorker[], until: -Infinity };
+
+  constructor(private readonly context: ReplicaContext) {}
+
+  tick(): void {
+    const { now, limits } = this.context;
+    if (now - this.sampledAt < sampleIntervalMs - limits.tickIntervalMs / 2) return;
+    this.sampleLoad(now - this.sampledAt);
+    this.sampledAt = now;
+    this.samplePeers(this.sampleDisk());
+  }
+
+  report(): HealthReport {
+    return {
+      disk: this.diskDelays.summarize(),
+      network: Array.from(this.links, ([id, { delays }]) => ({ id, ...delays.summarize() })),
+      isBusy: this.load.mean >= 1,
+    };
+  }
+
+  ping(from: WorkerId, { sentAt, isDiskSlow }: PeerMessageOf<'ping'>): void {
+    this.isDiskProbeWanted ||= isDiskSlow;
+    this.context.send(from, { type: 'pong', sentAt });
+  }
+
+  pong(from: WorkerId, { sentAt }: PeerMessageOf<'pong'>): void {
+    const gauge = this.links.get(from)?.gauge;
+    if (gauge?.isWaiting === true && sentAt >= gauge.since) gauge.end(this.context.now);
+  }
+
+  announce(workers: readonly DegradedWorker[]): void {
+    const { now, limits } = this.context;
+    this.announcement = { workers, until: now + announcementHeartbeats * limits.heartbeatIntervalMs };
+  }
+
+  degradedWorkers(): readonly DegradedWorker[] {
+    return this.context.now < this.announcement.until ? this.announcement.workers : [];
+  }
+
+  /**
+   * Returns why clients should use another worker, or null if there is no reason. The check for a quorum covers
+   * the worker that the controller's announcement cannot reach.
+   */
+  unfitReason(): string | null {
+    const { ring, self, peers, limits } = this.context;
+    const own = this.degradedWorkers().find(({ id }) => id === self.id);
+    if (own !== undefined && isRuleEnabled('degraded-worker-not-ready'))
+      return `this worker is degraded; the likely cause is its ${own.suspect}`;
+    const reachable = new Set([self.id]);
+    for (const id of peers.keys()) {
+      if ((this.links.get(id)?.delays.summarize().medianMs ?? 0) < limits.peerIdleTimeoutMs)
+        reachable.add(id);
+    }
+    const isIsolated = ring?.partitions.every(
+      ({ voters }) => voters.filter(({ id }) => reachable.has(id)).length < commitQuorumSize(voters.length),
+    );
+    return isIsolated === true ? 'this worker cannot reach a quorum of any partition' : null;
+  }
+
+  private sampleLoad(elapsedMs: number): void {
+    const before = this.usage;
+    this.usage = this.context.resourceUsage();
+    const cpu = (this.usage.cpuMs - before.cpuMs) / busyRate.cpuMsPerMs;
+    const network = (this.usage.peerBytes - before.peerBytes) / busyRate.peerBytesPerMs;
+    this.load.add((cpu + network) / elapsedMs);
+  }
+
+  /**
+   * Samples the disk, and returns whether it is slow. While any disk is slow, all workers keep theirs in use, so
+   * that the controller can compare them even if clients write little.
+   */
+  private sampleDisk(): boolean {
+    const { now, limits, diskPressure } = this.context;
+    const { logWrites, logReads, table } = this.disk;
+    const tableMs = table.take(now) - allowanceMs.table;
+    // On a full disk, the table waits for space. That condition is reported and handled separately.
+    const batchMs = Math.max(logReads.take(now) - allowanceMs.logReads, diskPressure.isHigh ? 0 : tableMs);
+    const delayMs = Math.max(logWrites.take(now), isRuleEnabled('all-disk-queues-measured') ? batchMs : 0);
+    this.diskDelays.add(delayMs);
+    const isSlow = delayMs > limits.degradedLatencyMs;
+    const isDue = isSlow || this.isDiskProbeWanted || now - logWrites.since >= idleDiskProbeMs;
+    this.isDiskProbeWanted = false;
+    if (isDue && !logWrites.isWaiting && !diskPressure.isHigh) this.context.probeDisk();
+    return isSlow;
+  }
+
+  private samplePeers(isDiskSlow: boolean): void {
+    const { now, ring, self, peers } = this.context;
+    const members = ring?.members ?? {};
+    for (const id of this.links.keys()) if (!Object.hasOwn(members, id)) this.links.delete(id);
+    for (const id of Object.keys(members)) {
+      if (id === self.id) continue;
+      const runId = peers.get(id)?.run.runId;
+      let link = this.links.get(id) ?? new Link(undefined, now + connectGraceMs);
+      if (runId !== undefined && runId !== link.runId) link = new Link(runId, now);
+      this.links.set(id, link);
+      if (now < link.measuredFrom) continue;
+      link.delays.add(link.gauge.take(now));
+      if (!link.gauge.isWaiting) link.gauge.begin(now);
+      if (runId !== undefined) this.context.send(id, { type: 'ping', sentAt: now, isDiskSlow, padding });
+    }
+  }
+}
