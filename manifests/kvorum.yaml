@@ -10,8 +10,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '11'
-    kvorum.dev/schema-digest: f4e1c2bc7f7507d5
+    kvorum.dev/schema-revision: '12'
+    kvorum.dev/schema-digest: 476b37f8f858768c
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -66,7 +66,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 11
+          title: KvorumCluster, schema revision 12
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -217,9 +217,17 @@ spec:
                       default: 1500
                       minimum: 100
                       maximum: 600000
+                    degradedLatencyMs:
+                      type: integer
+                      description: Sustained disk or network delay above which a worker that is much slower than the others is degraded, in
+                        milliseconds.
+                      format: int32
+                      default: 100
+                      minimum: 50
+                      maximum: 600000
                 replacementDelaySeconds:
                   type: integer
-                  description: How long a worker can be unreachable before its replicas are rebuilt on other workers.
+                  description: How long a worker can be unreachable or degraded before its replicas are rebuilt on other workers.
                   format: int32
                   default: 60
                   minimum: 5
@@ -652,9 +660,10 @@ spec:
                               E|KVORUM_WAIT_FOR_ACCESS_POLICY|KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK|KVORUM_AUDIT_LEVEL|\
                               KVORUM_ALLOWED_HOSTS|KVORUM_ALLOWED_ORIGINS|KVORUM_TLS|KVORUM_TLS_CERT|KVORUM_TLS_KEY|KVO\
                               RUM_BACKUP_CREDENTIALS|KVORUM_BACKUP_IDENTITY|KVORUM_READ_MODE|KVORUM_SHUTDOWN_DELAY|KVOR\
-                              UM_SHUTDOWN_DELAY_MS|KVORUM_LOG_LEVEL|KVORUM_LOG_FORMAT|KVORUM_HEARTBEAT_INTERVAL|KVORUM_\
-                              HEARTBEAT_INTERVAL_MS|KVORUM_HEARTBEAT_TIMEOUT|KVORUM_HEARTBEAT_TIMEOUT_MS|KVORUM_MAX_CON\
-                              CURRENT_TRANSFERS|KVORUM_MAX_TRANSFER_RATE)$')"
+                              UM_SHUTDOWN_DELAY_MS|KVORUM_LOG_LEVEL|KVORUM_LOG_FORMAT|KVORUM_DEGRADED_LATENCY|KVORUM_DE\
+                              GRADED_LATENCY_MS|KVORUM_HEARTBEAT_INTERVAL|KVORUM_HEARTBEAT_INTERVAL_MS|KVORUM_HEARTBEAT\
+                              _TIMEOUT|KVORUM_HEARTBEAT_TIMEOUT_MS|KVORUM_MAX_CONCURRENT_TRANSFERS|KVORUM_MAX_TRANSFER_\
+                              RATE)$')"
                             message: the operator sets this variable; use the corresponding field of the spec, if there is one
                       value:
                         type: string
@@ -1105,6 +1114,8 @@ spec:
                     revision10:
                       type: boolean
                     revision11:
+                      type: boolean
+                    revision12:
                       type: boolean
                 observedGeneration:
                   type: integer
@@ -2066,6 +2077,7 @@ spec:
   heartbeat:
     intervalMs: 500
     timeoutMs: 1500
+    degradedLatencyMs: 100
   replacementDelaySeconds: 60
   rebalance:
     maxBytesPerSecond: 67108864

@@ -52,9 +52,9 @@ cluster:
     intervalMs: 500
     # Time without a heartbeat after which a worker is probed and, if it does not respond, failed over. At least twice the interval.
     timeoutMs: 1500
-    # -- Sustained disk or network delay above which a worker that is much slower than the others is degraded.
+    # Sustained disk or network delay above which a worker that is much slower than the others is degraded, in milliseconds.
     degradedLatencyMs: 100
-  # How long a worker can be unreachable before its replicas are rebuilt on other workers. It should outlast a pod restart.
+  # How long a worker can be unreachable or degraded before its replicas are rebuilt on other workers. It should outlast a pod restart.
   replacementDelaySeconds: 60
   rebalance:
     # Maximum number of concurrent snapshot transfers. Defaults to 8.

@@ -1,0 +1,43 @@
+/** A worker that is degraded or isolated makes its clients reconnect, because a Service does not move them. */
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { until } from '../../support/until.js';
+import { RunningApi } from './running-api.js';
+
+let api: RunningApi;
+let isUnfit: boolean;
+
+beforeEach(async () => {
+  isUnfit = false;
+  api = await new RunningApi({}, { isUnfit: () => isUnfit }).start();
+});
+afterEach(() => api.stop());
+
+it('serves requests with Connection: close until it is fit again', async () => {
+  const idle = api.connect();
+  const header = async () => {
+    const response = await api.put('a', 'one');
+    expect(response.ok).toBe(true);
+    return response.headers.get('Connection');
+  };
+  expect(await header()).toBeNull();
+  isUnfit = true;
+  await until(async () => (await header()) === 'close');
+  expect(await idle.untilClosed()).toBe('');
+  isUnfit = false;
+  await until(async () => (await header()) === null);
+});
+
+it.each([
+  ['watch', ''],
+  ['long poll', '&wait=60'],
+])('ends a %s, even if its client returns', async (_name, query) => {
+  for (const index of [0, 1]) {
+    const connection = api.connect();
+    connection.send(`GET /v1/watch?prefix=a${query} HTTP/1.1\r\nHost: x\r\n\r\n`);
+    await until(() => api.store.watches.length > index);
+    api.store.watches[index]?.sink.live();
+    isUnfit = true;
+    expect(await connection.untilClosed()).toMatch(/^HTTP\/1\.1 200 /);
+    expect(api.store.watches[index]?.isStopped).toBe(true);
+  }
+});

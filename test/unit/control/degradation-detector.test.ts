@@ -1,0 +1,122 @@
+import { describe, expect, it } from '@jest/globals';
+import { PlanningScheduler } from '../../../core/control/planning/planning-scheduler.js';
+import { DegradationDetector } from '../../../core/control/workers/degradation-detector.js';
+import { WorkerDirectory } from '../../../core/control/workers/worker-directory.js';
+import { defaultLimits } from '../../../core/limits.js';
+
+/** Delays in milliseconds. The key `a` is the disk of worker a, and `ab` its connection to worker b. */
+type Delays = Record<string, number>;
+
+class Cluster {
+  readonly workers = new WorkerDirectory();
+  now = 0;
+  busy = '';
+  private readonly detector = new DegradationDetector({
+    limits: defaultLimits,
+    workers: this.workers,
+    requests: { send: () => undefined },
+    schedule: new PlanningScheduler(defaultLimits.heartbeatIntervalMs),
+    logEvent: () => undefined,
+  });
+
+  constructor(ids = 'abcd') {
+    for (const id of ids) Object.assign(this.worker(id), { liveness: 'alive', runId: 'first' });
+  }
+
+  worker(id: string) {
+    const worker = this.workers.ensure(id, this.now);
+    if (worker === undefined) throw new Error('too many workers');
+    return worker;
+  }
+
+  crash(id: string): void {
+    Object.assign(this.worker(id), { liveness: 'dead', lostBy: 'refusal', missed: true });
+  }
+
+  /** Reports the delays for some time, and returns the degraded workers. */
+  run(delays: Delays, forMs = 500): string[] {
+    const delay = (ms = 1) => ({ medianMs: ms, maxMs: ms });
+    const all = this.workers.all();
+    for (const end = this.now + forMs; this.now < end; this.now += 500) {
+      for (const worker of all) {
+        const network = new Map(all.map(({ id }) => [id, delay(delays[worker.id + id])]));
+        worker.health = { disk: delay(delays[worker.id]), network, isBusy: this.busy.includes(worker.id) };
+        worker.peersAt = this.now;
+      }
+      this.detector.tick(this.now);
+    }
+    return all.flatMap(({ id, degraded }) => (degraded === null ? [] : [`${id} ${degraded.suspect}`]));
+  }
+}
+
+describe('the degradation detector', () => {
+  it.each<[string, string, Delays, string[]]>([
+    ['one slow disk', 'abcd', { b: 200 }, ['b disk']],
+    ['a delay below the threshold', 'abcd', { b: 90, ab: 90 }, []],
+    ['disks that are all slow', 'abcd', { a: 200, b: 600, c: 200, d: 200 }, []],
+    ['a stalled disk among slow ones', 'abcd', { a: 200, b: 2_000, c: 200, d: 200 }, ['b disk']],
+    ['a broken pair', 'abcd', { ab: 2_000 }, ['b network']],
+    ['a broken pair among three workers', 'abc', { ab: 2_000 }, ['b network']],
+    ['one worker with two slow connections', 'abcdefgh', { ga: 300, ha: 300 }, ['a network']],
+    ['a split into two halves', 'abcd', { ac: 2_000, ad: 2_000, bc: 2_000, bd: 2_000 }, []],
+    ['the only connection', 'ab', { ab: 2_000 }, []],
+    ['two independent faults', 'abcde', { a: 200, bc: 2_000 }, ['a disk', 'c network']],
+  ])('judges %s', (_name, ids, delays, expected) => {
+    expect(new Cluster(ids).run(delays, 30_000)).toEqual(expected);
+  });
+
+  it('blames neither a busy worker nor its peers for moderate delays, but does for a stall', () => {
+    const cluster = new Cluster('abcdefgh');
+    cluster.busy = 'a';
+    expect(cluster.run({ a: 400, ba: 400, ca: 400 })).toEqual([]);
+    expect(cluster.run({ ba: 400 })).toEqual([]);
+    expect(cluster.run({ a: 2_000 })).toEqual(['a disk']);
+  });
+
+  it('finds a fault while another worker is down', () => {
+    const cluster = new Cluster();
+    cluster.crash('d');
+    expect(cluster.run({ ad: 9e4, bd: 9e4, cd: 9e4, ab: 300 })).toEqual(['b network']);
+  });
+
+  it('returns a degraded worker to service if too few others remain', () => {
+    const cluster = new Cluster('abc');
+    expect(cluster.run({ a: 200 })).toEqual(['a disk']);
+    cluster.crash('b');
+    cluster.crash('c');
+    expect(cluster.run({ a: 200 })).toEqual([]);
+  });
+
+  it('gives a restarted worker time to connect', () => {
+    const cluster = new Cluster();
+    cluster.run({});
+    cluster.worker('a').runId = 'second';
+    const disconnected = { ba: 2_000, ca: 2_000, da: 2_000 };
+    expect(cluster.run(disconnected, 3_000)).toEqual([]);
+    expect(cluster.run(disconnected, 2_000)).toEqual(['a network']);
+  });
+
+  it('doubles the rejoin delay with each relapse, and resets it after five healthy minutes', () => {
+    const cluster = new Cluster();
+    const relapse = () => {
+      cluster.run({ a: 200 });
+      const healedAt = cluster.now;
+      while (cluster.run({}).length > 0) expect(cluster.worker('a').isPersistentlyDegraded).toBe(false);
+      return (cluster.now - healedAt) / 1_000;
+    };
+    expect(Array.from({ length: 7 }, relapse)).toEqual([10, 20, 40, 80, 160, 300, 300]);
+    cluster.run({}, 300_000);
+    expect(relapse()).toBe(10);
+  });
+
+  it.each([
+    ['a crash', false],
+    ['a graceful restart', true],
+  ])('does not degrade a worker after %s, and delays its primaries only if it failed', (_name, leaving) => {
+    const cluster = new Cluster();
+    cluster.worker('a').leaving = leaving;
+    cluster.crash('a');
+    expect(cluster.run({ ba: 2_000, ca: 2_000, da: 2_000 })).toEqual([]);
+    expect(cluster.worker('a').rejoinAt > cluster.now).toBe(!leaving);
+  });
+});
