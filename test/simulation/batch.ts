@@ -3,9 +3,12 @@
  * deterministic across machines.
  */
 import { Worker, isMainThread, parentPort } from 'node:worker_threads';
+import { availabilityProfile } from './availability/availability-profile.js';
 import { applyMutation, faultProfileOf, type Mutation } from './mutations.js';
 import { runSeed, type SeedResult } from './run.js';
 import { transactionWorkload } from './transaction-profile.js';
+
+export const workloads = { transactions: transactionWorkload, availability: availabilityProfile() };
 
 export interface SeedJob {
   seed: number;
@@ -14,14 +17,14 @@ export interface SeedJob {
   /** Whether the mutation itself is also applied. */
   isApplied: boolean;
   /** Restricts a seed without a mutation to one workload. */
-  workload?: 'transactions' | undefined;
+  workload?: keyof typeof workloads | undefined;
 }
 
 export function runJob(
   { seed, mutation, isApplied, workload }: SeedJob,
   trace?: (line: string) => void,
 ): Promise<SeedResult> {
-  if (mutation === null) return runSeed({ seed, trace, adapt: workload && transactionWorkload });
+  if (mutation === null) return runSeed({ seed, trace, adapt: workload && workloads[workload] });
   return runSeed({
     seed,
     adapt: faultProfileOf(mutation),

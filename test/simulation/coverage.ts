@@ -129,8 +129,17 @@ const transactionBranches = [
   'cut with a half-resolved transaction',
 ] as const;
 
+const availabilityBranches = [
+  'availability: backup Completed',
+  'availability: replicas rebuilt',
+  'availability: worker returned',
+  'controller: worker_degraded',
+  'controller: worker_restored',
+];
+
 /** Returns the faults and branches that a long batch must reach. */
-export function expectedCoverage(workload: 'transactions' | undefined): string[] {
+export function expectedCoverage(workload: 'transactions' | 'availability' | undefined): string[] {
+  if (workload === 'availability') return availabilityBranches;
   const common = [...faults, ...branches, ...transactionBranches];
   return workload === undefined ? [...common, 'restart of an idle cluster'] : common;
 }

@@ -5,6 +5,7 @@
  */
 import { parseRestorePoint, type RestorePoint } from '../../core/backup/restore-point.js';
 import type { LogArchiveReport, LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
+import type { WorkerReport } from '../../core/protocol/messages/control-message.js';
 import type { Version } from '../../core/protocol/model/operation.js';
 import { LogArchiveSupervisor } from '../../node/backup/log/log-archive-supervisor.js';
 import type { LogArchiverReport, LogArchiverCommand } from '../../node/backup/log/log-archive-ipc.js';
@@ -12,6 +13,7 @@ import type { BackupHandlers } from '../../node/ports.js';
 import { unpackEntryGroups } from '../../node/storage/entry-batch.js';
 import type { LogArchiveSpec } from '../../operator/backup/log-archive-runner.js';
 import { createLogger } from '../../platform/logger.js';
+import { superviseBackups } from './backup-writer.js';
 import type { SimulatedProcess } from './machine.js';
 import { SimulationFailure } from './scheduler.js';
 import type { WorkerRun } from './worker-node.js';
@@ -43,16 +45,26 @@ export class SimulatedLogArchive {
     return { target: { folder: 'archive' }, everyMs: logEveryMs, keepMs: 1 };
   }
 
-  hostOf(run: WorkerRun, report: (controller: string, report: LogArchiveReport) => void): BackupHandlers {
+  hostOf(run: WorkerRun, send: (controller: string, report: WorkerReport) => void): BackupHandlers {
     const repeat = (everyMs: number, act: () => void) => repeated(run.process, everyMs, act);
+    const shared = { worker: run.name, replicas: () => run.worker, logger };
+    const backups = superviseBackups(this.world, run, {
+      ...shared,
+      report: (controller, report) => send(controller, { type: 'backup', report }),
+    });
     const host = new LogArchiveSupervisor({
-      ...{ worker: run.name, replicas: () => run.worker, report, logger, repeat },
+      ...shared,
+      repeat,
+      report: (controller, report) => send(controller, { type: 'log', report }),
       startChild: (onReport) => new SimulatedChild(this, run.process, onReport),
     });
     return {
-      handleCommand: () => undefined,
+      ...backups,
       handleLogCommand: (controller, order) => host.handleCommand(controller, order),
-      controllerDisconnected: (controller) => host.controllerDisconnected(controller),
+      controllerDisconnected: (controller) => {
+        backups.controllerDisconnected(controller);
+        host.controllerDisconnected(controller);
+      },
     };
   }
 

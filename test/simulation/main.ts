@@ -4,7 +4,7 @@
  * reports the seed that detects it.
  */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { runJob, type SeedJob } from './batch.js';
+import { runJob, workloads, type SeedJob } from './batch.js';
 import { coverageSeedsMin, expectedCoverage, transactionCoverageSeedsMin } from './coverage.js';
 import { findMutations, mutationName, type Mutation } from './mutations.js';
 import { failuresShownMax, runJobs } from './progress.js';
@@ -73,7 +73,7 @@ async function runMany(options: Options): Promise<boolean> {
   }));
   const { passed, failed, coverage } = await runJobs(jobs, options);
   const expected = expectedCoverage(workload);
-  const seedsMin = workload === undefined ? coverageSeedsMin : transactionCoverageSeedsMin;
+  const seedsMin = workload === 'transactions' ? transactionCoverageSeedsMin : coverageSeedsMin;
   const missing = seeds >= seedsMin ? coverage.missing(expected) : [];
   console.log(`Coverage:\n${coverage.table(expected)}`);
   if (missing.length > 0) console.log(`FAILED coverage: never occurred: ${missing.join(', ')}`);
@@ -145,7 +145,9 @@ const program = new Command('simulate')
   .option('--from <seed>', 'first seed to run', parseCount, 1)
   .option('--seed <seed>', 'replay one seed and print its event hash', parseCount)
   .addOption(
-    new Option('--workload <name>', 'run only this workload, in shorter seeds').choices(['transactions']),
+    new Option('--workload <name>', 'run only this workload, in shorter seeds').choices(
+      Object.keys(workloads),
+    ),
   )
   .option('--trace', 'with --seed: print a trace of the events', false)
   .option('--fault-profiles', 'run the fault profile of each mutation with all safety rules enabled', false)

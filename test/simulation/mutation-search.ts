@@ -55,7 +55,7 @@ const coveredElsewhere: Partial<Record<MutationName, string>> = {
   'resolve-admitted-on-low-disk': 'unit/transactions/protocol',
   // The controller never sends a restore command to a worker that holds data.
   'restore-needs-empty-store': 'unit/replication/restore-precondition',
-  // The simulation does not write backups.
+  // The simulation does not write backup files.
   'history-committed-only': 'unit/replication/change-feed-reads',
   'backup-without-gaps': 'integration/storage/backup-files',
   'manifest-after-files': 'unit/backup/backup-machine',

@@ -8,6 +8,7 @@
  */
 import type { Coverage } from './coverage.js';
 import type { SimulatedProcess } from './machine.js';
+import { present } from './present.js';
 import type { Random } from './random.js';
 import type { Scheduler } from './scheduler.js';
 
@@ -53,8 +54,13 @@ interface Stream {
   b: Endpoint;
   openAtA: boolean;
   openAtB: boolean;
+  /** The ends whose output is blocked by a packet that does not arrive before the connection times out. */
+  stuck: Set<Endpoint>;
 }
 
+const packetBytesMax = 1_448;
+/** The minimum retransmission timeout of TCP on Linux. It doubles with each attempt. */
+const retransmitMs = 200;
 const monitorMs = 100;
 const framesInFlightMax = 100_000;
 
@@ -67,6 +73,7 @@ export class Network {
   private readonly streams = new Map<string, Stream>();
   private readonly blocked = new Set<string>();
   private readonly slowMs = new Map<string, number>();
+  private readonly packetLoss = new Map<string, (packetBytes: number) => number>();
   private readonly lastArrival = new Map<string, number>();
   private readonly muteMs = new Map<string, number>();
   private inFlight = 0;
@@ -120,7 +127,11 @@ export class Network {
       this.coverage.count('message lost');
       return;
     }
-    this.deliverLater(from, receiver, frame, this.arrival(from.place, receiver.place));
+    const { stuck } = present(this.streams.get(pairKey(from.name, to)));
+    const lateMs = this.retransmissionMs(from.place, receiver.place, frame.bytes.length);
+    if (lateMs > this.profile.silentMs) stuck.add(from);
+    if (stuck.has(from)) return;
+    this.deliverLater(from, receiver, frame, this.arrival(from.place, receiver.place, lateMs));
     if (frame.repeatable && this.random.chance(this.profile.duplicateChance)) {
       this.coverage.count('message duplicated');
       const again = this.delay(from.place, receiver.place) + this.random.between(0, this.profile.lateMs);
@@ -144,15 +155,21 @@ export class Network {
     this.slowMs.set(`${from}>${to}`, byMs);
   }
 
+  /** Drops packets below TCP, so that a loss delays its frame and all later ones. */
+  dropPackets(from: string, to: string, chanceOf: (packetBytes: number) => number): void {
+    this.packetLoss.set(`${from}>${to}`, chanceOf);
+  }
+
   /** Whether no link is blocked. */
   get isFullyConnected(): boolean {
     return this.blocked.size === 0;
   }
 
-  /** Removes all blocks and extra delays. */
+  /** Removes all blocks, packet loss and extra delays. */
   heal(): void {
     this.blocked.clear();
     this.slowMs.clear();
+    this.packetLoss.clear();
   }
 
   /** Breaks the connection between two processes, which then reconnect. */
@@ -170,8 +187,17 @@ export class Network {
     return delayMs + tail + (this.slowMs.get(`${from}>${to}`) ?? 0);
   }
 
-  private arrival(from: string, to: string): number {
-    const delay = this.delay(from, to);
+  /** Returns the delay of a frame. Only a loss of its last packet needs a timeout, because later packets reveal the others. */
+  private retransmissionMs(from: string, to: string, bytes: number): number {
+    const chance = this.packetLoss.get(`${from}>${to}`)?.(Math.min(bytes, packetBytesMax));
+    if (chance === undefined) return 0;
+    let lateMs = 0;
+    while (lateMs <= this.profile.silentMs && this.random.chance(chance)) lateMs = 2 * lateMs + retransmitMs;
+    return lateMs;
+  }
+
+  private arrival(from: string, to: string, lateMs: number): number {
+    const delay = this.delay(from, to) + lateMs;
     if (this.random.chance(this.profile.reorderChance)) {
       this.coverage.count('message reordered');
       return delay + this.random.between(0, this.profile.lateMs);
@@ -214,7 +240,11 @@ export class Network {
     const direction = `${from.name}>${to.name}`;
     const open = stream.a === to ? stream.openAtA : stream.openAtB;
     const mute =
-      open && (this.isBlocked(from.place, to.place) || from.process.silent || !this.isAttached(from));
+      open &&
+      (this.isBlocked(from.place, to.place) ||
+        stream.stuck.has(from) ||
+        from.process.silent ||
+        !this.isAttached(from));
     if (!mute) {
       this.muteMs.delete(direction);
       return;
@@ -255,7 +285,7 @@ export class Network {
       this.close(before, before.a);
       this.close(before, before.b);
     }
-    const stream = { a: one, b: other, openAtA: true, openAtB: true };
+    const stream = { a: one, b: other, openAtA: true, openAtB: true, stuck: new Set<Endpoint>() };
     this.streams.set(pairKey(one.name, other.name), stream);
     this.muteMs.delete(`${one.name}>${other.name}`);
     this.muteMs.delete(`${other.name}>${one.name}`);

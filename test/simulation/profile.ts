@@ -5,8 +5,10 @@
 import type { ReadMode } from '../../core/replication/primary/read-lease.js';
 import { defaultLimits, validateLimits, type Limits } from '../../core/limits.js';
 import { randomApplications, type ApplicationProfile } from './applications/application-profile.js';
+import type { AvailabilityCase } from './availability/availability-profile.js';
 import type { ClockProfile } from './machine.js';
 import type { NetworkProfile } from './network.js';
+import type { PermanentFault } from './permanent-fault.js';
 import type { Random } from './random.js';
 import type { RingStoreProfile } from './ring-store.js';
 import type { DiskProfile } from './storage/simulated-disk.js';
@@ -49,9 +51,8 @@ export const faultKinds = [
  */
 export type FaultKind = (typeof faultKinds)[number] | 'forgetRun';
 
-/** Permanent faults. `parted` blocks the link between two workers both ways, and `deaf` one way. */
-export const permanentFaults = ['down', 'cutOff', 'frozen', 'full', 'parted', 'deaf'] as const;
-export type PermanentFault = (typeof permanentFaults)[number];
+/** The permanent faults that can follow a chaos phase. The cluster tolerates them with any valid limits. */
+const lastingFaults = ['down', 'cutOff', 'frozen', 'full', 'parted', 'deaf'] as const;
 
 export type TargetedFaultKind =
   'cutOffHolder' | 'lateLeaseRelease' | 'strandedLeader' | 'mutePrimary' | 'unreceivedRing' | 'longTail';
@@ -119,6 +120,8 @@ export interface Profile extends ClockProfile {
   losesMost: boolean;
   /** The permanent fault injected after the cluster has recovered from the chaos phase; null for none. */
   lasting: PermanentFault | null;
+  /** If set, this case replaces the chaos phase. */
+  availability?: AvailabilityCase;
   /** Mean time between two faults. */
   faultEveryMs: number;
   /** Mean duration of an outage. */
@@ -228,7 +231,7 @@ export function addVariety(profile: Profile, random: Random): void {
   if (random.chance(0.15)) smallDisks(profile, random);
   profile.clocksJump = random.chance(0.5);
   if (random.chance(0.2)) forgetful(profile.limits, random);
-  if (profile.replicationFactor > 2 && random.chance(0.2)) profile.lasting = random.pick(permanentFaults);
+  if (profile.replicationFactor > 2 && random.chance(0.2)) profile.lasting = random.pick(lastingFaults);
   profile.upgrades = !profile.restoresAll && !profile.losesMost && random.derive('upgrade').chance(0.1);
   if (profile.upgrades) profile.limits.rollbackWindowMs = 100;
 }

@@ -28,7 +28,7 @@ export class Random {
   private counter = 1;
 
   constructor(
-    private readonly seed: number,
+    readonly seed: number,
     label = '',
   ) {
     const mix = splitmix((seed ^ hashText(label)) >>> 0);

@@ -8,10 +8,13 @@ import { setThresholds } from '../../core/performance-thresholds.js';
 import { prefixes } from '../support/workloads/keys.js';
 import { mutateClient } from './applications/client-mutations.js';
 import { installVirtualRuntime } from './applications/virtual-runtime.js';
+import { AvailabilityCheck } from './availability/availability-check.js';
+import type { AvailabilityCase } from './availability/availability-profile.js';
+import { heldByProbes } from './availability/probes.js';
 import { keyBytes } from './client.js';
 import { Coverage } from './coverage.js';
 import { describeReplicas, findRecoveryObstacle, finalPartitions } from './recovery.js';
-import { PermanentFaultInjector } from './permanent-fault.js';
+import { PermanentFaultInjector, type PermanentFault } from './permanent-fault.js';
 import { checkAcknowledgedWrites, checkEqualReplicas } from './checkers/final-state.js';
 import type { Finding } from './checkers/history.js';
 import { checkBySearch, searchStepsMax } from './checkers/linearization-search.js';
@@ -20,7 +23,7 @@ import { checkRelaxedReads } from './checkers/relaxed-reads.js';
 import { checkVersions } from './checkers/version-witness.js';
 import { checkVersionUniqueness } from './checkers/version-uniqueness.js';
 import { Nemesis } from './nemesis.js';
-import { addVariety, swarmProfile, type PermanentFault, type Profile } from './profile.js';
+import { addVariety, swarmProfile, type Profile } from './profile.js';
 import { Random } from './random.js';
 import { SimulationFailure } from './scheduler.js';
 import { World } from './world.js';
@@ -111,12 +114,12 @@ class SeedRun {
     world.start();
     await this.waitForRecovery('startup', startBoundMs);
     this.mutate?.();
-    await this.chaos();
+    await (profile.availability === undefined ? this.chaos() : this.holdFault(profile.availability));
     await this.probeWatchers();
     if (profile.lasting !== null) await this.workBeside(profile.lasting);
     if (profile.applications.restartsWhenIdle) await this.restartWhenIdle();
     if (world.clients.length > 0) {
-      await this.workAfterHealing();
+      if (profile.availability === undefined) await this.workAfterHealing();
       await this.readEverything();
     }
     await this.waitForRecovery('the final recovery', healBoundMs);
@@ -156,21 +159,33 @@ class SeedRun {
     await this.awaitTask('stopping the writers', stopped);
   }
 
+  private async holdFault(chosen: AvailabilityCase): Promise<void> {
+    const { world } = this;
+    await new AvailabilityCheck(world, this.random.fork('availability'), chosen).run();
+    while (world.clients.some((client) => client.busy)) await this.pass(100);
+    await this.waitForRecovery('recovery', healBoundMs);
+  }
+
   /** Injects a permanent fault and checks that the rest of the cluster serves all clients. */
   private async workBeside(fault: PermanentFault): Promise<void> {
     const { world } = this;
     world.applications.setHealthy(false);
-    const broken = new PermanentFaultInjector(world, this.random.fork('lasting fault'), fault);
+    const broken = new PermanentFaultInjector(
+      world,
+      this.random.fork('lasting fault').shuffled(world.nodes),
+      fault,
+    );
+    broken.begin();
     await this.waitForRecovery(`recovery during a permanent fault (${fault})`, healBoundMs, () =>
       broken.difference(),
     );
     world.applications.setHealthy(true);
-    world.entrances = broken.others;
+    world.entrances = world.nodes.filter((node) => !broken.affected.includes(node));
     await this.workAfterHealing();
     await this.probeWatchers();
     world.entrances = world.nodes;
     world.applications.setHealthy(false);
-    world.heal();
+    broken.end();
     await this.waitForRecovery('recovery after the permanent fault', healBoundMs);
     world.applications.setHealthy(true);
   }
@@ -233,7 +248,8 @@ class SeedRun {
   /** Describes an internal record of a TTL, claim, dependency or transaction that should have been removed by now. */
   private leftoverRecord(): string | undefined {
     // Imported keys expire by the wall clock, which may have jumped. Unfinished jobs keep their attempt count.
-    const mayRemain = (key: string) => key.includes(prefixes.copies) || key.includes(prefixes.queues);
+    const mayRemain = (key: string) =>
+      [prefixes.copies, prefixes.queues, heldByProbes].some((part) => key.includes(part));
     for (const { partition, replicas } of finalPartitions(this.world)) {
       const keys = replicas.flatMap(({ table }) => [...table.rows.keys()]);
       const left = keys.find((key) => key.startsWith('\0') && !mayRemain(key));

@@ -48,6 +48,8 @@ export class WorkerNode {
   /** The ID of the local store that was rolled back. */
   rolledBackStoreId = '';
   starts = 0;
+  /** The CPU time that the worker reports. Only an injected load consumes any. */
+  cpuMs = 0;
 
   constructor(
     private readonly world: World,
@@ -174,12 +176,13 @@ export class WorkerRun implements Endpoint {
       },
       controllers: { send: (controller, report) => queue(this.reportOutbox, controller, report) },
       backups: world.logArchive.hostOf(this, (controller, report) =>
-        queue(this.reportOutbox, controller, { type: 'log', report }),
+        queue(this.reportOutbox, controller, report),
       ),
       access: world.access.policyStoreOf(this),
       checksum,
       defer: (run) => this.process.defer(run),
       observe: (note) => this.observed(note),
+      resourceUsage: () => ({ cpuMs: node.cpuMs, peerBytes: 0 }),
       deleteQuarantined: () => undefined,
       stop: (reason, isKept) => world.crashed(this, reason, isKept ? 'kept' : 'disowned'),
     });

@@ -274,10 +274,7 @@ export class World {
     for (const node of this.nodes) {
       node.endTwin();
       node.run?.process.resume();
-      node.disk.full = false;
-      node.disk.low = false;
-      node.disk.failNextCommit = false;
-      node.disk.enlarge();
+      node.disk.heal();
       node.staysDown = this.disaster.abandonedDisks.isOffline(node);
       if (node.desiredState !== 'stay') this.setDesiredState(node, 'stay');
       this.restartLater(node, 100);

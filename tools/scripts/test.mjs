@@ -2,7 +2,7 @@
 //   npm test                    unit and integration tests, a smoke test on real processes, simulation seeds
 //   npm test -- --system        real processes, CLI, client, disk faults, development tools
 //   npm test -- --slow          browser, soak, restore, upgrade and other long tests
-//   npm test -- --simulation    2,000 simulation seeds, fault profiles, mutations
+//   npm test -- --simulation    2,000 simulation seeds, 2,000 availability seeds, fault profiles, mutations
 //   npm test -- --all           all of the above
 //   npm test -- ring storage    only the test files whose path contains one of the words
 //   npm test -- --cluster ...   scenarios on a Kubernetes cluster; see --cluster --help
@@ -32,6 +32,7 @@ const tiers = {
   },
   simulation: {
     'more simulation seeds': () => simulate('--from', firstSeed + defaultSeeds, '--seeds', 2_000),
+    'availability seeds': () => simulate('--workload', 'availability', '--from', firstSeed, '--seeds', 2_000),
     'fault profiles': () => simulate('--from', firstSeed, '--fault-profiles'),
     mutations: () => simulate('--mutations', '--everywhere'),
   },

@@ -38,6 +38,7 @@ export class WorkerApi {
         activity: notSimulated,
       },
       probes: { live: () => null, ready: () => null, started: () => null },
+      isUnfit: () => worker.unfitReason() !== null,
       authorizer: world.access.authorizerOf(run),
       limits: world.profile.limits,
       clock: process.machine,

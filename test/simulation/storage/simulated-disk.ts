@@ -30,6 +30,9 @@ export interface DiskProfile {
   hangMsMax: number;
 }
 
+/** A class of disk operations. `table` is the thread that writes the table; `tableReads` block their process. */
+type DiskQueue = 'syncs' | 'logReads' | 'table' | 'tableReads';
+
 interface Submission {
   commands: LogWriterCommand[];
   done: (results: LogWriterResult[]) => void;
@@ -49,8 +52,14 @@ export class SimulatedDisk {
   low = false;
   /** Whether the next commit fails with an I/O error. */
   failNextCommit = false;
+  /** Extra duration of each log commit. */
+  syncDelayMs = 0;
+  /** The operations that do not complete until the disk is healed. */
+  stalled: DiskQueue | null = null;
   onCommit: DiskObserver = () => undefined;
   onApply: (batches: { partition: number; entries: readonly Entry[] }[]) => void = () => undefined;
+  /** Callbacks that complete the stalled operations. */
+  private readonly held: (() => void)[] = [];
   private detached = false;
   private inFlight: Submission[] = [];
   private waiting: Submission[] = [];
@@ -77,9 +86,30 @@ export class SimulatedDisk {
     return { ...space, ...nothing, freeBytes: Math.min(space.freeBytes, freeBytes) };
   }
 
-  /** Removes the capacity limit. */
-  enlarge(): void {
-    this.files = null;
+  /** Ends all faults and removes the capacity limit. */
+  heal(): void {
+    this.full = this.low = this.failNextCommit = false;
+    this.files = this.stalled = null;
+    this.syncDelayMs = 0;
+    for (const complete of this.held.splice(0)) complete();
+  }
+
+  get hasStalledOperation(): boolean {
+    return this.held.length > 0;
+  }
+
+  /** Completes an asynchronous operation after `delayMs`, or when its queue is no longer stalled. */
+  perform(
+    queue: DiskQueue,
+    process: SimulatedProcess,
+    delayMs: number,
+    label: string,
+    complete: () => void,
+  ): void {
+    process.later(delayMs, label, () => {
+      if (this.stalled === queue) this.held.push(() => process.enter(complete));
+      else complete();
+    });
   }
 
   private takes(what: 'rows' | 'commands', fits: boolean | undefined): boolean {
@@ -126,7 +156,7 @@ export class SimulatedDisk {
       },
       read: (partition, fromSeq, bytesMax, done) => {
         this.logReadAt = Math.max(this.logReadAt, this.scheduler.now) + this.tableDelay();
-        process.later(this.logReadAt - this.scheduler.now, 'log read', () =>
+        this.perform('logReads', process, this.logReadAt - this.scheduler.now, 'log read', () =>
           done(this.engine.readLog(partition, fromSeq, bytesMax)),
         );
       },
@@ -138,7 +168,7 @@ export class SimulatedDisk {
     // A single thread runs all table operations in order.
     const later = (label: string, run: () => void) => {
       this.tableAt = Math.max(this.tableAt, this.scheduler.now) + this.tableDelay();
-      process.later(this.tableAt - this.scheduler.now, label, () => {
+      this.perform('table', process, this.tableAt - this.scheduler.now, label, () => {
         if (!this.detached) run();
       });
     };
@@ -155,7 +185,10 @@ export class SimulatedDisk {
         return found;
       },
       valueBytes: (partition, key) => (process.alive ? engine.valueBytes(partition, key) : 0),
-      readRange: (partitions, read) => engine.readRange(partitions, read),
+      readRange: (partitions, read) => {
+        this.blockIfStalled(process);
+        return engine.readRange(partitions, read);
+      },
       getIdempotencyRecord: (partition, idempotencyKey) =>
         process.alive ? engine.getIdempotencyRecord(partition, idempotencyKey) : null,
       apply: (batches, dataFormat, done) =>
@@ -195,7 +228,8 @@ export class SimulatedDisk {
     this.inFlight = this.waiting;
     this.waiting = [];
     const { commitMs, commitJitterMs } = this.profile;
-    process.later(commitMs + this.random.between(0, commitJitterMs), 'commit', () => {
+    const delayMs = commitMs + this.random.between(0, commitJitterMs) + this.syncDelayMs;
+    this.perform('syncs', process, delayMs, 'commit', () => {
       if (this.detached) return;
       if (this.failNextCommit) {
         this.failNextCommit = false;
@@ -226,7 +260,15 @@ export class SimulatedDisk {
     return results;
   }
 
+  /** Blocks the event loop after the current event. A hang inside the call would also stop the applications. */
+  private blockIfStalled(process: SimulatedProcess): void {
+    if (this.stalled !== 'tableReads') return;
+    process.pause(Infinity, 'process');
+    this.held.push(() => process.resume());
+  }
+
   private maybeHang(process: SimulatedProcess): void {
+    this.blockIfStalled(process);
     if (!this.random.chance(this.profile.hangChance)) return;
     this.coverage.count('hang inside a call');
     process.hang(this.random.between(1, this.profile.hangMsMax));

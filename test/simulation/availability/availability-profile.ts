@@ -1,0 +1,53 @@
+/** The profile of `--workload availability`: a quiet cluster with the default limits and one permanent fault. */
+import { defaultLimits } from '../../../core/limits.js';
+import { noApplications } from '../applications/application-profile.js';
+import type { FaultProfile } from '../fault-profile-builders.js';
+import { permanentFaults, type PermanentFault } from '../permanent-fault.js';
+import { present } from '../present.js';
+import { inUse, quietNetwork, quietRingStore, type Profile } from '../profile.js';
+
+export interface AvailabilityCase {
+  fault: PermanentFault;
+  workers: number;
+  /** Whether another worker is already down when the fault begins. */
+  isAnotherDown: boolean;
+  /** The last check: the faulty worker's replicas are rebuilt, or it regains primaries once the fault ends. */
+  ending: 'rebuild' | 'return' | 'none';
+}
+
+export const availabilityFaults = Object.keys(permanentFaults) as PermanentFault[];
+
+/** Returns a profile that draws the parts of the case that are not `fixed`. Consecutive seeds cycle through the faults. */
+export function availabilityProfile(fixed: Partial<AvailabilityCase> = {}): FaultProfile {
+  return (profile, random) => {
+    const availability: AvailabilityCase = {
+      fault: present(availabilityFaults[random.seed % availabilityFaults.length]),
+      workers: random.integer(3, 5),
+      isAnotherDown: random.chance(0.25),
+      ending: random.pick(['rebuild', 'return', 'none', 'none']),
+      ...fixed,
+    };
+    const { workers, ending, fault } = availability;
+    const limits = { ...defaultLimits, ...(ending === 'rebuild' ? { replacementDelayMs: 8_000 } : {}) };
+    Object.assign(profile, {
+      availability,
+      workers,
+      limits,
+      zones: fault === 'distantZones' ? random.integer(2, 3) : 1,
+      // Every worker is a primary.
+      partitions: workers > 4 ? 8 : 4,
+      replicationFactor: 3,
+      controllers: 1,
+      storage: 'model',
+      network: quietNetwork(),
+      disk: { ...profile.disk, commitJitterMs: 2, hangChance: 0 },
+      ringStore: quietRingStore(limits),
+      clients: { ...profile.clients, count: 2, thinkMs: 500, listChance: 0 },
+      applications: noApplications(),
+      clockSetAt: inUse,
+      faultless: false,
+      markEveryMs: 0,
+      logEveryMs: 0,
+    } satisfies Partial<Profile>);
+  };
+}
