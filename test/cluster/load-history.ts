@@ -4,6 +4,7 @@
  */
 import { defaultLimits } from '../../core/limits.js';
 import type { Version } from '../../core/protocol/model/operation.js';
+import { longestOutageMs } from '../../tools/bench/harness/outage.js';
 import type { HistoryCall, ReadResult, WriteResult } from '../simulation/checkers/history.js';
 
 /** One attempt of a request, parsed from a line of the load generator's history file. */
@@ -112,7 +113,7 @@ export function measure(calls: readonly LoadCall[]): LoadMetrics {
     requests: responses.length,
     failed: failed.length,
     failedEarly: failed.filter(isEarly).length,
-    unavailableMs: Math.round(longestOutageMs(responses)),
+    unavailableMs: Math.round(longestOutageMs(responses, isSuccessful)),
     failures: commonest.map(([reason, count]) => `${count} × ${reason}`).join('; '),
   };
 }
@@ -124,31 +125,4 @@ function isEarly({ status, startMs, endMs }: LoadCall): boolean {
 /** Returns the problem type of an error response, or the start of the body if it has none. */
 function reasonOf(body: string): string {
   return /"type":\s*"([^"]*)"/.exec(body)?.[1] ?? body.slice(0, 80);
-}
-
-function longestOutageMs(responses: readonly LoadCall[]): number {
-  const byKey = new Map<string, LoadCall[]>();
-  for (const call of responses) {
-    const known = byKey.get(`${call.kind} ${call.key}`);
-    if (known === undefined) byKey.set(`${call.kind} ${call.key}`, [call]);
-    else known.push(call);
-  }
-  let longestMs = 0;
-  for (const calls of byKey.values()) longestMs = Math.max(longestMs, longestOutageOfKeyMs(calls));
-  return longestMs;
-}
-
-/**
- * Returns the longest outage of one key. Scans backwards, tracking the earliest end of a successful call that
- * started after the current one.
- */
-function longestOutageOfKeyMs(calls: LoadCall[]): number {
-  calls.sort((a, b) => a.startMs - b.startMs);
-  let goodAt = Infinity;
-  let longestMs = 0;
-  for (const call of calls.toReversed()) {
-    if (isSuccessful(call)) goodAt = Math.min(goodAt, call.endMs);
-    else longestMs = Math.max(longestMs, goodAt - call.startMs);
-  }
-  return longestMs;
 }

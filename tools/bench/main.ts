@@ -11,6 +11,7 @@ import { backup } from './scenarios/backup.js';
 import { bulkLoad } from './scenarios/bulk-load.js';
 import { compare } from './scenarios/compare.js';
 import { cpu } from './scenarios/cpu.js';
+import { faults } from './scenarios/faults.js';
 import { idempotency } from './scenarios/idempotency.js';
 import { misbehavingClients } from './scenarios/misbehaving-clients.js';
 import { profile } from './scenarios/profile.js';
@@ -30,6 +31,7 @@ const scenarios: Scenario[] = [
   scan,
   backup,
   misbehavingClients,
+  faults,
   profile,
 ];
 
@@ -47,6 +49,7 @@ async function run(scenario: Scenario, options: OptionValues<typeof commonOption
   const harness = new Harness(options.port, console.log);
   process.once('exit', () => harness.removeDirectory());
   const report = await scenario.run(options, harness).finally(() => harness.close());
+  report.tables.push(harness.evictionTable());
   const tables = [report.summary ?? [], formatTables(report.tables)].flat().join('\n\n');
   const svg = report.charts === undefined ? null : renderCharts(report.charts);
   console.log(`\n${tables}`);

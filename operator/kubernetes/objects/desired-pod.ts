@@ -3,6 +3,7 @@
  * workers.
  */
 import type { V1Container, V1PodSpec, V1PodTemplateSpec } from '@kubernetes/client-node';
+import { workerProbes, type WorkerProbe } from '../../../platform/worker-probes.js';
 import { workerNodeOptions } from '../../../platform/node-options.js';
 import type { Json } from '../api/api-objects.js';
 import {
@@ -118,12 +119,7 @@ function placement(name: string, { pod }: ClusterSpec): Json<V1PodSpec> {
 }
 
 function container(spec: ClusterSpec): Json<V1Container> {
-  const probe = (path: string, periodSeconds: number, timeoutSeconds: number, failureThreshold: number) => ({
-    httpGet: { path, port: 'ops' },
-    periodSeconds,
-    timeoutSeconds,
-    failureThreshold,
-  });
+  const probe = ({ path, ...timing }: WorkerProbe) => ({ httpGet: { path, port: 'ops' }, ...timing });
   return {
     name: 'worker',
     command: ['node', ...workerNodeOptions, 'dist/node/main.js'],
@@ -133,10 +129,9 @@ function container(spec: ClusterSpec): Json<V1Container> {
       { name: 'peer', containerPort: peerPort, protocol: 'TCP' },
       { name: 'ops', containerPort: opsPort, protocol: 'TCP' },
     ],
-    // The startup probe is generous because syncing a large log after a crash can be slow.
-    startupProbe: probe('/startupz', 1, 2, 600),
-    livenessProbe: probe('/livez', 5, 3, 6),
-    readinessProbe: probe('/readyz', 1, 2, 2),
+    startupProbe: probe(workerProbes.startup),
+    livenessProbe: probe(workerProbes.liveness),
+    readinessProbe: probe(workerProbes.readiness),
     resources: spec.resources,
   };
 }

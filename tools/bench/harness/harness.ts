@@ -2,11 +2,13 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { formatRow, type Row } from '../report/table.js';
+import { formatRow, type Row, type Table } from '../report/table.js';
 import { ProcessGroup } from './process-group.js';
 
 export class Harness {
   readonly directory = mkdtempSync(path.join(tmpdir(), 'kvorum-bench-'));
+  /** One function per Kvorum cluster, which returns the evictions that the scenario did not cause on purpose. */
+  readonly evictionReaders: (() => Row[])[] = [];
   private readonly groups: ProcessGroup[] = [];
 
   /**
@@ -34,6 +36,12 @@ export class Harness {
     const group = new ProcessGroup(stopSignal);
     this.groups.push(group);
     return group;
+  }
+
+  /** Reports each eviction as a missed target, because load alone must never degrade a worker. */
+  evictionTable(): Table {
+    const rows = this.evictionReaders.flatMap((read) => read()).map((row) => ({ ...row, result: 'MISSED' }));
+    return { title: 'Workers that were degraded without a fault', rows };
   }
 
   /** Stops all processes and removes their data. */

@@ -66,6 +66,19 @@ export class PacedWriter {
   }
 }
 
+/**
+ * Calls `send` once per interval, and catches up after a late timer to maintain the average rate. Returns a
+ * function that stops the calls.
+ */
+export function atFixedRate(intervalMs: number, send: (index: number) => void): () => void {
+  const startedAt = performance.now();
+  let sent = 0;
+  const timer = setInterval(() => {
+    while (sent * intervalMs < performance.now() - startedAt) send(sent++);
+  }, intervalMs);
+  return () => clearInterval(timer);
+}
+
 const pooled = { intervalMs: 20, keys: 1_000, value: Buffer.alloc(100, 'v'), timeoutMs: 30_000 };
 
 /**
@@ -89,14 +102,9 @@ export class PooledClient {
 
   /** Starts sending requests and recording them in `responses`. Returns a function that stops sending. */
   start(responses: Responses): () => void {
-    const startedAt = performance.now();
-    let sent = 0;
-    const timer = setInterval(() => {
-      // Catch up after a late timer to maintain the average rate.
-      for (; sent * pooled.intervalMs < performance.now() - startedAt; sent += 1)
-        void this.send(sent % 2 === 0 ? 'PUT' : 'GET', (sent >> 1) % pooled.keys, responses);
-    }, pooled.intervalMs);
-    return () => clearInterval(timer);
+    return atFixedRate(pooled.intervalMs, (index) => {
+      void this.send(index % 2 === 0 ? 'PUT' : 'GET', (index >> 1) % pooled.keys, responses);
+    });
   }
 
   private async send(method: 'PUT' | 'GET', key: number, responses: Responses): Promise<void> {

@@ -46,7 +46,7 @@ export class ProcessGroup {
   constructor(private readonly stopSignal: NodeJS.Signals) {}
 
   /** Spawns a process and sends its output to `logFile`, which is included in the error if startup fails. */
-  start(program: string, args: string[], logFile: string, env: NodeJS.ProcessEnv = {}): void {
+  start(program: string, args: string[], logFile: string, env: NodeJS.ProcessEnv = {}): ChildProcess {
     const log = openSync(logFile, 'a');
     const child = spawn(program, args, {
       stdio: ['ignore', log, log],
@@ -58,6 +58,7 @@ export class ProcessGroup {
     child.once('error', () => undefined);
     this.children.push(killOnExit(child));
     this.logFiles.push(logFile);
+    return child;
   }
 
   /** Polls `check` and returns its first result other than null. Throws if a process exits, or on timeout. */

@@ -102,7 +102,7 @@ async function measureFailover(harness: Harness, partitions: number): Promise<Ro
       connection: await endpoint.connect(index),
     })),
   );
-  process.kill(victim.pid, 'SIGKILL');
+  cluster.killWorker(victim);
   const killedAt = performance.now();
   const seconds = await Promise.all(
     clients.map(async ({ key, connection }) => {

@@ -69,7 +69,7 @@ export const sustained = defineScenario({
       else if (atSeconds >= seconds / 2 && !windows.some((earlier) => earlier.isRebuilding)) {
         // The launcher restarts the worker after five seconds.
         harness.log(`killing ${victim.id} and deleting its data`);
-        process.kill(victim.pid, 'SIGKILL');
+        cluster.killWorker(victim);
         rmSync(path.join(cluster.dataDirectory, victim.id), { recursive: true, force: true });
         isRebuilding = true;
       }

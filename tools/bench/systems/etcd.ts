@@ -8,7 +8,6 @@
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { roundRobin, times } from '../harness/indexing.js';
-import type { ProcessGroup } from '../harness/process-group.js';
 import { decodePutRevision, decodeRangeValue, encodePut, encodeRange } from '../wire/etcd-messages.js';
 import { GrpcConnection } from '../wire/grpc-connection.js';
 import type { Connection, Endpoint, System } from './system.js';
@@ -36,8 +35,19 @@ export const etcd: System = {
     const directory = harness.path(this.name);
     mkdirSync(directory);
     const processes = harness.createProcessGroup('SIGKILL');
-    for (const member of members) startMember(processes, directory, port, member);
-    const leader = await processes.waitUntilReady('etcd', () => leaderPort(port));
+    const urls = clientUrls(port);
+    // etcd 3.4 requires this variable on architectures that are not tested upstream.
+    const env = process.arch === 'x64' ? {} : { ETCD_UNSUPPORTED_ARCH: process.arch };
+    for (const member of members) {
+      const data = path.join(directory, `m${member}`);
+      processes.start(
+        'etcd',
+        [...memberArguments(urls, member, data), '--log-level', 'error'],
+        `${data}.log`,
+        env,
+      );
+    }
+    const leader = clientPort(port, await processes.waitUntilReady('etcd', () => findLeader(urls)));
     return { processes, endpoints: [await sharedGrpc(leader), dedicatedGrpc(clientPorts(port))] };
   },
 };
@@ -46,14 +56,16 @@ export const etcd: System = {
  * Returns the name of an etcd version for a report. Versions before 3.6 are slower, which would flatter Kvorum.
  *
  * @param version - The installed version, or null if etcd is not installed.
- * @throws If etcd is not installed, or if it is outdated and `allowOld` is false.
+ * @param allowOld - The value of `--allow-old-etcd`, if the scenario has that option.
+ * @throws If etcd is not installed, or if it is outdated and `allowOld` is not true.
  */
-export function describeEtcd(version: string | null, allowOld: boolean): string {
+export function describeEtcd(version: string | null, allowOld?: boolean): string {
   if (version === null) throw new Error(`etcd is not installed. ${installation}`);
   const [major = 0, minor = 0] = version.split('.').map(Number);
   if (major > 3 || (major === 3 && minor >= 6)) return `etcd ${version}`;
-  if (allowOld) return `etcd ${version} (OUTDATED: the targets apply to 3.6 or later)`;
-  throw new Error(`etcd ${version} is too old. ${installation} To use it anyway, pass --allow-old-etcd.`);
+  if (allowOld === true) return `etcd ${version} (OUTDATED: the targets apply to 3.6 or later)`;
+  const override = allowOld === false ? ' To use it anyway, pass --allow-old-etcd.' : '';
+  throw new Error(`etcd ${version} is too old. ${installation}${override}`);
 }
 
 export function clientUrls(port: number): URL[] {
@@ -68,38 +80,32 @@ function clientPort(port: number, member: number): number {
   return port + 2 * member;
 }
 
-function startMember(processes: ProcessGroup, directory: string, port: number, member: number): void {
-  const url = (offset: number) => `http://${host}:${offset}`;
-  const peer = (of: number) => url(clientPort(port, of) + 1);
-  const client = url(clientPort(port, member));
-  const args = [
-    ...['--name', `m${member}`, '--data-dir', path.join(directory, `m${member}`)],
+/** Returns the arguments of the member that serves `urls[member]`. Its peer port follows its client port. */
+export function memberArguments(urls: readonly URL[], member: number, dataDirectory: string): string[] {
+  const peers = urls.map(({ hostname, port }) => `http://${hostname}:${Number(port) + 1}`);
+  const [client, peer] = [roundRobin(urls, member).origin, roundRobin(peers, member)];
+  return [
+    ...['--name', `m${member}`, '--data-dir', dataDirectory],
     ...['--listen-client-urls', client, '--advertise-client-urls', client],
-    ...['--listen-peer-urls', peer(member), '--initial-advertise-peer-urls', peer(member)],
-    ...['--initial-cluster', members.map((of) => `m${of}=${peer(of)}`).join(',')],
-    ...['--initial-cluster-state', 'new', '--logger', 'zap', '--log-level', 'error'],
+    ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
+    ...['--initial-cluster', peers.map((url, index) => `m${index}=${url}`).join(',')],
+    ...['--initial-cluster-state', 'new', '--logger', 'zap'],
     // The history is not compacted, which spares etcd that work but would exceed the default quota of 2 GiB.
     ...['--quota-backend-bytes', String(8 * 2 ** 30)],
   ];
-  // etcd 3.4 requires this variable on architectures that are not tested upstream.
-  const env = process.arch === 'x64' ? {} : { ETCD_UNSUPPORTED_ARCH: process.arch };
-  processes.start('etcd', args, path.join(directory, `m${member}.log`), env);
 }
 
-/** Returns the leader's client port, or null if the members do not yet agree on a leader. */
-async function leaderPort(port: number): Promise<number | null> {
+/** Returns the leader's index in `urls`, or null if the members do not yet agree on a leader. */
+export async function findLeader(urls: readonly URL[]): Promise<number | null> {
   const statuses: MemberStatus[] = [];
-  for (const member of members) {
-    const response = await fetch(`http://${host}:${clientPort(port, member)}/v3/maintenance/status`, {
-      method: 'POST',
-      body: '{}',
-    });
+  for (const url of urls) {
+    const response = await fetch(new URL('/v3/maintenance/status', url), { method: 'POST', body: '{}' });
     statuses.push((await response.json()) as MemberStatus);
   }
   const leader = statuses[0]?.leader ?? '0';
   if (leader === '0' || statuses.some((status) => status.leader !== leader)) return null;
   const index = statuses.findIndex(({ header }) => header.member_id === leader);
-  return index < 0 ? null : clientPort(port, index);
+  return index < 0 ? null : index;
 }
 
 async function sharedGrpc(port: number): Promise<Endpoint> {

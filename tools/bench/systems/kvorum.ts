@@ -1,8 +1,9 @@
 /** Runs a Kvorum cluster with the launcher, and connects to it over HTTP. */
 import { randomBytes } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { openSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parse } from 'yaml';
+import type { LogEventName } from '../../../core/log-event.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { hashToken, generateToken } from '../../../platform/access/static-token.js';
 import type { Harness } from '../harness/harness.js';
@@ -15,9 +16,9 @@ import { distDirectory } from './build.js';
 import type { Connection, Endpoint, System } from './system.js';
 
 /** The fields of the controller's `/v1/status` that the benchmarks use. */
-interface Status {
+export interface Status {
   controller: { pid: number };
-  workers: { id: string; url: string; pid: number }[];
+  workers: { id: string; url: string; pid: number; state: string; suspect?: string | null }[];
   partitions: { total: number; fullyReplicated: number };
 }
 
@@ -39,6 +40,7 @@ export class Cluster {
   readonly controllerPid: number;
   /** Endpoint without client-side routing, which distributes the clients across all workers. */
   readonly endpoint: Endpoint;
+  private readonly killedWorkers = new Set<string>();
 
   private constructor(
     readonly processes: ProcessGroup,
@@ -67,7 +69,15 @@ export class Cluster {
       const pids = processes.pids();
       return status.workers.every(({ pid }) => pids.includes(pid)) && isReplicated(status) ? status : null;
     });
-    return new Cluster(processes, directory, controllerUrl, ready);
+    const cluster = new Cluster(processes, directory, controllerUrl, ready);
+    // The descriptor remains readable after the data directory has been removed.
+    const log = openSync(path.join(directory, 'logs/controller.log'), 'r');
+    harness.evictionReaders.push(() =>
+      parseEvictions(readFileSync(log, 'utf8'))
+        .filter(({ worker }) => !cluster.killedWorkers.has(worker))
+        .map((eviction) => ({ cluster: name, ...eviction })),
+    );
+    return cluster;
   }
 
   status(): Promise<Status> {
@@ -75,9 +85,8 @@ export class Cluster {
   }
 
   /** Returns the ID of each partition's primary, indexed by partition. */
-  async primaries(): Promise<string[]> {
-    const ring = await getJson<{ partitions: { primary: { id: string } }[] }>(this.controllerUrl, '/v1/ring');
-    return ring.partitions.map(({ primary }) => primary.id);
+  primaries(): Promise<string[]> {
+    return fetchPrimaries(this.controllerUrl);
   }
 
   /** Returns the cumulative CPU time of all workers, in microseconds. */
@@ -94,6 +103,12 @@ export class Cluster {
     for (const { pid } of this.workers) resetPeakMemory(pid);
   }
 
+  /** Sends SIGKILL to a worker. An eviction of this worker then does not fail the benchmark. */
+  killWorker({ id, pid }: { id: string; pid: number }): void {
+    this.killedWorkers.add(id);
+    process.kill(pid, 'SIGKILL');
+  }
+
   /** Sends SIGKILL to all workers, then to the controller and the launcher. */
   async kill(): Promise<void> {
     for (const { pid } of this.workers) process.kill(pid, 'SIGKILL');
@@ -106,7 +121,23 @@ export function isReplicated({ partitions }: Status): boolean {
   return partitions.total > 0 && partitions.fullyReplicated === partitions.total;
 }
 
-async function getJson<Body>(base: URL, target: string): Promise<Body> {
+/** Returns the `worker_degraded` events in a controller's JSON log. */
+export function parseEvictions(log: string): Record<'time' | 'worker' | 'suspect', string>[] {
+  const event: LogEventName = 'worker_degraded';
+  return log
+    .split('\n')
+    .filter((line) => line.includes(`"event":"${event}"`))
+    .map((line) => JSON.parse(line) as Record<'time' | 'worker' | 'suspect', string>)
+    .map(({ time, worker, suspect }) => ({ time, worker, suspect }));
+}
+
+/** Returns the ID of each partition's primary, indexed by partition. */
+export async function fetchPrimaries(controllerUrl: URL): Promise<string[]> {
+  const ring = await getJson<{ partitions: { primary: { id: string } }[] }>(controllerUrl, '/v1/ring');
+  return ring.partitions.map(({ primary }) => primary.id);
+}
+
+export async function getJson<Body>(base: URL, target: string): Promise<Body> {
   const response = await fetch(new URL(target, base));
   if (!response.ok) throw new Error(`GET ${response.url} returned ${response.status}`);
   return (await response.json()) as Body;
