@@ -49,8 +49,10 @@ export class LeaseElection {
   /** The Lease's latest known resource version, and the time at which it was first observed. */
   private seen = { resourceVersion: '', at: 0 };
   private held: Lease | null = null;
+  /** This operator's latest write of the Lease, or null if it has sent none. */
+  private lastWrite: Promise<ApiResponse> | null = null;
   private holder = '';
-  private cancelTimers: (() => void)[] = [];
+  private readonly cancelTimers: { poll?: () => void; deadline?: () => void } = {};
   private isPolling = false;
   private pollImmediately = false;
   /**
@@ -72,16 +74,16 @@ export class LeaseElection {
   /** Stops and releases the Lease, so that another operator need not wait for it to expire. */
   async stop(): Promise<void> {
     this.stopped = true;
-    for (const cancel of this.cancelTimers) cancel();
+    for (const cancel of Object.values(this.cancelTimers)) cancel();
     this.follow('');
-    if (!this.isActive || this.held === null) return;
     this.isActive = false;
-    const release = (lease: Lease) => this.put({ ...lease, spec: { ...lease.spec, holderIdentity: '' } });
-    if (!hasErrorStatus(await release(this.held), 409)) return;
-    // The conflict may be with a renewal by this operator that was still in progress.
+    if (this.lastWrite === null) return;
+    // A write that is still in progress, or whose response was lost, may have made this operator the holder.
+    await this.lastWrite;
     const response = await getObject(this.options, 'leases', this.options.name, this.timeoutMs());
     const lease = response.type === 'done' ? (response.body as Lease) : null;
-    if (lease?.spec?.holderIdentity === this.options.identity) await release(lease);
+    if (lease?.spec?.holderIdentity === this.options.identity)
+      await this.put({ ...lease, spec: { ...lease.spec, holderIdentity: '' } });
   }
 
   private async poll(): Promise<void> {
@@ -97,7 +99,7 @@ export class LeaseElection {
 
   private schedulePoll(): void {
     const pauseMs = this.pollImmediately ? 0 : this.jitteredRetryMs();
-    if (!this.stopped) this.cancelTimers[0] = this.options.timers.after(pauseMs, () => void this.poll());
+    if (!this.stopped) this.cancelTimers.poll = this.options.timers.after(pauseMs, () => void this.poll());
   }
 
   private handleHolderExit(holder: string): void {
@@ -105,7 +107,7 @@ export class LeaseElection {
     this.exitedHolder = holder;
     this.pollImmediately = true;
     if (this.isPolling) return;
-    this.cancelTimers[0]?.();
+    this.cancelTimers.poll?.();
     void this.poll();
   }
 
@@ -137,7 +139,7 @@ export class LeaseElection {
     if (this.isActive && timers.now() - this.renewedAt >= overdueMs) {
       this.resign(`the Lease could not be renewed for ${Math.round(overdueMs / 1_000)} s`);
     }
-    if (!this.stopped) this.cancelTimers[1] = timers.after(retryMs / 4, () => this.checkRenewalDeadline());
+    if (!this.stopped) this.cancelTimers.deadline = timers.after(retryMs / 4, () => this.checkRenewalDeadline());
   }
 
   private resign(reason: string): void {
@@ -226,7 +228,8 @@ export class LeaseElection {
       renewTime: formatMicroTime(this.options.timers.wall()),
     };
     const body = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec };
-    return saveObject(this.options, 'leases', body, this.timeoutMs());
+    this.lastWrite = saveObject(this.options, 'leases', body, this.timeoutMs());
+    return this.lastWrite;
   }
 
   private timeoutMs(): number {

@@ -257,6 +257,30 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     expect(again.status === 'loaded' && once.status === 'loaded' && again.record === once.record).toBe(true);
   });
 
+  it('an operator that stops while it acquires the Lease releases it', async () => {
+    const stops: Promise<void>[] = [];
+    const ignore = () => undefined;
+    const election: LeaseElection = new LeaseElection({
+      transport: {
+        watch: () => ignore,
+        request: async (request) => {
+          const response = await target.transport.request(request);
+          if (request.method === 'POST') stops.push(election.stop());
+          return response;
+        },
+      },
+      timers: new SystemTimers(),
+      ...{ namespace: target.namespace, name: 'stopping', labels: {}, identity: 'one' },
+      ...{ owner: () => null, hasExited: () => Promise.resolve(false), watchHolder: () => ignore },
+      ...{ durationMs: 600_000, retryMs: 5_000, acquired: ignore, lost: ignore, following: ignore },
+    });
+    election.start();
+    await until(() => stops.length > 0);
+    await Promise.all(stops);
+    const lease = await send('GET', objectPath('leases', target.namespace, 'stopping'));
+    expect(lease).toMatchObject({ body: { spec: { holderIdentity: '' } } });
+  });
+
   it('leader election with a Kubernetes Lease elects one leader, and another as soon as the Lease is released', async () => {
     const reported: string[] = [];
     const followers = new Set<string>();
