@@ -1,4 +1,5 @@
 /** Pure functions that derive diagnostics from a controller's or worker's status response. */
+import { describeDegradedWorkers } from '../core/status-snapshot/degraded-message.js';
 
 /** A diagnosed problem: what is failing, what recovery is waiting for, and a suggested command. */
 export interface Diagnostic {
@@ -11,6 +12,7 @@ export interface WorkerStatus {
   id: string;
   url: string;
   state: string;
+  suspect?: string;
   primaries: number;
   replicas: number;
   diskFull?: boolean;
@@ -56,7 +58,7 @@ export interface ExplainResponse {
   reportedBy: string;
 }
 
-const downStates = new Set(['suspected', 'unreachable']);
+const downStates = new Set(['degraded', 'suspected', 'unreachable']);
 
 /** Returns whether every partition has a quorum, so that all keys are available. */
 export function isClusterAvailable({ partitions }: StatusResponse): boolean {
@@ -93,7 +95,17 @@ export function diagnoseStatus(status: StatusResponse): Diagnostic[] {
     const nextStep = isLocalProcess(full[0]) ? 'df -h' : logCommand(full[0]);
     findings.push({ problem, waitingFor: 'free disk space', nextStep });
   }
-  return [...findings, ...diagnoseRejections(status)];
+  return [...findings, ...workers.flatMap(diagnoseDegraded), ...diagnoseRejections(status)];
+}
+
+function diagnoseDegraded(worker: WorkerStatus): Diagnostic[] {
+  const { id, suspect = '' } = worker;
+  const waitingFor = `the ${suspect} of ${id} to recover`;
+  return describeDegradedWorkers([worker]).map((problem) => ({
+    problem,
+    waitingFor,
+    nextStep: logCommand(id),
+  }));
 }
 
 /** Returns one finding per kind of rejected configuration. */

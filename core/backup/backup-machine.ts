@@ -30,6 +30,8 @@ import type { ConsistentCutOutcome } from './consistent-cut-coordinator.js';
 import {
   listBackupSourceWorkers,
   assignBackupSources,
+  avoidDegraded,
+  hasBetterSource,
   type BackupSourceSelectionInput,
 } from './select-source-workers.js';
 
@@ -196,6 +198,7 @@ export class BackupStateMachine {
   }
 
   private advance(now: number, wallMs: number, cluster: BackupSourceSelectionInput): void {
+    this.leaveDegradedSources(now, cluster);
     this.assign(now, cluster);
     if (this.has('waiting') || this.has('asked') || this.publisher !== null) return;
     if (!this.has('archived') && !this.has('finished'))
@@ -207,6 +210,17 @@ export class BackupStateMachine {
     if (now - this.finishingSince >= finishTimeoutMs && this.has('archived'))
       return this.failLatePartitions(now);
     if (!this.has('archived') || !isRuleEnabled('manifest-after-files')) this.publish(wallMs, cluster);
+  }
+
+  private leaveDegradedSources(now: number, cluster: BackupSourceSelectionInput): void {
+    this.partitionStates.forEach(({ worker }, partition) => {
+      if (
+        worker !== null &&
+        cluster.workers.get(worker)?.degraded &&
+        hasBetterSource(cluster, partition, worker)
+      )
+        this.lost(partition, worker, now, `${worker} is degraded.`);
+    });
   }
 
   private has(state: PartitionState['state']): boolean {
@@ -289,7 +303,8 @@ export class BackupStateMachine {
 
   private publish(wallMs: number, cluster: BackupSourceSelectionInput): void {
     const { run, target, directory, id } = this.options;
-    const publisher = [...this.involved].find((worker) => cluster.workers.get(worker)?.connected === true);
+    const involved = [...this.involved].flatMap((worker) => cluster.workers.get(worker) ?? []);
+    const publisher = avoidDegraded(involved.filter(({ connected }) => connected))[0]?.id;
     if (publisher === undefined) return;
     this.phase = 'Verifying';
     this.publisher = publisher;

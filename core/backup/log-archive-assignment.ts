@@ -3,6 +3,7 @@ import type { WorkerId } from '../ring/ring-record.js';
 import {
   listBackupSourceWorkers,
   assignBackupSources,
+  hasBetterSource,
   type BackupSourceSelectionInput,
 } from './select-source-workers.js';
 
@@ -84,13 +85,12 @@ export class LogArchiveAssignment {
   }
 
   /**
-   * Unassigns a partition from its archiving worker if that worker's replica is lagging and an in-sync
-   * replica is available. Returns that worker, or null if nothing changed.
+   * Unassigns a partition from its archiving worker if that worker's replica is lagging or degraded, and a
+   * better replica is available. Returns that worker, or null if nothing changed.
    */
   releaseIfLagging(partition: number, now: number, cluster: BackupSourceSelectionInput): WorkerId | null {
     const worker = this.workerOf(partition);
-    const inSync = listBackupSourceWorkers(cluster, partition, false).flat();
-    if (worker === null || inSync.length === 0 || inSync.includes(worker)) return null;
+    if (worker === null || !hasBetterSource(cluster, partition, worker)) return null;
     this.release(partition, worker, now);
     return worker;
   }

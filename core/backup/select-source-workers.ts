@@ -22,7 +22,7 @@ type Candidates = readonly (readonly WorkerId[])[];
 
 /**
  * Returns the workers from which a partition can be backed up, in two groups in order of preference: the
- * in-sync followers, then the primary.
+ * in-sync followers, then the primary. Degraded workers are included only if there is no other source.
  *
  * @param isUrgent - Used only if the partition has no serving primary. If true, the result is one group with
  *   all usable replicas. If false, the result is empty.
@@ -35,13 +35,32 @@ export function listBackupSourceWorkers(
   const { record, workers } = cluster;
   const configuration = record.partitions[partition];
   if (configuration === undefined || configuration.epoch === 0) return [];
-  const { voters } = configuration;
+  const { voters, primary } = configuration;
   const eligible = voters.filter((voter) => canArchive(workers.get(voter.id), voter, partition));
   const report = servingPrimaryReport(cluster, partition);
-  if (report === null) return isUrgent ? [eligible.map(({ id }) => id)] : [];
-  const followers = eligible.filter((voter) => isFollowerCaughtUp(report, voter));
-  const primary = eligible.filter((voter) => isSameReplicaIdentity(voter, configuration.primary));
-  return [followers.map(({ id }) => id), primary.map(({ id }) => id)];
+  const healthiest = (replicas: ReplicaIdentity[]) =>
+    avoidDegraded(replicas.flatMap(({ id }) => workers.get(id) ?? [])).map(({ id }) => id);
+  if (report === null) return isUrgent ? [healthiest(eligible)] : [];
+  const inSync = healthiest(
+    eligible.filter((voter) => isFollowerCaughtUp(report, voter) || isSameReplicaIdentity(voter, primary)),
+  );
+  return [inSync.filter((id) => id !== primary.id), inSync.filter((id) => id === primary.id)];
+}
+
+/** Returns the workers that are not degraded, or all of them if every one is. */
+export function avoidDegraded(workers: WorkerRecord[]): WorkerRecord[] {
+  const healthy = workers.filter(({ degraded }) => degraded === null);
+  return healthy.length > 0 ? healthy : workers;
+}
+
+/** Returns whether `worker` is no longer a suitable source for the partition, and another worker is. */
+export function hasBetterSource(
+  cluster: BackupSourceSelectionInput,
+  partition: number,
+  worker: WorkerId,
+): boolean {
+  const sources = listBackupSourceWorkers(cluster, partition, false).flat();
+  return sources.length > 0 && !sources.includes(worker);
 }
 
 /** Returns whether the worker can accept backup commands. */

@@ -81,7 +81,7 @@ export class ControllerComponents {
     this.stats = options.stats ?? new ControllerStats();
     this.schedule = new PlanningScheduler(limits.heartbeatIntervalMs);
     this.stores = new LocalStoreRegistry(id, home, workers, emit);
-    this.updater = new RingUpdater(clusterId, limits, this.stores, emit);
+    this.updater = new RingUpdater(clusterId, limits, this.stores, emit, this.stats);
     this.topology = new DesiredTopology(options, this.updater, workers);
     this.detector = new FailureDetector(limits, workers, emit, this.stats);
     this.requests = new WorkerRequestSender(limits, this.updater, workers, emit);

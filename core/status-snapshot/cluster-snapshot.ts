@@ -2,17 +2,26 @@
  * The data model of the status page: the state of the cluster at one point in time. It is small enough to be
  * sent to several viewers several times per second. The controller builds it and the page renders it.
  */
+import type { Suspect } from '../protocol/model/degradation.js';
 import type { WorkerId } from '../ring/ring-record.js';
 
 /**
- * The overall health of the cluster, as shown on the status page. Two values need explanation:
+ * The overall health of the cluster, as shown on the status page. Three values need explanation:
  *
+ * - `degraded`: all keys are available, but a worker is degraded.
  * - `lowReplicationFactor`: the cluster is healthy, but keeps fewer than three replicas of each partition.
  * - `standby`: the health is unknown, because the page is served by a standby operator instead of the active
  *   one.
  */
 export type ClusterHealth =
-  'starting' | 'healthy' | 'lowReplicationFactor' | 'repairing' | 'unavailable' | 'stopped' | 'standby';
+  | 'starting'
+  | 'healthy'
+  | 'lowReplicationFactor'
+  | 'repairing'
+  | 'degraded'
+  | 'unavailable'
+  | 'stopped'
+  | 'standby';
 
 /** The backup status of the cluster. */
 export interface BackupSnapshot {
@@ -69,7 +78,8 @@ export interface ClusterSummary {
   backup?: BackupSnapshot;
 }
 
-export type WorkerState = 'starting' | 'ready' | 'suspected' | 'unreachable' | 'leaving' | 'draining';
+export type WorkerState =
+  'starting' | 'ready' | 'degraded' | 'suspected' | 'unreachable' | 'leaving' | 'draining';
 
 /** Whether it is safe to restart a worker now. */
 export interface RestartSafetySnapshot {
@@ -87,6 +97,8 @@ export interface WorkerOverview {
   url: string;
   zone: string;
   state: WorkerState;
+  /** The likely cause. Present only if the state is `degraded`. */
+  suspect?: Suspect;
   bootCount: number;
   primaries: number;
   replicas: number;

@@ -2,6 +2,7 @@
  * Converts controller log events into human-readable cluster events. Events of the same kind that occur in
  * quick succession are merged: a failover of 64 partitions produces one event, not 64.
  */
+import { describeDegradedWorkers } from '../../core/status-snapshot/degraded-message.js';
 import { formatPartitionCount } from '../../core/control/status/cluster-status.js';
 import type { ControllerLogEvent } from '../controller.js';
 import type { Timers } from '../ports.js';
@@ -40,6 +41,12 @@ export class EventBatcher {
         return this.emit('Warning', 'WorkerUnreachable', `${worker} is unreachable: ${evidence}`);
       case 'worker_recovered':
         return this.emit('Normal', 'WorkerRecovered', `${worker} recovered after ${formatElapsed(downMs)}`);
+      case 'worker_degraded': {
+        const [text = ''] = describeDegradedWorkers([{ id: worker, suspect: String(fields.suspect) }]);
+        return this.emit('Warning', 'WorkerDegraded', text);
+      }
+      case 'worker_restored':
+        return this.emit('Normal', 'WorkerRestored', `${worker} is no longer degraded`);
       case 'ring_created':
         return this.emit('Normal', 'RingCreated', 'The ring was created');
       case 'quorum_lost': {

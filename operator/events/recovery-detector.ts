@@ -13,6 +13,7 @@ import { formatElapsed, type ClusterEventSink } from './event-batcher.js';
 const pollMs = 2_000;
 const disruptiveEvents = new Set<LogEventName | undefined>([
   'worker_unreachable',
+  'worker_degraded',
   'quorum_lost',
   'learner_added',
   'ring_created',

@@ -3,6 +3,7 @@
  * limits, the replication factor or the restore source change, or when the KvorumCluster is recreated. The
  * new controller continues from the observed state.
  */
+import { assessRestartSafety } from '../../core/control/status/restart-safety.js';
 import type { Limits } from '../../core/limits.js';
 import type { SerializedPolicy } from '../../core/protocol/messages/access-policy-message.js';
 import { writeFinalRestorePoint } from '../backup/final-restore-point.js';
@@ -162,7 +163,9 @@ export class ControllerHost {
     const settled =
       (ring !== null && haveAllReported) || this.options.timers.now() - running.startedAt >= settleMs;
     const { halted, isAbsent } = running.controller.controllerView();
-    return { status, ring, isRingAbsent: isAbsent, settled, haltReason: halted };
+    const isSafeToRestart = (worker: string) =>
+      assessRestartSafety(running.controller.controllerView()).some(({ id, safe }) => id === worker && safe);
+    return { status, ring, isRingAbsent: isAbsent, settled, haltReason: halted, isSafeToRestart };
   }
 
   /** The running controller; undefined if there is none. */

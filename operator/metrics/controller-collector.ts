@@ -1,4 +1,5 @@
 /** Registers the metrics collectors for the controller and for its view of the cluster. */
+import { suspects } from '../../core/protocol/model/degradation.js';
 import {
   buildClusterStatus,
   type ClusterStatus,
@@ -98,6 +99,13 @@ function registerCluster(metrics: Metrics, sample: Sampler): void {
   metrics.gauge(clusterMetrics.workerPrimaries, () => perWorker(({ primaries }) => primaries));
   metrics.gauge(clusterMetrics.workerReplicas, () => perWorker(({ replicas }) => replicas));
   metrics.gauge(clusterMetrics.workerDiskFull, () => perWorker(({ diskFull }) => (diskFull ? 1 : 0)));
+  metrics.gauge(clusterMetrics.workerDegraded, () =>
+    (sample().status?.workers ?? []).flatMap((worker) =>
+      suspects.map(
+        (suspect) => [{ worker: worker.id, suspect }, worker.suspect === suspect ? 1 : 0] as const,
+      ),
+    ),
+  );
 }
 
 function registerRepairs(metrics: Metrics, { stats, now }: ControllerMetricsSource, sample: Sampler): void {
@@ -156,6 +164,7 @@ function registerBackups(metrics: Metrics, { backups, log }: OperatorStats): voi
 function registerController(metrics: Metrics, source: ControllerMetricsSource, sample: Sampler): void {
   const { stats } = source;
   metrics.total(controllerMetrics.ringWrites, () => byResult(stats.ringWrites));
+  metrics.total(controllerMetrics.ringStoreFailures, () => stats.control.ringStoreFailures);
   metrics.histogram(controllerMetrics.ringWrite, () => stats.ringWrite);
   metrics.gauge(controllerMetrics.leader, () => (source.isLeader() ? 1 : 0));
   metrics.total(controllerMetrics.leaderChanges, () => stats.leaderChanges);

@@ -3,6 +3,7 @@
  * it, and `kvorum_controller_*` describes the controller itself. Standby operators report 0 for the cluster
  * metrics. `docs/reference/metrics.md` is generated from these declarations.
  */
+import { suspects } from '../../core/protocol/model/degradation.js';
 import type { ReconfigurationKind } from '../../core/control/reconfiguration-task.js';
 import { durationBuckets, latencyBuckets } from '../../core/histogram.js';
 import { counter, gauge, histogram } from '../../platform/metrics/metric-declarations.js';
@@ -38,8 +39,8 @@ export const clusterMetrics = {
   workers: gauge(
     'kvorum_cluster_workers',
     'Workers by state. suspected: missed heartbeats and is being probed; unreachable: declared dead; ' +
-      'leaving: about to restart; draining: being removed.',
-    { state: ['starting', 'ready', 'suspected', 'unreachable', 'leaving', 'draining'] },
+      'degraded: has a faulty disk or network; leaving: about to restart; draining: being removed.',
+    { state: ['starting', 'ready', 'degraded', 'suspected', 'unreachable', 'leaving', 'draining'] },
   ),
   heartbeatAge: gauge(
     'kvorum_cluster_worker_heartbeat_age_seconds',
@@ -58,6 +59,11 @@ export const clusterMetrics = {
     'kvorum_cluster_worker_disk_full',
     '1 while the worker rejects new values because its disk is full; otherwise 0.',
     { worker: [] },
+  ),
+  workerDegraded: gauge(
+    'kvorum_cluster_worker_degraded',
+    '1 while the worker is degraded and the suspect is the likely cause; otherwise 0.',
+    { worker: [], suspect: suspects },
   ),
   corrupt: gauge(
     'kvorum_cluster_corrupt_replicas',
@@ -162,6 +168,10 @@ export const controllerMetrics = {
     'Compare-and-swap writes of the ring, by result. conflict: the ring was modified concurrently; ' +
       'unknown: there was no definite response, so the ring is read again.',
     { result: ['success', 'conflict', 'unknown'] },
+  ),
+  ringStoreFailures: counter(
+    'kvorum_controller_ring_store_failures_total',
+    'Reads and writes of the ring that failed or timed out. Conflicts are not counted.',
   ),
   ringWrite: histogram(
     'kvorum_controller_ring_write_duration_seconds',

@@ -71,6 +71,16 @@ export class Kubernetes {
     return (await this.get<List<PodView>>('pods', `--selector=${selector}`)).items;
   }
 
+  /** Returns the metrics of all operators in the Prometheus text format, fetched from inside `clientPod`. */
+  async operatorMetrics(clientPod: string): Promise<string> {
+    const urls = (await this.pods('operator')).map(
+      ({ status }) => `http://${status.podIP ?? ''}:8080/metrics`,
+    );
+    const program =
+      'for (const url of process.argv.slice(1)) process.stdout.write(await (await fetch(url)).text())';
+    return this.kubectl(['exec', clientPod, '--', 'node', '--input-type=module', '--eval', program, ...urls]);
+  }
+
   /** Returns the identity of the operator that holds the Lease. */
   async activeOperator(): Promise<string> {
     return (await this.operatorLease()).holder;

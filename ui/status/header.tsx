@@ -6,10 +6,12 @@ import { formatCount, formatDuration, missingValueText } from '../components/for
 import { statusConnection, clusterSummary, hasStatusSnapshot } from './cluster-state.js';
 import { healthLabels } from './state-labels.js';
 
+const halfCircle = 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM8 3v10A5 5 0 0 0 8 3Z';
 const glyphs: Record<ClusterHealth, string> = {
   healthy: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM6.9 11.2L12 6.1L10.9 5L6.9 9L5.1 7.2L4 8.3Z',
-  lowReplicationFactor: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM8 3v10A5 5 0 0 0 8 3Z',
-  repairing: 'M8 1a7 7 0 1 1 0 14A7 7 0 1 1 8 1ZM8 3v10A5 5 0 0 0 8 3Z',
+  lowReplicationFactor: halfCircle,
+  repairing: halfCircle,
+  degraded: halfCircle,
   unavailable: 'M8 1L15.5 14.6H0.5ZM7.1 5.6h1.8v4.6H7.1ZM7.1 11.2h1.8V13H7.1Z',
   stopped: 'M5 1h6l4 4v6l-4 4H5l-4-4V5ZM7.1 4h1.8v5H7.1ZM7.1 10.4h1.8v1.8H7.1Z',
   starting:

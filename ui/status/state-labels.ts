@@ -13,6 +13,7 @@ export const healthLabels: Record<ClusterHealth, string> = {
   starting: 'Starting',
   healthy: 'Healthy',
   lowReplicationFactor: 'Low replication factor',
+  degraded: 'Degraded',
   repairing: 'Repairing',
   unavailable: 'Unavailable',
   stopped: 'Halted',

@@ -1,5 +1,6 @@
 /** Table of workers with their replica counts, lag, free disk space and restart safety. */
 import type { ComponentChildren } from 'preact';
+import { describeDegradedWorkers } from '../../core/status-snapshot/degraded-message.js';
 import type { WorkerSnapshot, WorkerState } from '../../core/status-snapshot/cluster-snapshot.js';
 import { formatRestartSafety } from '../../core/status-snapshot/restart-safety-message.js';
 import { DescriptionListItem, Icon } from '../components/layout.js';
@@ -26,6 +27,7 @@ const glyphs: Record<WorkerState, string> = {
   ready: 'M8 2a6 6 0 1 1 0 12a6 6 0 1 1 0-12Z',
   starting:
     'M8 2.8a5.2 5.2 0 1 1 0 10.4a5.2 5.2 0 1 1 0-10.4ZM8 4.6a3.4 3.4 0 1 0 0 6.8a3.4 3.4 0 1 0 0-6.8Z',
+  degraded: 'M8 2a6 6 0 1 1 0 12a6 6 0 1 1 0-12ZM8 4v8a4 4 0 0 0 0-8Z',
   suspected: 'M8 1.5L15 14.2H1ZM7.2 6h1.6v4H7.2ZM7.2 11h1.6v1.6H7.2Z',
   unreachable: 'M3.6 2L8 6.4L12.4 2L14 3.6L9.6 8L14 12.4L12.4 14L8 9.6L3.6 14L2 12.4L6.4 8L2 3.6Z',
   leaving: 'M2 7h7V3.4L14.4 8L9 12.6V9H2Z',
@@ -199,5 +201,5 @@ function formatSummary(all: readonly WorkerSnapshot[]): string {
   const ready = all.filter(({ state }) => state === 'ready').length;
   const missing = all.filter(({ state }) => state === 'unreachable').map(({ id }) => id);
   const lost = missing.length === 0 ? '' : `; ${formatList(missing.slice(0, 3))} unreachable`;
-  return `${ready} of ${all.length} ready${lost}`;
+  return [`${ready} of ${all.length} ready${lost}`, ...describeDegradedWorkers(all)].join('; ');
 }

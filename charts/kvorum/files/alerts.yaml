@@ -42,6 +42,16 @@ groups:
           summary: Worker {{ $labels.worker }} in {{ $labels.namespace }}/{{ $labels.cluster }} is down
           description: The last heartbeat was {{ $value | humanizeDuration }} ago. Its partitions have one replica fewer until it recovers or is replaced.
           runbook_url: docs/runbooks/KvorumWorkerDown.md
+      - alert: KvorumWorkerDegraded
+        expr: |-
+          max by (namespace, cluster, worker, suspect) (kvorum_cluster_worker_degraded{cluster!=""}) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Worker {{ $labels.worker }} in {{ $labels.namespace }}/{{ $labels.cluster }} is degraded
+          description: The likely cause is its {{ $labels.suspect }}. Its partitions have one healthy replica fewer until it recovers or is replaced.
+          runbook_url: docs/runbooks/KvorumWorkerDegraded.md
       - alert: KvorumWorkerRestarts
         expr: |-
           changes(process_start_time_seconds{cluster!="",component="worker"}[30m]) > 2
@@ -405,13 +415,13 @@ groups:
           runbook_url: docs/runbooks/KvorumRingStale.md
       - alert: KvorumRingStoreFailing
         expr: |-
-          sum by (namespace, cluster) (increase(kvorum_controller_ring_writes_total{cluster!="",result="unknown"}[5m])) > 0
+          sum by (namespace, cluster) (increase(kvorum_controller_ring_store_failures_total{cluster!=""}[2m])) > 0
         for: 5m
         labels:
           severity: critical
         annotations:
           summary: The controller of {{ $labels.namespace }}/{{ $labels.cluster }} cannot write the ring
-          description: "{{ $value | humanize }} ring writes had an unknown outcome in the last 5 minutes. Failover requires a ring write."
+          description: "{{ $value | humanize }} ring store requests failed in the last 2 minutes. Failover requires a ring write."
           runbook_url: docs/runbooks/KvorumRingStoreFailing.md
       - alert: KvorumReconcileFailing
         expr: |-

@@ -118,6 +118,7 @@ export class RingUpdater {
     private readonly limits: Limits,
     private readonly metadata: RingMetadataProvider,
     private readonly emit: EffectEmitter,
+    private readonly stats: { ringStoreFailures: number },
   ) {}
 
   /**
@@ -241,6 +242,7 @@ export class RingUpdater {
 
   tick(now: number): void {
     if (this.loading !== null && now >= this.loading.giveUpAt) {
+      this.stats.ringStoreFailures += 1;
       this.loading = null;
       this.loadAt = now + loadRetryMs;
       this.extendTimeouts();
@@ -285,6 +287,7 @@ export class RingUpdater {
       if (this.unreadable === '')
         this.emit({ type: 'note', message: 'failed to read the ring', fields: { reason } });
       this.unreadable = reason;
+      this.stats.ringStoreFailures += 1;
       this.loadAt = now + loadRetryMs;
       return;
     }
@@ -381,6 +384,7 @@ export class RingUpdater {
     const swap = this.swapping;
     if (swap === null) return;
     this.swapping = null;
+    if (outcome === 'unknown') this.stats.ringStoreFailures += 1;
     const assumesSuccess = outcome === 'unknown' && !isRuleEnabled('epoch-allocation-confirmed');
     const assumed = assumesSuccess ? swap.changes.filter((change) => change.allocates === true) : [];
     for (const change of assumed) change.done('swapped', swap.record, now);

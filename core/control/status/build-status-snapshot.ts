@@ -74,6 +74,7 @@ function buildSummary(
   if (controllerView.halted !== '') condition = 'stopped';
   else if (partitions.length === 0 || has('new')) condition = 'starting';
   else if (has('noQuorum', 'leaderless')) condition = 'unavailable';
+  else if (status.workers.some(({ state }) => state === 'degraded')) condition = 'degraded';
   else if (has('under')) condition = 'repairing';
   else if (has('unreported')) condition = 'starting';
   else if (has('few')) condition = 'lowReplicationFactor';
@@ -128,9 +129,9 @@ function workerSnapshot(
   lag: Lag | undefined,
   restart: RestartSafetySnapshot,
 ): WorkerSnapshot {
-  const { id, url, zone, state, bootCount, primaries, replicas, learners, diskFull } = status;
+  const { id, url, zone, state, suspect, bootCount, primaries, replicas, learners, diskFull } = status;
   return {
-    ...{ id, url, zone, state, bootCount, primaries, replicas, learners, diskFull },
+    ...{ id, url, zone, state, suspect, bootCount, primaries, replicas, learners, diskFull },
     behind: lag?.behind ?? 0,
     lagEntries: lag?.entries ?? 0,
     disk: null,

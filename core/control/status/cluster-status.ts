@@ -2,6 +2,7 @@
  * Builds the human-readable cluster status: the state of each worker, partition counts, and a message that
  * describes what the controller is doing or waiting for.
  */
+import { describeDegradedWorkers } from '../../status-snapshot/degraded-message.js';
 import type { RestoreFailure } from '../../backup/restore-message.js';
 import { httpUrl } from '../../address.js';
 import { safeReplicationFactor } from '../../ring/replication-factor.js';
@@ -64,8 +65,8 @@ export interface ClusterStatus {
   replicationFactor: number;
   /**
    * Overall state of the cluster. `degraded` means that all partitions are available, but some are
-   * under-replicated or have fewer than three replicas. `halted` requires an administrator. `standby` means
-   * that another controller is active.
+   * under-replicated or have fewer than three replicas, or a worker is degraded. `halted` requires an
+   * administrator. `standby` means that another controller is active.
    */
   phase: 'starting' | 'ready' | 'degraded' | 'unavailable' | 'halted' | 'standby';
   /** A human-readable summary, such as `3 partitions under-replicated`. */
@@ -101,10 +102,12 @@ function workerStatuses(record: RingRecord | null, workers: WorkerDirectory): Wo
   return [...ids].sort().map((id) => {
     const worker = workers.get(id);
     const address = worker?.expected ?? record?.members[id];
+    const state = workerState(worker, record !== null);
     return {
       id,
       url: address === undefined ? '' : httpUrl(address.host, address.clientPort, worker?.expected?.isSecure),
-      state: workerState(worker, record !== null),
+      state,
+      suspect: state === 'degraded' ? worker?.degraded?.suspect : undefined,
       zone: address?.zone ?? '',
       storeId: worker?.storeId ?? '',
       bootCount: worker?.bootCount ?? 0,
@@ -120,6 +123,7 @@ function workerState(worker: WorkerRecord | undefined, hasRing: boolean): Worker
   if (worker === undefined || worker.liveness === 'unknown') return 'starting';
   // Before the first ring, a worker that has never sent a heartbeat is still starting.
   if (worker.liveness === 'dead') return hasRing || worker.missed ? 'unreachable' : 'starting';
+  if (worker.degraded !== null) return 'degraded';
   if (worker.liveness === 'suspected') return 'suspected';
   if (worker.leaving || worker.expected?.desiredState === 'restart') return 'leaving';
   return worker.expected?.desiredState === 'stay' ? 'ready' : 'draining';
@@ -148,7 +152,7 @@ export function partitionState(view: PlannerInput, partition: number): Replicati
   const record = view.record.partitions[partition];
   if (record === undefined || record.epoch === 0 || !hasIntactQuorum(view, partition)) return 'withoutQuorum';
   if (view.unavailableReason(partition) !== '') return 'withoutQuorum';
-  const isFull = record.voters.length >= view.record.replicationFactor && isPartitionHealthy(view, partition);
+  const isFull = isFullyReplicated(view, partition) && isPartitionHealthy(view, partition);
   return isFull ? 'fullyReplicated' : 'underReplicated';
 }
 
@@ -258,14 +262,19 @@ function phaseOf(
   if (record.partitions.some((partition) => partition.epoch === 0 && !isDataLossConfirmed(partition))) {
     return { phase: 'starting', message: 'initializing', waitingFor: 'a primary for every partition' };
   }
+  const problems = describeDegradedWorkers(workers);
   if (counts.withoutQuorum > 0) {
-    const message = `${formatPartitionCount(counts.withoutQuorum)} without quorum`;
+    const message = [`${formatPartitionCount(counts.withoutQuorum)} without quorum`, ...problems].join('; ');
     return { phase: 'unavailable', message, waitingFor: describeMissingQuorum(view, names) };
   }
   const lacking = counts.underReplicated - counts.settling;
-  if (lacking > 0) {
-    const waitingFor = names === '' ? 'replicas to catch up' : `${names} to return or to be replaced`;
-    return { phase: 'degraded', message: `${formatPartitionCount(lacking)} under-replicated`, waitingFor };
+  if (lacking > 0) problems.push(`${formatPartitionCount(lacking)} under-replicated`);
+  if (problems.length > 0) {
+    const failed = [...lost, ...workers.filter(({ state }) => state === 'degraded')]
+      .map(({ id }) => id)
+      .join(', ');
+    const waitingFor = failed === '' ? 'replicas to catch up' : `${failed} to return or to be replaced`;
+    return { phase: 'degraded', message: problems.join('; '), waitingFor };
   }
   // All configured replicas exist, but there may be too few to be safe.
   const phase = counts.lowReplicationFactor > 0 ? 'degraded' : 'ready';

@@ -59,11 +59,13 @@ export class OutOfSyncPartitionTracker {
   }
 }
 
-/** Returns whether the partition has the full number of voters, all up and none with a corrupt table. */
+/** Returns whether the partition has the full number of voters, all up and none degraded or corrupt. */
 export function isFullyReplicated(view: PlannerInput, partition: number): boolean {
   const record = view.record.partitions[partition];
   if (record === undefined || record.epoch === 0) return false;
   if (record.voters.length < view.record.replicationFactor) return false;
   if (liveVoters(view, record).length < record.voters.length) return false;
-  return record.voters.every(({ id }) => !isReplicaCorrupt(view, partition, id));
+  return record.voters.every(
+    ({ id }) => view.workers.get(id)?.degraded === null && !isReplicaCorrupt(view, partition, id),
+  );
 }

@@ -39,7 +39,8 @@ const downStates: ReadonlySet<WorkerStatus['state']> = new Set(['starting', 'unr
 export function describeRestartBlocker(others: readonly Known[], isFullyReplicated: boolean): string {
   for (const { id, state } of others) {
     if (state === 'starting') return `the first heartbeat of ${id}`;
-    if (state === 'suspected' || downStates.has(state)) return `${id}, which is ${state}`;
+    if (state === 'suspected' || state === 'degraded' || downStates.has(state))
+      return `${id}, which is ${state}`;
   }
   return isFullyReplicated ? '' : 'all partitions to be fully replicated';
 }
@@ -55,8 +56,10 @@ export function assessRestartSafety(
   return workers.map(({ id, state }) => {
     if (downStates.has(state)) return { id, safe: true, withoutQuorum: 0, reason: '' };
     const others = workers.filter((other) => other.id !== id);
-    const waitingFor = describeRestartBlocker(others, isFullyReplicated);
     const withoutQuorum = needed.get(id) ?? 0;
+    // The partitions of a degraded worker cannot be fully replicated, and the restart may be the remedy.
+    const hasEnoughReplicas = state === 'degraded' ? view !== null && withoutQuorum === 0 : isFullyReplicated;
+    const waitingFor = describeRestartBlocker(others, hasEnoughReplicas);
     const reason = reasonOf(waitingFor, withoutQuorum);
     return { id, safe: reason === '', withoutQuorum, reason };
   });
@@ -68,14 +71,18 @@ function reasonOf(waitingFor: string, withoutQuorum: number): string {
   return withoutQuorum === 0 ? `wait for ${waitingFor}` : `wait for ${waitingFor}; ${lost}`;
 }
 
-/** Counts, for each worker, the available partitions that would lose their quorum without it. */
+/** Counts, for each worker, the available partitions that would lack a quorum of healthy replicas without it. */
 function countDependentPartitions(view: PlannerInput): Map<WorkerId, number> {
   const needed = new Map<WorkerId, number>();
   view.record.partitions.forEach((record, partition) => {
     if (record.epoch === 0 || !hasQuorum(view, record) || view.unavailableReason(partition) !== '') return;
-    const inSync = liveVoters(view, record).filter((voter) => isInSync(view, partition, voter));
-    if (inSync.length > commitQuorumSize(record.voters.length)) return;
-    for (const { id } of inSync) needed.set(id, (needed.get(id) ?? 0) + 1);
+    const live = liveVoters(view, record);
+    const degraded = live.filter(({ id }) => view.workers.get(id)?.degraded !== null);
+    const healthy = live.filter((voter) => !degraded.includes(voter) && isInSync(view, partition, voter));
+    const spare = healthy.length - commitQuorumSize(record.voters.length);
+    if (spare > 0) return;
+    for (const { id } of spare === 0 ? healthy : [...healthy, ...degraded])
+      needed.set(id, (needed.get(id) ?? 0) + 1);
   });
   return needed;
 }

@@ -3,7 +3,7 @@
  * one controller state machine to the next.
  */
 import { BucketHistogram, durationBuckets } from '../../histogram.js';
-import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
+import type { PartitionRecord, RingRecord } from '../../ring/ring-record.js';
 import type {
   ReconfigurationTask,
   ReconfigurationKind,
@@ -12,12 +12,7 @@ import type {
 import type { WorkerDirectory, WorkerRecord } from './worker-directory.js';
 
 export const reconfigurationKinds: readonly ReconfigurationKind[] = ['first', 'failover', 'move', 'replace'];
-const maxEndedBoots = 1_024;
 const msPerSecond = 1_000;
-
-interface EndedBoot extends Pick<WorkerRecord, 'storeId' | 'bootCount'> {
-  at: number;
-}
 
 export class ControllerStats {
   /** Failover duration in seconds, measured from the last contact with the old primary. */
@@ -30,18 +25,9 @@ export class ControllerStats {
   misplacedPlaced = 0;
   suspected = 0;
   lost = 0;
-  /**
-   * The most recent disconnect of each worker: when the connection closed, and which worker process (store ID
-   * and boot count) was connected.
-   */
-  private readonly ended = new Map<WorkerId, EndedBoot>();
-  /** Time since which each partition that is failing over has had no primary. */
-  private readonly downSince = new Map<number, number>();
-
-  connectionClosed({ id, storeId, bootCount }: WorkerRecord, now: number): void {
-    if (this.ended.size >= maxEndedBoots) this.ended.clear();
-    this.ended.set(id, { storeId, bootCount, at: now });
-  }
+  ringStoreFailures = 0;
+  /** For each partition that is failing over, the epoch of its failed primary and the start of the outage. */
+  private readonly outages = new Map<number, { epoch: number; since: number }>();
 
   /**
    * Records the start time of failovers, for the duration metrics. `record` is the ring configuration on
@@ -54,13 +40,14 @@ export class ControllerStats {
     now: number,
   ): void {
     for (const { kind, partition } of tasks) {
-      const primary = record.partitions[partition]?.primary;
-      if (kind !== 'failover' || primary === undefined || this.downSince.has(partition)) continue;
-      const run = this.ended.get(primary.id);
-      const sameRun = run?.storeId === primary.storeId && run.bootCount === primary.bootCount;
-      const worker = workers.get(primary.id);
-      const lastSeenAt = worker === undefined || worker.liveness === 'alive' ? now : worker.lastSeenAt;
-      this.downSince.set(partition, sameRun ? Math.min(run.at, lastSeenAt) : lastSeenAt);
+      const current = record.partitions[partition];
+      if (current === undefined) continue;
+      const { epoch, attempt, primary } = current;
+      // Only the retry of an unfinished failover continues an outage. Any other outage may have ended long ago.
+      if (attempt > epoch && this.outages.get(partition)?.epoch === epoch) continue;
+      if (kind === 'failover')
+        this.outages.set(partition, { epoch, since: lastContact(primary, workers.get(primary.id), now) });
+      else this.outages.delete(partition);
     }
   }
 
@@ -70,13 +57,25 @@ export class ControllerStats {
     counts[kind] += 1;
     if (!done) return;
     this.reconfiguration[kind].record(tookMs / msPerSecond);
-    const since = this.downSince.get(partition);
+    const since = this.outages.get(partition)?.since;
     if (since !== undefined) this.failover.record((now - since) / msPerSecond);
-    this.downSince.delete(partition);
+    this.outages.delete(partition);
     if ((replacement?.joining ?? null) === null) return;
     if (reason === 'placement') this.misplacedPlaced += 1;
     else this.missingPlaced += 1;
   }
+}
+
+/** Returns the time of the last contact with the process that was the primary. */
+function lastContact(
+  primary: PartitionRecord['primary'],
+  worker: WorkerRecord | undefined,
+  now: number,
+): number {
+  if (worker === undefined) return now;
+  if (worker.storeId !== primary.storeId || worker.bootCount !== primary.bootCount)
+    return worker.previousBootSeenAt;
+  return worker.liveness === 'alive' ? now : worker.lastSeenAt;
 }
 
 function perKind<T>(make: () => T): Record<ReconfigurationKind, T> {

@@ -25,6 +25,8 @@ export interface WorkerRecord {
   /** The capabilities from the worker's latest handshake. */
   capabilities: readonly string[];
   lastSeenAt: number;
+  /** The value of `lastSeenAt` when the worker's current process replaced the previous one. */
+  previousBootSeenAt: number;
   ringVersion: number;
   ringSentAt: number;
   /** The access policy that the worker last reported, or null if it has not reported one. */
@@ -132,6 +134,7 @@ function createWorkerRecord(id: WorkerId, now: number): WorkerRecord {
     bootCount: 0,
     ...initialBootState(),
     lastSeenAt: now,
+    previousBootSeenAt: now,
     ringSentAt: -Infinity,
     completeReports: 0,
     reportRequestedAt: -Infinity,
@@ -209,7 +212,7 @@ export function isFromCurrentBoot(worker: WorkerRecord, storeId: string, bootCou
  */
 export function recordWorkerIdentity(worker: WorkerRecord, storeId: string, bootCount: number): void {
   if (worker.storeId === storeId && worker.bootCount === bootCount) return;
-  Object.assign(worker, { storeId, bootCount }, initialBootState());
+  Object.assign(worker, { storeId, bootCount, previousBootSeenAt: worker.lastSeenAt }, initialBootState());
 }
 
 /** Records that a message has arrived from the worker, directly or through `via`, and marks it alive. */

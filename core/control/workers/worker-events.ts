@@ -54,12 +54,11 @@ export class WorkerEventHandler {
   }
 
   disconnected(id: WorkerId, now: number): void {
-    const { workers, detector, stats, schedule } = this.components;
+    const { workers, detector, schedule } = this.components;
     const worker = workers.get(id);
     if (worker === undefined) return;
     worker.connected = false;
     schedule.planImmediately();
-    stats.connectionClosed(worker, now);
     detector.suspect(worker, now);
   }
 

@@ -2,6 +2,7 @@
  * JSON Schemas (OpenAPI 3.1 dialect) of the API's message bodies. They avoid null, `anyOf` and type lists,
  * which client generators interpret inconsistently.
  */
+import { suspects } from '../../../core/protocol/model/degradation.js';
 import { errorKinds } from '../../../core/errors.js';
 import { configurationKinds } from '../../../core/protocol/model/configuration-kind.js';
 import { requestSchemas } from './request-schemas.js';
@@ -96,7 +97,11 @@ const workerStatus = objectSchema({
   id: stringSchema,
   url: stringSchema,
   'pid?': countSchema('The process ID. Known only for this worker and its connected peers.'),
-  state: oneOfSchema('ready', 'unreachable', 'draining'),
+  state: oneOfSchema('ready', 'degraded', 'unreachable', 'draining'),
+  'suspect?': describeSchema(
+    oneOfSchema(...suspects),
+    'The likely cause. Present only if the state is `degraded`.',
+  ),
   zone: stringSchema,
   primaries: nonNegativeIntSchema,
   replicas: nonNegativeIntSchema,

@@ -63,6 +63,7 @@ function createLocalState(sources: StatusSources): LocalWorkerState {
     pidOf,
     rejections: () => rejected.current(),
     isConnected: (peer) => pidOf(peer) !== null,
+    suspectOf: (member) => worker.degradedWorkers().find((one) => one.id === member)?.suspect,
     reconfigurationAgeMs: (partition) => reconfigurations.ageMs(partition, now()),
     get isSecure() {
       return tls.mode === 'required';

@@ -2,6 +2,7 @@
  * Builds a worker's responses to `/v1/status` and `/v1/explain` from the ring configuration and from which
  * peers it can reach. They reflect only this worker's view; the controller's status is more complete.
  */
+import type { Suspect } from '../../../core/protocol/model/degradation.js';
 import { httpUrl } from '../../../core/address.js';
 import {
   commitQuorumSize,
@@ -35,9 +36,12 @@ export interface StatusProviders {
   activity(since: number): Promise<WorkerActivityReport>;
 }
 
-export type WorkerState = 'ready' | 'unreachable' | 'draining';
+export type WorkerState = 'ready' | 'degraded' | 'unreachable' | 'draining';
 
-export interface WorkerStatus extends Pick<WorkerOverview, 'id' | 'url' | 'zone' | 'primaries' | 'replicas'> {
+export interface WorkerStatus extends Pick<
+  WorkerOverview,
+  'id' | 'url' | 'zone' | 'suspect' | 'primaries' | 'replicas'
+> {
   /** Process ID. Known only for this worker and its connected peers. */
   pid: number | null;
   state: WorkerState;
@@ -47,7 +51,8 @@ export interface StatusResponse {
   ringVersion: number;
   /**
    * The overall state of the cluster. `starting` means that there is no ring configuration yet. `degraded`
-   * means that all partitions are writable, but some are under-replicated or have fewer than three replicas.
+   * means that all partitions are writable, but some are under-replicated or have fewer than three replicas,
+   * or a worker is degraded.
    */
   phase: 'starting' | 'ready' | 'degraded' | 'unavailable';
   workers: WorkerStatus[];
@@ -109,6 +114,8 @@ export interface LocalWorkerState {
   /** Returns the process ID of a connected peer, or null if it is unknown. */
   pidOf?(peer: WorkerId): number | null;
   isConnected(peer: WorkerId): boolean;
+  /** Returns the likely cause if the controller has declared the worker degraded. */
+  suspectOf(worker: WorkerId): Suspect | undefined;
   /** Returns the age of a partition's pending reconfiguration in milliseconds, or 0 if there is none. */
   reconfigurationAgeMs(partition: number): number;
   /**
@@ -144,14 +151,17 @@ export function buildStatusResponse(ring: RingRecord | null, localState: LocalWo
   for (const [id, member] of Object.entries(ring.members)) {
     const url = httpUrl(member.host, member.clientPort, localState.isSecure);
     const up = isReachable(localState, id);
-    const state = !up ? 'unreachable' : member.state === 'draining' ? 'draining' : 'ready';
+    const ownView = !up ? 'unreachable' : member.state === 'draining' ? 'draining' : 'ready';
+    const suspect = localState.suspectOf(id);
+    const state = suspect === undefined ? ownView : 'degraded';
     const pid = id === localState.id ? localState.pid : (localState.pidOf?.(id) ?? null);
-    workers.set(id, { id, url, pid, state, zone: member.zone, primaries: 0, replicas: 0 });
+    workers.set(id, { id, url, pid, state, suspect, zone: member.zone, primaries: 0, replicas: 0 });
   }
   for (const [partition, record] of ring.partitions.entries()) {
     const isStuck = localState.reconfigurationAgeMs(partition) >= reconfigurationMs;
     const usable = isStuck ? 0 : reachableVoters(record, localState);
-    countPartition(record, usable, ring.replicationFactor, partitions);
+    const isFull = !isStuck && healthyVoters(record, localState) >= ring.replicationFactor;
+    countPartition(record, usable, isFull, partitions);
     const primary = workers.get(record.primary.id);
     if (primary !== undefined) primary.primaries += 1;
     for (const voter of record.voters) {
@@ -160,7 +170,8 @@ export function buildStatusResponse(ring: RingRecord | null, localState: LocalWo
     }
   }
   const { total, fullyReplicated, withoutQuorum, lowReplicationFactor } = partitions;
-  const isSafe = fullyReplicated === total && lowReplicationFactor === 0;
+  const hasDegraded = [...workers.values()].some(({ state }) => state === 'degraded');
+  const isSafe = !hasDegraded && fullyReplicated === total && lowReplicationFactor === 0;
   const phase = withoutQuorum > 0 ? 'unavailable' : isSafe ? 'ready' : 'degraded';
   return { ringVersion: ring.version, phase, workers: [...workers.values()], partitions, ...own };
 }
@@ -174,12 +185,12 @@ export function buildStatusResponse(ring: RingRecord | null, localState: LocalWo
 function countPartition(
   record: PartitionRecord,
   usable: number,
-  replicationFactor: number,
+  isFullyReplicated: boolean,
   totals: PartitionStateCounts,
 ): void {
   totals.total += 1;
   if (usable < commitQuorumSize(record.voters.length)) totals.withoutQuorum += 1;
-  if (usable >= replicationFactor) totals.fullyReplicated += 1;
+  if (isFullyReplicated) totals.fullyReplicated += 1;
   else totals.underReplicated += 1;
   if (record.voters.length < safeReplicationFactor) totals.lowReplicationFactor += 1;
   if (record.attempt !== record.epoch || record.learners.length > 0) totals.moving += 1;
@@ -206,7 +217,7 @@ export function explainKey(
     }),
     learners: record.learners.map((learner) => learner.id),
     quorum,
-    toleratesReplicaLoss: reachableVoters(record, localState) > quorum,
+    toleratesReplicaLoss: healthyVoters(record, localState) > quorum,
     reportedBy: localState.id,
   };
 }
@@ -217,4 +228,9 @@ function isReachable(localState: LocalWorkerState, id: WorkerId): boolean {
 
 function reachableVoters(record: PartitionRecord, localState: LocalWorkerState): number {
   return record.voters.filter((voter) => isReachable(localState, voter.id)).length;
+}
+
+function healthyVoters({ voters }: PartitionRecord, localState: LocalWorkerState): number {
+  return voters.filter(({ id }) => isReachable(localState, id) && localState.suspectOf(id) === undefined)
+    .length;
 }

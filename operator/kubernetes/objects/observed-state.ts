@@ -46,6 +46,8 @@ export interface ObservedController {
   settled: boolean;
   /** Why the controller has halted and needs an administrator; '' if it is running. */
   haltReason: string;
+  /** Returns whether the worker can be restarted now without making a partition unavailable. */
+  isSafeToRestart: (id: WorkerId) => boolean;
 }
 
 export interface ObservedState {
@@ -123,6 +125,8 @@ export interface ObservedWorker {
   /** Whether the pod was created from an older template; null if that cannot be determined yet. */
   outdated: boolean | null;
   worker: WorkerStatus | null;
+  /** Whether the worker is degraded, and the other workers can serve all partitions without it. */
+  isDispensable: boolean;
   /**
    * Whether the ring configuration assigns any partition replica to this worker, as voter, learner or
    * primary.
@@ -178,6 +182,7 @@ export function observeCluster(observation: ObservedState): ObservedCluster {
       terminating,
       outdated: pod === null || revision === null ? null : revisionOf(pod) !== revision,
       worker: statusOf.get(id) ?? null,
+      isDispensable: statusOf.get(id)?.state === 'degraded' && controller?.isSafeToRestart(id) === true,
       hasReplicas: holders.has(ordinal),
     };
   });

@@ -3,7 +3,11 @@
  * about 40 seconds to detect a node failure and keeps routing connections to its pods until then; the
  * controller detects it in 2 to 3 seconds. The operator sets the pod's `Ready` condition to False, as the
  * node controller would later. If the kubelet is alive and disagrees, it reverts the change within seconds.
+ *
+ * The pod of a degraded worker is marked too, which is faster than waiting for its readiness probe to fail. The
+ * kubelet makes the pod ready again when the probe succeeds.
  */
+import { describeDegradedWorkers } from '../../../core/status-snapshot/degraded-message.js';
 import { nameOf, type Condition } from '../api/api-objects.js';
 import { markedNotReadyReason, type ObservedCluster, type ObservedState } from '../objects/observed-state.js';
 import { formatTime } from '../../timestamps.js';
@@ -23,12 +27,13 @@ export function planNotReadyPods(observation: ObservedState, view: ObservedClust
   // partitioned.
   if (2 * reached.length < view.workers.length) return [];
   return view.workers.flatMap(({ pod, podReady, worker }) => {
-    if (pod === null || !podReady || worker?.state !== 'unreachable') return [];
+    if (pod === null || !podReady || (worker?.state !== 'unreachable' && worker?.state !== 'degraded'))
+      return [];
     const lost: Condition = {
       type: 'Ready',
       status: 'False',
       reason: markedNotReadyReason,
-      message: 'The Kvorum operator cannot reach this worker',
+      message: describeDegradedWorkers([worker])[0] ?? 'The Kvorum operator cannot reach this worker',
       lastTransitionTime: formatTime(wallMs),
     };
     const conditions = (pod.status?.conditions ?? []).map((condition) =>

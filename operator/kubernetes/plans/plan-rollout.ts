@@ -173,17 +173,18 @@ function compareRestartOrder(a: ObservedWorker, b: ObservedWorker): number {
 
 function deletePodStep(worker: ObservedWorker): RolloutStep {
   const resourceVersion = worker.pod?.metadata?.resourceVersion ?? '';
-  const reason = isDown(worker) ? 'the pod is down and outdated' : 'the pod is outdated';
+  const fault = worker.isDispensable ? 'degraded' : 'down';
+  const reason = isDown(worker) ? `the pod is ${fault} and outdated` : 'the pod is outdated';
   return { type: 'deletePod', id: worker.id, uid: worker.uid, resourceVersion, reason };
 }
 
 /**
  * Whether both the controller and the kubelet report the worker as down, in which case deleting its pod is
- * safe.
+ * safe. A degraded worker counts as down unless a partition needs its vote.
  */
-function isDown({ podReady, markedNotReady, terminating, worker }: ObservedWorker): boolean {
+function isDown({ podReady, markedNotReady, terminating, worker, isDispensable }: ObservedWorker): boolean {
   if (podReady || markedNotReady || terminating) return false;
-  return worker === null || worker.state === 'unreachable' || worker.state === 'starting';
+  return isDispensable || worker === null || worker.state === 'unreachable' || worker.state === 'starting';
 }
 
 /** Returns the condition that must be met before the pod can be deleted, or '' if it can be deleted now. */

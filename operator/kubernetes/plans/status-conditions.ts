@@ -2,6 +2,7 @@
  * Derives the human-readable phase, message and conditions of a KvorumCluster. The phase reflects the most
  * urgent state, and each condition has its own message.
  */
+import { describeDegradedWorkers } from '../../../core/status-snapshot/degraded-message.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import {
   reportedPartitionCounts,
@@ -90,6 +91,7 @@ function withCause(message: string, { observation, view, rejections }: StatusSum
   const hasBackupFailed = cluster.spec.backup.target !== null && backup.state === 'failed';
   const [cause = ''] = [
     ...rejections,
+    ...degradedWorkers(observation),
     ...workerFailures(view),
     certificateProblem,
     ...backupDependencyFailures(observation),
@@ -97,6 +99,10 @@ function withCause(message: string, { observation, view, rejections }: StatusSum
   ].filter((text) => text !== '');
   // The message of a stalled upgrade already contains the cause, without the name of the pod.
   return message.includes(cause.slice(cause.indexOf(':') + 1)) ? message : `${message} (${cause})`;
+}
+
+function degradedWorkers({ controller }: ObservedState): string[] {
+  return describeDegradedWorkers(controller?.status.workers ?? []);
 }
 
 function determinePhase(input: StatusSummaryInput): PhaseText {
@@ -121,6 +127,8 @@ function determinePhase(input: StatusSummaryInput): PhaseText {
   if (rollout.stuck) return steadyPhase('UpgradeStalled', rollout.waitingFor);
   if (isUpgrading(rollout)) return progressingPhase('Upgrading', describeUpgrade(input));
   if (scale.leaving.length > 0 || scale.shrinks) return drainingPhase(input);
+  const degraded = degradedWorkers(observation);
+  if (degraded.length > 0) return steadyPhase('Degraded', joinCauses(degraded), 'WorkersDegraded');
   const waitingFor = view.workers.filter(({ ordinal, podReady }) => ordinal < scale.wanted && !podReady);
   const isScalingUp = view.workers.length < scale.wanted || waitingFor.some(isJoining);
   if (isScalingUp) return waitingPhase('ScalingUp', `${missingWorkers(input)} to become ready`);
@@ -248,7 +256,7 @@ function isSettled(input: StatusSummaryInput): boolean {
   const required = [availableCondition(observation), replicationCondition(observation)];
   if (required.some(({ status }) => status !== 'True') || isUpgrading(rollout)) return false;
   const present = view.workers.filter(({ podReady, ordinal }) => podReady && ordinal < scale.wanted).length;
-  return present === scale.wanted && scale.leaving.length === 0;
+  return present === scale.wanted && scale.leaving.length === 0 && degradedWorkers(observation).length === 0;
 }
 
 function availableCondition({ controller }: ObservedState): ConditionState {
@@ -330,12 +338,14 @@ function findDegradation(input: StatusSummaryInput): Explanation | null {
   const failure = restoreFailure(observation);
   if (failure !== null) return failure;
   if (rollout.stuck) return { reason: 'UpgradeStalled', message: rollout.waitingFor };
-  const broken = workerFailures(view);
+  const degraded = degradedWorkers(observation);
+  const broken = [...degraded, ...workerFailures(view)];
   const lost = view.workers.filter((known) => known.worker?.state === 'unreachable' && !isJoining(known));
   if (lost.length > 0 && controller?.ring) {
     const summary = `Unreachable workers: ${lost.map(({ id }) => id).join(', ')}`;
     return { reason: 'WorkersUnreachable', message: joinCauses([summary, ...broken]) };
   }
+  if (degraded.length > 0) return { reason: 'WorkersDegraded', message: joinCauses(broken) };
   if (broken.length > 0) return { reason: 'PodsNotReady', message: joinCauses(broken) };
   const { certificateProblem } = observation;
   if (certificateProblem !== '') return { reason: 'NoCertificate', message: certificateProblem };

@@ -32,6 +32,7 @@ import { changeEveryField } from './spec-changes.js';
 import { crdDowngrade } from './crd-downgrade.js';
 import { operationsGuides } from './operations-guides.js';
 import { operatorsKilled } from './operator-loss.js';
+import { brokenPair, stalledDisk } from './partial-failures.js';
 import { transactions } from './transactions.js';
 import { ringAndVolumeDeleted, staleVolume, volumesSwapped } from './wrong-volumes.js';
 import { podDeleted, processKilled, volumeDeleted } from './worker-loss.js';
@@ -73,6 +74,8 @@ export const scenarios: Scenario[] = [
   { name: 'power-loss', needs: ['NODE_KILL', 'NODE_START'], run: powerLoss, isRepeated: true },
   { name: 'power-loss-with-operator', needs: ['NODE_KILL', 'NODE_START'], run: powerLossWithOperator },
   { name: 'network-partition', needs: ['NODE_CUT', 'NODE_HEAL'], run: networkPartition, isRepeated: true },
+  { name: 'stalled-disk', needs: ['NODE_EXEC'], run: stalledDisk },
+  { name: 'broken-pair', needs: ['NODE_EXEC'], run: brokenPair },
   { name: 'control-plane-down', needs: ['API_STOP', 'API_START'], run: controlPlaneDown },
   {
     name: 'permanent-node-loss',

@@ -12,7 +12,6 @@ const podName = 'careless';
 /** Duration of one run of the misbehaving clients. They are restarted until the rollout is complete. */
 const phaseSeconds = 30;
 const rolloutMsMax = 600_000;
-const operatorPort = 8_080;
 
 export function misbehavingClients(trial: Trial): Promise<void> {
   const expectation = { failsNothing: true, mayBeRefused: true, retries: 1 };
@@ -101,12 +100,7 @@ async function startPod(kubernetes: Kubernetes, image: string): Promise<void> {
 
 /** Returns the number of partition failovers, summed over the operators' metrics. */
 async function failedOver(kubernetes: Kubernetes): Promise<number> {
-  const operators = await kubernetes.pods('operator');
-  const urls = operators.map(({ status }) => `http://${status.podIP ?? ''}:${operatorPort}/metrics`);
-  const program =
-    'for (const url of process.argv.slice(1)) process.stdout.write(await (await fetch(url)).text())';
-  const command = ['node', '--input-type=module', '--eval', program, ...urls];
-  const text = await kubernetes.kubectl(['exec', podName, '--', ...command]);
+  const text = await kubernetes.operatorMetrics(podName);
   const counts = text.matchAll(
     /^kvorum_controller_reconfigurations_total\{(?=.*kind="failover").*\} (\d+)$/gm,
   );

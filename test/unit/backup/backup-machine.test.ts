@@ -126,6 +126,23 @@ describe('backup source selection', () => {
       for (const partition of share) expect(record.partitions[partition]?.primary.id).not.toBe(worker);
   });
 
+  it('uses a degraded worker only if there is no other source', () => {
+    const input = buildSelectionInput(record, ids);
+    Object.assign(input.workers.get('b') ?? {}, { degraded: { suspect: 'disk', since: 0 } });
+    expect(listBackupSourceWorkers(input, 0, false)).toEqual([['c'], ['a']]);
+    for (const worker of input.workers.all()) worker.connected = worker.id === 'b';
+    expect(listBackupSourceWorkers(input, 0, false)).toEqual([['b'], []]);
+  });
+
+  it.each(ids)('replaces the source %s when it stalls and becomes degraded', (id) => {
+    const scenario = new Scenario();
+    scenario.tick();
+    scenario.workers.delete(id);
+    Object.assign(scenario.input.workers.get(id) ?? {}, { degraded: { suspect: 'disk', since: 0 } });
+    expect(scenario.toItsEnd()).toBe('Completed');
+    expect(scenario.target.fault(partitionCount)).toBe('');
+  });
+
   it('falls back to the primary, and never uses a lagging follower', () => {
     const input = buildSelectionInput(record, ids);
     const report = input.workers.get('a')?.replicas.get(0);

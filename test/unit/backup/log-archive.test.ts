@@ -111,6 +111,17 @@ describe('the log archive', () => {
     expect(scenario.archive.lossCount).toBe(0);
   });
 
+  it.each([0, 20])('continues without a worker that stalls and becomes degraded after %i steps', (steps) => {
+    const scenario = new Scenario();
+    scenario.goOn(steps);
+    Object.assign(scenario.input.workers.get('a') ?? {}, { degraded: { suspect: 'disk', since: 0 } });
+    scenario.workers.delete('a');
+    const before = scenario.logs.restorePoints.length;
+    scenario.goOn(120);
+    expect(scenario.logs.restorePoints.length).toBeGreaterThan(before + 3);
+    expect(scenario.logs.fault()).toBe('');
+  });
+
   it('never has a restore point with missing entries, despite worker failures and compaction', () => {
     expect(faultIn(150)).toBe('');
   });

@@ -2,6 +2,7 @@
  * A cluster of fake workers, a ring store and controllers, driven by one event queue in virtual time. The
  * production controller runs unchanged, and its ports are implemented by deliberately simple fakes.
  */
+import { OperatorStats } from '../../../operator/metrics/operator-stats.js';
 import { validateLimits, defaultLimits, type Limits } from '../../../core/limits.js';
 import type { ControlRequest, WorkerReport } from '../../../core/protocol/messages/control-message.js';
 import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
@@ -53,6 +54,7 @@ export class FakeCluster {
   readonly controllers = new Map<string, Controller>();
   private ringNotes: RingMetadata | null = null;
   readonly notes: (ControllerLogEvent & { at: number })[] = [];
+  readonly stats = new OperatorStats();
   readonly stops: string[] = [];
   readonly limits: Limits;
   readonly acknowledged = new Map<number, string[]>();
@@ -195,6 +197,7 @@ export class FakeCluster {
       clock: { now: () => this.now, wall: () => (this.options.clockSetAt ?? 0) + this.now },
       ringStore: this.ringStore(() => this.controllers.get(name) === controller),
       connections: this.links(name),
+      stats: this.stats,
       observe: (note) => this.notes.push({ ...note, at: this.now }),
       stop: (reason) => this.stops.push(reason),
     });

@@ -54,6 +54,19 @@ describe('the check of which workers are safe to restart', () => {
     expect(formatRestartSafety(found)).toMatch(/^No worker should be restarted now: /);
   });
 
+  it.each([
+    { behind: [], safe: ['c'], needed: ['a', 'b'] },
+    { behind: ['c'], safe: ['c'], needed: ['a', 'b'] },
+    { behind: ['b'], safe: [], needed: ['a', 'c'] },
+  ])('allows $safe to restart while c is degraded and $behind lags', ({ behind, safe, needed }) => {
+    const found = safetyOf((fixture) => {
+      fixture.worker('c').degraded = { suspect: 'disk', since: 0 };
+      lagging(...behind)(fixture);
+    });
+    expect(idsOf(found, (worker) => worker.safe)).toEqual(safe);
+    expect(idsOf(found, ({ withoutQuorum }) => withoutQuorum === 1)).toEqual(needed);
+  });
+
   it('never allows a restart with a replication factor of two', () => {
     const cluster = settledCluster({ workers: 2, replicationFactor: 2 });
     const view = cluster.controllers.get('c1')?.controllerView();

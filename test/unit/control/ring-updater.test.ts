@@ -17,10 +17,16 @@ function setUp() {
   };
   let token = 0;
   let stored = record;
-  const document = new RingUpdater('cluster', defaultLimits, updater, (effect) => {
-    if (effect.type === 'load' || effect.type === 'swap') ({ token } = effect);
-    if (effect.type === 'swap') stored = effect.record;
-  });
+  const document = new RingUpdater(
+    'cluster',
+    defaultLimits,
+    updater,
+    (effect) => {
+      if (effect.type === 'load' || effect.type === 'swap') ({ token } = effect);
+      if (effect.type === 'swap') stored = effect.record;
+    },
+    { ringStoreFailures: 0 },
+  );
   const read = (now: number) => {
     document.reload(now);
     document.pump(now);

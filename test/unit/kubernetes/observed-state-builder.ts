@@ -44,6 +44,7 @@ export interface StateDescription {
   /** How many of the under-replicated partitions are settling after a planned change. */
   settling?: number;
   settled?: boolean;
+  isSafeToRestart?: boolean;
   noRing?: boolean;
   restoreFailure?: ClusterStatus['restoreFailure'];
   rejectedConfiguration?: ClusterStatus['rejectedConfiguration'];
@@ -81,6 +82,7 @@ export function buildObservedState(overrides: StateDescription): ObservedState {
       isRingAbsent: noRing,
       settled,
       haltReason: '',
+      isSafeToRestart: () => overrides.isSafeToRestart ?? true,
       status: {
         ringVersion: 7,
         epochCounter: 7,
@@ -158,6 +160,7 @@ function statusOf({ state = 'ready', primaries = 1 }: WorkerDescription, ordinal
     id: `kv-worker-${ordinal}`,
     url: '',
     state,
+    suspect: state === 'degraded' ? 'disk' : undefined,
     zone: '',
     storeId: '',
     bootCount: 1,

@@ -43,6 +43,13 @@ describe('the operator marking the pods of dead workers as not ready', () => {
     ).toEqual([]);
   });
 
+  it('marks the pod of a degraded worker, and states the suspect', () => {
+    const { notReadyMarks } = planCluster(buildObservedState({ workers: [{}, { state: 'degraded' }, {}] }));
+    expect(notReadyMarks).toMatchObject([
+      { conditions: [{}, { status: 'False', message: 'kv-worker-1 is degraded (suspect: disk)' }] },
+    ]);
+  });
+
   it('skips pods that are already not ready or are terminating', () => {
     const lost = (pod: 'withdrawn' | 'unready' | 'terminating') => ({ state: 'unreachable', pod }) as const;
     expect(withdrawn({ workers: [{}, {}, {}, lost('withdrawn')] })).toEqual([]);

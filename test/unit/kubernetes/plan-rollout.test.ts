@@ -27,6 +27,26 @@ const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?:
       awaited: /kv-worker-2, which is unreachable/,
     },
     {
+      name: 'waits while another worker is degraded',
+      sketch: { workers: [old, old, { state: 'degraded' }, old] },
+      steps: [],
+      awaited: /kv-worker-2, which is degraded/,
+    },
+    {
+      name: 'restarts a degraded worker although its partitions are under-replicated',
+      sketch: { workers: [{ ...old, state: 'degraded', pod: 'unready' }, old, old], underReplicated: 8 },
+      steps: ['delete kv-worker-0 pod-0 100'],
+    },
+    {
+      name: 'keeps a degraded worker whose vote is needed',
+      sketch: {
+        workers: [{ ...old, state: 'degraded', pod: 'unready' }, old, old],
+        underReplicated: 8,
+        isSafeToRestart: false,
+      },
+      steps: [],
+    },
+    {
       name: 'waits while another pod is not ready',
       sketch: { workers: [old, old, { pod: 'unready' }, old] },
       steps: [],

@@ -28,6 +28,15 @@ function statusOf(overrides: Partial<StateDescription>) {
 }
 
 describe('the KvorumCluster status', () => {
+  it.each<WorkerDescription>([{}, { pod: 'unready', holds: false }])(
+    'names a degraded worker: %j',
+    (worker) => {
+      const message = 'kv-worker-1 is degraded (suspect: disk)';
+      const status = statusOf({ workers: [ready, { ...worker, state: 'degraded' }, ready, ready] });
+      expect(status).toMatchObject({ phase: 'Degraded', message, bad: 'True', degraded: message });
+    },
+  );
+
   it('does not report Degraded while replicas are catching up after a planned change', () => {
     expect(statusOf({ underReplicated: 3, settling: 3 })).toMatchObject({
       phase: 'Running',

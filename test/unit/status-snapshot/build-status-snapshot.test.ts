@@ -1,5 +1,8 @@
 /** Tests the status snapshot of one partition in each state that an administrator needs to distinguish. */
 import { describe, expect, it } from '@jest/globals';
+import { diagnoseStatus } from '../../../cli/diagnostics.js';
+import { buildClusterStatus } from '../../../core/control/status/cluster-status.js';
+import { buildStatusResponse } from '../../../node/telemetry/status/status-view.js';
 import {
   buildStatusSnapshot,
   type ControllerStatusSnapshot,
@@ -180,5 +183,51 @@ describe('the status snapshot without a ring configuration', () => {
     );
     expect(stopped.head).toMatchObject({ condition: 'stopped', message: 'halted' });
     expect(stopped.head.waitingFor).toBe('the document is older than the workers');
+  });
+});
+
+describe.each([
+  { id: 'c', underReplicated: 1 },
+  { id: 'd', underReplicated: 0 },
+])('a degraded worker with $underReplicated replicas', ({ id, underReplicated }) => {
+  const degrade = (fixture: PlannerFixture) => {
+    fixture.worker(id).degraded = { suspect: 'disk', since: 0 };
+  };
+  const message = expect.stringContaining(`${id} is degraded (suspect: disk)`);
+  const workers = expect.arrayContaining([
+    expect.objectContaining({ id, state: 'degraded', suspect: 'disk' }),
+  ]);
+  const expected = { phase: 'degraded', workers, partitions: { underReplicated, withoutQuorum: 0 } };
+
+  it('is named by the controller and the status page', () => {
+    expect(buildClusterStatus(healthOf(new PlannerFixture(degrade)))).toMatchObject({ ...expected, message });
+    expect(seen(degrade)).toMatchObject({ head: { condition: 'degraded', message }, workers });
+  });
+
+  it('is reported as unreachable once it is dead', () => {
+    const snapshot = seen((fixture) => {
+      degrade(fixture);
+      fixture.dead(id, 1_000);
+    });
+    expect(snapshot.workers.find((worker) => worker.id === id)).toMatchObject({
+      state: 'unreachable',
+      suspect: undefined,
+    });
+  });
+
+  it.each([true, false])('is named by a peer and the CLI (connected: %s)', (isConnected) => {
+    const member = { host: 'h', peerPort: 1, clientPort: 2, zone: 'z', state: 'active' } as const;
+    const ring = { ...new PlannerFixture().view().record, members: { a: member, [id]: member } };
+    const status = buildStatusResponse(ring, {
+      id: 'a',
+      pid: 1,
+      isConnected: (peer) => peer !== id || isConnected,
+      suspectOf: (worker) => (worker === id ? 'disk' : undefined),
+      reconfigurationAgeMs: () => 0,
+      lag: () => null,
+      quarantine: { count: 0, bytes: 0, retainedCount: 0, retainedBytes: 0 },
+    });
+    expect(status).toMatchObject(expected);
+    expect(diagnoseStatus(status).at(-1)).toMatchObject({ problem: message });
   });
 });

@@ -26,6 +26,16 @@ function started() {
 }
 
 describe('human-readable cluster events', () => {
+  it('name a degraded worker and its suspect', () => {
+    const { reported, events } = started();
+    events.handle({ message: '', fields: { event: 'worker_degraded', worker: 'w1', suspect: 'network' } });
+    events.handle({ message: '', fields: { event: 'worker_restored', worker: 'w1' } });
+    expect(reported).toEqual([
+      '0 Warning WorkerDegraded: w1 is degraded (suspect: network)',
+      '0 Normal WorkerRestored: w1 is no longer degraded',
+    ]);
+  });
+
   it('summarize a failover of many partitions in one event, and report the recovery', () => {
     const { timers, reported, counts, events } = started();
     counts.fullyReplicated = 32;

@@ -55,6 +55,17 @@ export const availabilityAlerts: AlertGroup = {
         'fewer until it recovers or is replaced.',
     },
     {
+      name: 'KvorumWorkerDegraded',
+      severity: 'warning',
+      holdsFor: '1m',
+      expr: `max by (${clusterLabels}, worker, suspect) (${select('kvorum_cluster_worker_degraded')}) == 1`,
+      meaning: 'a worker is running, but was taken out of service because of its disk or its network',
+      summary: `Worker ${workerTemplate} is degraded`,
+      description:
+        'The likely cause is its {{ $labels.suspect }}. Its partitions have one healthy replica fewer ' +
+        'until it recovers or is replaced.',
+    },
+    {
       name: 'KvorumWorkerRestarts',
       severity: 'warning',
       holdsFor: '0s',

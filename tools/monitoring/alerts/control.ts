@@ -88,11 +88,11 @@ export const controlAlerts: AlertGroup = {
       name: 'KvorumRingStoreFailing',
       severity: 'critical',
       holdsFor: '5m',
-      expr: `${increaseOf('kvorum_controller_ring_writes_total', 'result="unknown"', '5m')} > 0`,
-      meaning: 'writes to the ring store get no response, which blocks failover',
+      expr: `${increaseOf('kvorum_controller_ring_store_failures_total', '', '2m')} > 0`,
+      meaning: 'reads or writes of the ring store fail or time out, which blocks failover',
       summary: `The controller of ${clusterTemplate} cannot write the ring`,
       description:
-        '{{ $value | humanize }} ring writes had an unknown outcome in the last 5 minutes. Failover ' +
+        '{{ $value | humanize }} ring store requests failed in the last 2 minutes. Failover ' +
         'requires a ring write.',
     },
     {

@@ -81,7 +81,7 @@ const replication: Row = {
   panels: [
     statPanel({
       title: 'Workers not ready',
-      description: 'Workers that are starting, suspected, unreachable, leaving or draining.',
+      description: 'Workers that are starting, degraded, suspected, unreachable, leaving or draining.',
       queries: [{ expr: `sum(max by (state) (${select('kvorum_cluster_workers', 'state!="ready"')}))` }],
       unit: 'none',
       steps: [okThreshold, { value: 1, color: 'orange' }, { value: 2, color: 'red' }],
@@ -111,10 +111,22 @@ const replication: Row = {
       title: 'Workers by state',
       description:
         'suspected: missed heartbeats; unreachable: declared dead; leaving: about to restart; draining: ' +
-        'being removed.',
+        'being removed; degraded: has a faulty disk or network.',
       queries: [{ expr: `max by (state) (${select('kvorum_cluster_workers')})`, legend: '{{state}}' }],
       unit: 'none',
       stacked: true,
+    }),
+    timeSeriesPanel({
+      title: 'Degraded workers',
+      description: '1 while a worker is out of service, with its disk or its network as the likely cause.',
+      queries: [
+        {
+          expr: `max by (worker, suspect) (${select('kvorum_cluster_worker_degraded')})`,
+          legend: '{{worker}}: {{suspect}}',
+        },
+      ],
+      unit: 'none',
+      width: 24,
     }),
     timeSeriesPanel({
       title: 'Replication lag',
@@ -213,12 +225,14 @@ const control: Row = {
     }),
     timeSeriesPanel({
       title: 'Controller error rate',
-      description: 'Unsuccessful ring writes, reconciliations and Kubernetes API requests per second.',
+      description:
+        'Unsuccessful ring store requests, reconciliations and Kubernetes API requests per second.',
       queries: [
         {
-          expr: perSecond('kvorum_controller_ring_writes_total', 'result', 'result!="success"'),
+          expr: perSecond('kvorum_controller_ring_writes_total', 'result', 'result="conflict"'),
           legend: 'ring: {{result}}',
         },
+        { expr: perSecond('kvorum_controller_ring_store_failures_total', 'cluster'), legend: 'ring: failed' },
         {
           expr: perSecond('kvorum_controller_reconciles_total', 'result', 'result!="success"'),
           legend: 'reconcile: {{result}}',

@@ -15,7 +15,7 @@ const clusterPhases = {
   Updating:
     'The cluster is healthy, but an object, a volume size or the certificate does not match the spec yet.',
   Paused: '`spec.paused` is set. `Ready` is false if a change of the spec is waiting to be applied.',
-  Degraded: 'All partitions are fully replicated, but some workers are not ready.',
+  Degraded: 'All keys are available, but some workers are degraded or not ready.',
   Unavailable: `Some partitions have no quorum. Bring their workers back, and do not delete any PVC. See ${runbook('KvorumQuorumLost')}.`,
   UpgradeStalled: `An updated pod cannot be created or does not become ready. Correct the spec or roll back. See ${runbook('KvorumRolloutStuck')}.`,
   InvalidSpec: 'The spec is invalid. Correct the field that the message names.',
@@ -52,7 +52,7 @@ const clusterConditions = [
   ],
   [
     'FullyReplicated',
-    'All replicas are in sync.',
+    'All replicas are in sync, and none is on a degraded worker.',
     '`AllReplicasInSync`',
     '`Starting`, `NoRing`, `UnderReplicated`',
   ],
@@ -60,7 +60,7 @@ const clusterConditions = [
     'Progressing',
     'The operator is waiting for a change to complete.',
     'The phase, `Pending` or `PartitionsWithoutQuorum`',
-    'The phase, `Reconciled`, `WorkersMissing` or `NoClusterKey`',
+    'The phase, `Reconciled`, `WorkersDegraded`, `WorkersMissing` or `NoClusterKey`',
   ],
   [
     'UpgradeInProgress',
@@ -86,6 +86,7 @@ const clusterConditions = [
 const degradedReasons = {
   NoClusterKey: 'The cluster key Secret is unusable. No workers are started or restarted.',
   WorkersUnreachable: `The controller cannot reach some workers. See ${runbook('KvorumWorkerDown')}.`,
+  WorkersDegraded: `A worker has a faulty disk or network. See ${runbook('KvorumWorkerDegraded')}.`,
   PodsNotReady: 'A worker pod cannot be created or scheduled, or does not start.',
   NoCertificate: 'TLS is enabled, but there is no usable [certificate](../how-to/tls.md).',
   DiskFull: `A worker rejects writes because its volume is full. See ${runbook('KvorumDiskFull')}.`,

@@ -9,6 +9,8 @@ const requests = (code: string) =>
   seriesName('kvorum_requests_total', { instance: 'kv-worker-0', method: 'PUT', code });
 const heartbeat = (instance: string) =>
   seriesName('kvorum_cluster_worker_heartbeat_age_seconds', { instance, worker: 'kv-worker-2' });
+const degraded = (suspect: string) =>
+  seriesName('kvorum_cluster_worker_degraded', { instance: 'kv-operator-1', worker: 'kv-worker-2', suspect });
 const started = seriesName('process_start_time_seconds', { component: 'worker', instance: 'kv-worker-1' });
 const peer = seriesName('kvorum_peer_connected', { instance: 'kv-worker-0', peer: 'kv-worker-2' });
 const oldestIntent = seriesName('kvorum_oldest_intent_seconds', { instance: 'kv-worker-1' });
@@ -64,6 +66,18 @@ export const availabilityCases: Record<string, AlertCases> = {
         'is replaced.',
     },
     silent: { series: { [heartbeat('kv-operator-1')]: '0 40 1 40' }, at: '3m' },
+  },
+  KvorumWorkerDegraded: {
+    fires: {
+      series: { [degraded('disk')]: '0 1 1 1', [degraded('network')]: steady(0) },
+      at: '3m',
+      labels: { worker: 'kv-worker-2', suspect: 'disk' },
+      summary: 'Worker kv-worker-2 in shop/kv is degraded',
+      description:
+        'The likely cause is its disk. Its partitions have one healthy replica fewer until it recovers or ' +
+        'is replaced.',
+    },
+    silent: { series: { [degraded('disk')]: '0 1 0 1' }, at: '3m' },
   },
   KvorumWorkerRestarts: {
     fires: {

@@ -14,7 +14,7 @@ const failed = seriesName('kvorum_controller_reconfigurations_total', {
 });
 const known = seriesName('kvorum_ring_version', { component: 'worker', instance: 'kv-worker-0' });
 const latest = seriesName('kvorum_cluster_ring_version', controller);
-const unknownWrites = seriesName('kvorum_controller_ring_writes_total', { result: 'unknown', ...controller });
+const ringFailures = seriesName('kvorum_controller_ring_store_failures_total', controller);
 const conflicts = seriesName('kvorum_controller_ring_writes_total', { result: 'conflict', ...controller });
 const passes = (result: string) =>
   seriesName('kvorum_controller_reconciles_total', { result, ...controller });
@@ -118,13 +118,12 @@ export const controlCases: Record<string, AlertCases> = {
   },
   KvorumRingStoreFailing: {
     fires: {
-      series: { [unknownWrites]: growing(1), [conflicts]: growing(9) },
+      series: { [ringFailures]: growing(1), [conflicts]: growing(9) },
       at: '11m',
       summary: 'The controller of shop/kv cannot write the ring',
-      description:
-        '5 ring writes had an unknown outcome in the last 5 minutes. Failover requires a ring write.',
+      description: '2 ring store requests failed in the last 2 minutes. Failover requires a ring write.',
     },
-    silent: { series: { [unknownWrites]: '0 1+0x30', [conflicts]: growing(9) }, at: '11m' },
+    silent: { series: { [ringFailures]: '0 100 200+0x30', [conflicts]: growing(9) }, at: '6m' },
   },
   KvorumReconcileFailing: {
     fires: {
