@@ -30,8 +30,9 @@ import type { ConsistentCutOutcome } from './consistent-cut-coordinator.js';
 import {
   listBackupSourceWorkers,
   assignBackupSources,
-  avoidDegraded,
+  avoidImpaired,
   hasBetterSource,
+  isImpaired,
   type BackupSourceSelectionInput,
 } from './select-source-workers.js';
 
@@ -198,7 +199,7 @@ export class BackupStateMachine {
   }
 
   private advance(now: number, wallMs: number, cluster: BackupSourceSelectionInput): void {
-    this.leaveDegradedSources(now, cluster);
+    this.leaveImpairedSources(now, cluster);
     this.assign(now, cluster);
     if (this.has('waiting') || this.has('asked') || this.publisher !== null) return;
     if (!this.has('archived') && !this.has('finished'))
@@ -212,14 +213,14 @@ export class BackupStateMachine {
     if (!this.has('archived') || !isRuleEnabled('manifest-after-files')) this.publish(wallMs, cluster);
   }
 
-  private leaveDegradedSources(now: number, cluster: BackupSourceSelectionInput): void {
+  private leaveImpairedSources(now: number, cluster: BackupSourceSelectionInput): void {
     this.partitionStates.forEach(({ worker }, partition) => {
       if (
         worker !== null &&
-        cluster.workers.get(worker)?.degraded &&
+        isImpaired(cluster.workers.get(worker)) &&
         hasBetterSource(cluster, partition, worker)
       )
-        this.lost(partition, worker, now, `${worker} is degraded.`);
+        this.lost(partition, worker, now, `${worker} is degraded or out of disk space.`);
     });
   }
 
@@ -304,7 +305,7 @@ export class BackupStateMachine {
   private publish(wallMs: number, cluster: BackupSourceSelectionInput): void {
     const { run, target, directory, id } = this.options;
     const involved = [...this.involved].flatMap((worker) => cluster.workers.get(worker) ?? []);
-    const publisher = avoidDegraded(involved.filter(({ connected }) => connected))[0]?.id;
+    const publisher = avoidImpaired(involved.filter(({ connected }) => connected))[0]?.id;
     if (publisher === undefined) return;
     this.phase = 'Verifying';
     this.publisher = publisher;

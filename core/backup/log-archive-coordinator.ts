@@ -25,7 +25,7 @@ import type {
   LatestRestorePoint,
 } from './log-archive-message.js';
 import type { ConsistentCut } from './consistent-cut.js';
-import { avoidDegraded, canRunBackup, type BackupSourceSelectionInput } from './select-source-workers.js';
+import { avoidImpaired, canRunBackup, type BackupSourceSelectionInput } from './select-source-workers.js';
 
 export interface LogArchiveOptions {
   /** Unique ID of this archiving session. */
@@ -202,7 +202,7 @@ export class LogArchiveCoordinator {
 
   private lookUpLatest(now: number, cluster: BackupSourceSelectionInput): void {
     if (now < this.lookupAt) return;
-    const worker = avoidDegraded(cluster.workers.all().filter(canRunBackup))[0]?.id;
+    const worker = avoidImpaired(cluster.workers.all().filter(canRunBackup))[0]?.id;
     if (worker === undefined) return;
     this.lookupWorker = worker;
     this.lookupAt = now + responseTimeoutMs;
@@ -329,7 +329,7 @@ export class LogArchiveCoordinator {
 
   private write(step: Writing, now: number, { workers }: BackupSourceSelectionInput): void {
     if (now < step.resendAt) return;
-    const staying = avoidDegraded(workers.all().filter(canRunBackup));
+    const staying = avoidImpaired(workers.all().filter(canRunBackup));
     // When the whole cluster shuts down, a worker that is leaving has to write the final restore point.
     const able =
       staying.length > 0 ? staying : workers.all().filter((one) => canRunBackup({ ...one, leaving: false }));

@@ -22,7 +22,7 @@ type Candidates = readonly (readonly WorkerId[])[];
 
 /**
  * Returns the workers from which a partition can be backed up, in two groups in order of preference: the
- * in-sync followers, then the primary. Degraded workers are included only if there is no other source.
+ * in-sync followers, then the primary. Impaired workers are included only if there is no other source.
  *
  * @param isUrgent - Used only if the partition has no serving primary. If true, the result is one group with
  *   all usable replicas. If false, the result is empty.
@@ -39,7 +39,7 @@ export function listBackupSourceWorkers(
   const eligible = voters.filter((voter) => canArchive(workers.get(voter.id), voter, partition));
   const report = servingPrimaryReport(cluster, partition);
   const healthiest = (replicas: ReplicaIdentity[]) =>
-    avoidDegraded(replicas.flatMap(({ id }) => workers.get(id) ?? [])).map(({ id }) => id);
+    avoidImpaired(replicas.flatMap(({ id }) => workers.get(id) ?? [])).map(({ id }) => id);
   if (report === null) return isUrgent ? [healthiest(eligible)] : [];
   const inSync = healthiest(
     eligible.filter((voter) => isFollowerCaughtUp(report, voter) || isSameReplicaIdentity(voter, primary)),
@@ -47,9 +47,14 @@ export function listBackupSourceWorkers(
   return [inSync.filter((id) => id !== primary.id), inSync.filter((id) => id === primary.id)];
 }
 
-/** Returns the workers that are not degraded, or all of them if every one is. */
-export function avoidDegraded(workers: WorkerRecord[]): WorkerRecord[] {
-  const healthy = workers.filter(({ degraded }) => degraded === null);
+/** Returns whether a worker may be unable to keep up with the log, because it is degraded or its disk is full. */
+export function isImpaired(worker: WorkerRecord | undefined): boolean {
+  return worker !== undefined && (worker.degraded !== null || worker.diskFull);
+}
+
+/** Returns the workers that are not impaired, or all of them if every one is. */
+export function avoidImpaired(workers: WorkerRecord[]): WorkerRecord[] {
+  const healthy = workers.filter((worker) => !isImpaired(worker));
   return healthy.length > 0 ? healthy : workers;
 }
 

@@ -12,6 +12,7 @@ export class ControllerCommandRouter {
     const { storeId, bootCount } = context.self;
     switch (request.type) {
       case 'fence':
+        if (this.components.health.unfitReason() !== null) handover.yieldTo(request);
         return fencing.fence(controller, request);
       case 'lead':
         return leadership.lead(controller, request);

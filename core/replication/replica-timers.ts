@@ -74,7 +74,7 @@ export class ReplicaTimers {
     for (const peer of context.peers.values()) logSender.resumeSending(peer);
     if (scope.isDue) applier.measureLag();
     applier.run();
-    this.components.health.tick();
+    if (this.components.health.tick()) heartbeat.sendSoon();
     heartbeat.tick();
     this.components.access.tick();
   }

@@ -14,7 +14,7 @@ import {
 import type { ConsistentCut } from '../../core/backup/consistent-cut.js';
 import { formatBackupId, timelineDirectory } from '../../core/backup/target-layout.js';
 import type { RetentionPolicy } from '../../core/backup/retention.js';
-import { avoidDegraded, type BackupSourceSelectionInput } from '../../core/backup/select-source-workers.js';
+import { avoidImpaired, type BackupSourceSelectionInput } from '../../core/backup/select-source-workers.js';
 import { formatTarget, type TargetSpec } from '../../core/backup/target-spec.js';
 import type { ControllerStatusInput } from '../../core/control/status/controller-status-input.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
@@ -234,7 +234,7 @@ export class BackupRunner {
 /** Returns the workers that are connected and alive, and can therefore be given backup or restore work. */
 export function availableWorkers({ workers }: ControllerStatusInput) {
   const all = workers.all();
-  return avoidDegraded(
+  return avoidImpaired(
     all.filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== ''),
   );
 }

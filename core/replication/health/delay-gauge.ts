@@ -12,8 +12,8 @@ export class SampleWindow {
     this.samples.push(sample);
   }
 
-  get mean(): number {
-    return this.samples.reduce((sum, sample) => sum + sample) / windowSamples;
+  countAbove(limit: number): number {
+    return this.samples.filter((sample) => sample > limit).length;
   }
 
   summarize(): Delay {

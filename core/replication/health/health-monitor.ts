@@ -21,6 +21,8 @@ const idleDiskProbeMs = 4_000;
 const allowanceMs = { logReads: 1_000, table: 3_000 };
 /** A worker is busy if its use of the CPU and of the network add up to one of these rates. */
 const busyRate = { cpuMsPerMs: 0.5, peerBytesPerMs: 4_000 };
+/** Fewer samples than the median needs, so that a worker reports its load before its peers report the delay. */
+const busySamples = 3;
 /** Number of heartbeats for which the controller's announcement is valid. It is repeated on each of them. */
 const announcementHeartbeats = 20;
 
@@ -49,24 +51,30 @@ export class HealthMonitor {
   private readonly links = new Map<WorkerId, Link>();
   private usage: ResourceUsage = { cpuMs: 0, peerBytes: 0 };
   private sampledAt = -Infinity;
+  private summary: string | null = null;
   private isDiskProbeWanted = false;
   private announcement = { workers: [] as readonly DegradedWorker[], until: -Infinity };
 
   constructor(private readonly context: ReplicaContext) {}
 
-  tick(): void {
+  /** Takes a sample if one is due. Returns true if the controller should receive the result immediately. */
+  tick(): boolean {
     const { now, limits } = this.context;
-    if (now - this.sampledAt < sampleIntervalMs - limits.tickIntervalMs / 2) return;
+    if (now - this.sampledAt < sampleIntervalMs - limits.tickIntervalMs / 2) return false;
     this.sampleLoad(now - this.sampledAt);
     this.sampledAt = now;
     this.samplePeers(this.sampleDisk());
+    const { disk, network, isBusy } = this.report();
+    const before = this.summary;
+    this.summary = `${isBusy} ${[disk, ...network].filter(({ medianMs }) => medianMs > limits.degradedLatencyMs).length}`;
+    return before !== null && before !== this.summary;
   }
 
   report(): HealthReport {
     return {
       disk: this.diskDelays.summarize(),
       network: Array.from(this.links, ([id, { delays }]) => ({ id, ...delays.summarize() })),
-      isBusy: this.load.mean >= 1,
+      isBusy: this.load.countAbove(1) >= busySamples,
     };
   }
 

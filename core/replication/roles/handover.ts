@@ -68,6 +68,15 @@ export class PrimaryHandover {
     this.answer(pause.controller, pause.requestId, { partition, epoch: leader.epoch, lastSeq, refused: '' });
   }
 
+  /** Gives up the read leases of the partitions that are being fenced, so that the followers need not wait. */
+  yieldTo({ partitions, epoch }: ControlRequestOf<'fence'>): void {
+    for (const partition of partitions) {
+      const replica = this.context.replicas.get(partition);
+      if (replica?.leader?.active === true && replica.leader.epoch < epoch)
+        this.releaseLeases(replica, replica.leader);
+    }
+  }
+
   private releaseLeases(replica: Replica, leader: LeaderState): void {
     const { epoch } = leader;
     replica.releasedEpoch = epoch;
