@@ -11,6 +11,7 @@ import { pipeline } from 'node:stream/promises';
 import { createNodeServer } from '../platform/http/node-server.js';
 import { OriginGuard, getRequestOrigin } from '../platform/http/origin-guard.js';
 import { uncachedGetInit, type AgentFetch } from './connection/http-agent-fetch.js';
+import { createWorkerOrder } from './connection/worker-order.js';
 import { readStreamWithLimit } from '../platform/read-stream-with-limit.js';
 
 export interface UiProxyOptions {
@@ -50,10 +51,12 @@ export class UiProxy {
    * the URL from the browser's command line, so the secret is replaced after its first use.
    */
   private singleUseLink = newSecret();
-  private worker = 0;
+  private readonly workersInOrder: () => Promise<string[]>;
   private port = 0;
 
-  constructor(private readonly options: UiProxyOptions) {}
+  constructor(private readonly options: UiProxyOptions) {
+    this.workersInOrder = createWorkerOrder(options.workers, options.fetch, requestTimeoutMs);
+  }
 
   /** Listens on `port`, or on any free port if it is 0. Throws if the port is in use. */
   async listen(port: number): Promise<void> {
@@ -104,7 +107,7 @@ export class UiProxy {
       response.writeHead(200, { 'Content-Type': 'application/json', 'Cache-Control': 'no-store' });
       response.end(JSON.stringify({ livePage: controllers.length === 0 ? null : '../' }));
     } else if (!isStatusPage) {
-      await this.forward(request, response, this.workersInOrder(), this.options.readToken);
+      await this.forward(request, response, await this.workersInOrder(), this.options.readToken);
     } else if (controllers.length === 0) {
       response.writeHead(303, { Location: '/ui/' }).end();
     } else {
@@ -121,11 +124,6 @@ export class UiProxy {
     if (isSingle) this.singleUseLink = newSecret();
     const cookie = `${this.cookieName}=${this.session}; Path=/; HttpOnly; SameSite=Strict`;
     response.writeHead(303, { Location: '/', 'Set-Cookie': cookie, 'Referrer-Policy': 'no-referrer' }).end();
-  }
-
-  private workersInOrder(): string[] {
-    const { workers } = this.options;
-    return [...workers.slice(this.worker), ...workers.slice(0, this.worker)];
   }
 
   /**
@@ -171,7 +169,6 @@ export class UiProxy {
         upstream = await this.options.fetch(server + url, { ...init, headers: requestHeaders });
       } catch {
         if (disconnect.signal.aborted) return;
-        this.worker = (this.options.workers.indexOf(server) + 1) % this.options.workers.length;
         continue;
       }
       const headers = [...upstream.headers].filter(([name]) => !hopByHopHeaders.has(name));

@@ -16,6 +16,7 @@ import {
   type ConnectionOptions,
 } from './connection-options.js';
 import { fetchControllerStatus } from './status-client.js';
+import { createWorkerOrder } from './worker-order.js';
 
 export interface ControllerLookupOptions extends ConnectionOptions {
   controller?: string;
@@ -31,7 +32,7 @@ export async function findController(options: ControllerLookupOptions): Promise<
   if (options.kubeCluster !== undefined) return null;
   if (isDefaultCluster(options)) return defaultControllerUrl;
   const fetch = createFetch(options);
-  for (const worker of resolveEndpoints(options)) {
+  for (const worker of await createWorkerOrder(resolveEndpoints(options), fetch, requestTimeoutMs)()) {
     const reported = await fetchReportedController(worker, fetch).catch(() => null);
     if (reported !== null) return (await isControllerOf(worker, reported, fetch)) ? reported : null;
   }

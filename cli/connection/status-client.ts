@@ -8,6 +8,7 @@ import {
 } from '../../client/src/index.js';
 import { uncachedGetInit, type AgentFetch } from './http-agent-fetch.js';
 import { readToken } from './connection-options.js';
+import { createWorkerOrder } from './worker-order.js';
 
 /** Timeout per URL, so that one unresponsive server does not use up the overall timeout. */
 const maxRequestMs = 3_000;
@@ -22,18 +23,30 @@ export function fetchControllerStatus<View>(
   timeoutMs: number,
   fetch: AgentFetch,
 ): Promise<View> {
-  return fetchStatus(urls, target, timeoutMs, (url, init) => fetch(url, { ...init, headers: {} }));
+  return fetchFirst(urls, target, performance.now() + timeoutMs, (url, init) =>
+    fetch(url, { ...init, headers: {} }),
+  );
 }
 
-/** Tries `urls` in order and returns the first successful response. Throws the last error if all fail. */
+/** Reads a status endpoint of a worker. Prefers a ready one, because a faulty worker may have a stale view. */
 export async function fetchStatus<View>(
-  urls: readonly string[],
+  workers: readonly string[],
   target: string,
   timeoutMs: number,
   fetch: AgentFetch,
 ): Promise<View> {
-  let failure: KvorumError | undefined;
   const deadline = performance.now() + timeoutMs;
+  return fetchFirst(await createWorkerOrder(workers, fetch, timeoutMs)(), target, deadline, fetch);
+}
+
+/** Tries `urls` in order and returns the first successful response. Throws the last error if all fail. */
+async function fetchFirst<View>(
+  urls: readonly string[],
+  target: string,
+  deadline: number,
+  fetch: AgentFetch,
+): Promise<View> {
+  let failure: KvorumError | undefined;
   for (const url of urls) {
     const limitMs = Math.ceil(Math.min(maxRequestMs, deadline - performance.now()));
     if (limitMs <= 0) break;

@@ -31,6 +31,8 @@ const renewalsPerTtl = 3;
 const trustedTtlFraction = 0.9;
 /** Maximum delay before retrying a failed renewal. */
 export const retryDelayMs = 250;
+/** Minimum timeout of a renewal that leaves time for another one. */
+const minRenewalTimeoutMs = 1_000;
 const checksPerTtl = 10;
 const maxCheckIntervalMs = 1_000;
 
@@ -60,6 +62,15 @@ export function timingAfterFailedRenewal(
 export function remainingLockTimeMs({ ttlMs, since }: KeepaliveTiming, now: ClockReading): number {
   const elapsedMs = Math.max(now.monotonicMs - since.monotonicMs, now.wallMs - since.wallMs);
   return Math.max(0, trustedTtlFraction * ttlMs - elapsedMs);
+}
+
+/**
+ * Returns the timeout of a renewal, in milliseconds. It leaves time for another renewal on a new connection,
+ * because a probe through a load balancer does not show whether the worker behind a connection has stalled.
+ */
+export function renewalTimeoutMs(timing: KeepaliveTiming, now: ClockReading): number {
+  const remainingMs = remainingLockTimeMs(timing, now);
+  return remainingMs / 2 < minRenewalTimeoutMs ? remainingMs : remainingMs / 2;
 }
 
 /**

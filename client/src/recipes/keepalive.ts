@@ -8,6 +8,7 @@ import {
   timingAfterFailedRenewal,
   startKeepaliveTiming,
   remainingLockTimeMs,
+  renewalTimeoutMs,
   nextExpiryCheckDelayMs,
   expiryCheckIntervalMs,
   type ClockReading,
@@ -142,7 +143,7 @@ export async function renewUntilDone(target: KeepaliveTarget, isDone: AbortSigna
   while (!target.signal.aborted) {
     await sleepUntilDue(target, isDone).catch(() => undefined);
     if (isDone.aborted) break;
-    await target.renew({ signal: isDone, timeoutMs: remainingLockTimeMs(target.timing(), readClocks()) });
+    await target.renew({ signal: isDone, timeoutMs: renewalTimeoutMs(target.timing(), readClocks()) });
   }
   clearTimeout(timer);
 }

@@ -36,7 +36,7 @@ const agents = new Map<NodeHttp, NodeAgent>();
 export function createNodeClient(readCa: () => string): HttpClient {
   const origins = new Map<string, Origin>();
   const trust = new Trust(readCa);
-  return (endpoint, request, handler) => {
+  const client: HttpClient = (endpoint, request, handler) => {
     let origin = origins.get(endpoint);
     if (origin === undefined) origins.set(endpoint, (origin = parseOrigin(endpoint)));
     let ca: string;
@@ -51,6 +51,14 @@ export function createNodeClient(readCa: () => string): HttpClient {
       return failUnsent(handler, { type: 'unsendable', cause });
     }
   };
+  return Object.assign(client, { closeIdleConnections });
+}
+
+function closeIdleConnections(endpoint: string): void {
+  const { agent, host, port, isSecure } = parseOrigin(endpoint);
+  const prefix = `${host}:${port || (isSecure ? 443 : 80)}:`;
+  for (const [name, sockets] of Object.entries(agent.freeSockets))
+    if (name.startsWith(prefix)) for (const socket of sockets) socket.destroy();
 }
 
 function send(origin: Origin, ca: string, trust: Trust, request: HttpRequest, handler: ResponseHandler) {

@@ -4,11 +4,13 @@
  */
 
 export interface NodeAgent {
-  readonly protocol: string;
+  /** The idle connections, by a name that starts with `host:port:`. */
+  readonly freeSockets: Record<string, NodeSocket[]>;
 }
 
 export interface NodeSocket {
   once(event: string, listener: () => void): void;
+  destroy(): void;
 }
 
 export interface NodeResponse {

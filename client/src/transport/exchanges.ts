@@ -1,4 +1,5 @@
 /** Sends single HTTP requests, and ends those that time out or whose server has stopped responding. */
+import { Endpoints, slowRequestMs, type Readiness } from './endpoints.js';
 import {
   concatenate,
   type HttpClient,
@@ -26,19 +27,35 @@ const responseTimeoutMs = 7_000;
  * to upload at 64 KiB/s.
  */
 const sendMsPerByte = 1_000 / 2 ** 16;
-/**
- * How long the client waits for a response before it sends a liveness probe to the server, in milliseconds.
- * The same value is used as the timeout of the probe.
- */
-const probeAfterMs = 1_000;
+/** Timeout of a readiness probe, and the interval between the probes for a slow request, in milliseconds. */
+const probeMs = 1_000;
+/** Maximum time added to that interval for a blocking request. A watch then moves within five seconds. */
+const maxBlockingDelayMs = 2_500;
+/** Share of its timeout after which a request counts as slow at the latest. This leaves time for a retry. */
+const slowShareOfTimeout = 0.2;
 /** Delay of a probe's timeout from which the client itself counts as stalled, in milliseconds. */
 const stalledClientMs = 250;
-const probe: HttpRequest = { method: 'GET', target: '/livez', headers: {}, isOpaque: true };
+/** The padding makes the probe larger than one packet, so that it fails on a path that drops large packets. */
+const probe: HttpRequest = {
+  method: 'GET',
+  target: '/readyz',
+  headers: { 'Kvorum-Padding': 'X'.repeat(1_500) },
+  isOpaque: true,
+};
 
 export class Exchanges {
-  private readonly probes = new Map<string, Promise<boolean>>();
+  readonly endpoints: Endpoints;
 
-  constructor(readonly http: HttpClient) {}
+  constructor(
+    readonly http: HttpClient,
+    urls: readonly string[],
+    firstIndex: number,
+  ) {
+    this.endpoints = new Endpoints(urls, firstIndex, {
+      probe: (url) => this.probe(url),
+      closeIdleConnections: (url) => http.closeIdleConnections?.(url),
+    });
+  }
 
   /** Sends a request. Resolves to the complete response or the kind of failure, and rejects if aborted. */
   fetch(endpoint: string, request: HttpRequest, limits: AttemptLimits): Promise<AttemptResult> {
@@ -58,21 +75,14 @@ export class Exchanges {
     });
   }
 
-  /** Probes `/livez`, to distinguish a dead server from a slow request. Concurrent calls share one probe. */
-  isAlive(endpoint: string): Promise<boolean> {
-    let result = this.probes.get(endpoint);
-    if (result === undefined) {
-      const sentAt = performance.now();
-      // The probe times out before it would be probed itself.
-      result = this.fetch(endpoint, probe, { timeLeftMs: probeAfterMs, waitMs: 0 }).then(({ type }) => {
-        this.probes.delete(endpoint);
-        // After a blocked event loop, timers run before the responses that have arrived in the meantime.
-        const wasStalled = performance.now() - sentAt > probeAfterMs + stalledClientMs;
-        return type === 'answer' || (type === 'silent' && wasStalled);
-      });
-      this.probes.set(endpoint, result);
-    }
-    return result;
+  private async probe(endpoint: string): Promise<Readiness> {
+    const sentAt = performance.now();
+    const result = await this.fetch(endpoint, probe, { timeLeftMs: probeMs, waitMs: 0 });
+    // A proxy may not expose the path, and an opaque response has the status 0.
+    if (result.type === 'answer') return result.status < 500 ? 'ready' : 'unready';
+    // After a blocked event loop, timers run before the responses that have arrived in the meantime.
+    const wasStalled = performance.now() - sentAt > probeMs + stalledClientMs;
+    return result.type === 'silent' && wasStalled ? 'unready' : 'silent';
   }
 }
 
@@ -103,7 +113,10 @@ export class ResponseCollector implements ResponseHandler {
 /** One request in flight. It uses a single timer, which is set again only if the response is slow. */
 export class Exchange implements ResponseHandler {
   private readonly stop: () => void;
-  private readonly probeIntervalMs: number;
+  private readonly slowMs: number;
+  /** Additional time before each probe. It is zero unless the request is blocking. */
+  private readonly blockingDelayMs: number;
+  private readonly isProbe: boolean;
   private readonly deadline: number;
   /** When the attempt ends if the headers, or the next part of a streamed body, have not arrived. */
   private progressDeadline: number;
@@ -129,9 +142,14 @@ export class Exchange implements ResponseHandler {
     // Downloading a value may use the call's entire remaining time.
     this.deadline = now + (method === 'GET' || isStreamed ? timeLeftMs : headMs);
     this.isStreamed = isStreamed;
-    this.probeIntervalMs = probeAfterMs + waitMs / 4;
+    this.isProbe = request === probe;
+    const canMove = !this.isProbe && exchanges.endpoints.urls.length > 1;
+    // A probe times out before it would be probed itself.
+    this.slowMs = canMove ? Math.min(slowRequestMs, slowShareOfTimeout * timeLeftMs) : probeMs;
+    this.blockingDelayMs = Math.min(maxBlockingDelayMs, waitMs / 4);
     this.stop = exchanges.http(endpoint, request, this);
-    this.wait(headMs, now + this.probeIntervalMs, this.probeIntervalMs);
+    const probeInMs = this.slowMs + this.blockingDelayMs;
+    this.wait(headMs, now + probeInMs, probeInMs);
   }
 
   /** Abandons the request. The handler is not called again. */
@@ -141,6 +159,8 @@ export class Exchange implements ResponseHandler {
 
   onHead(head: ResponseHead): void {
     this.recordProgress();
+    // A degraded worker closes its connections, but so do some proxies.
+    if (!this.isProbe && head.headers.get('connection') === 'close') void this.exchanges.endpoints.select();
     if (this.isOpen) this.handler.onHead(head);
   }
 
@@ -192,11 +212,13 @@ export class Exchange implements ResponseHandler {
 
   private probe(): void {
     // The timeout stays in force while the probe is in flight.
-    this.waitUntil(performance.now() + 10 * probeAfterMs);
+    this.waitUntil(performance.now() + 10 * probeMs);
+    const { endpoints } = this.exchanges;
+    if (this.blockingDelayMs === 0 && !this.hasProgressed) endpoints.resetConnections();
     this.hasProgressed = false;
-    void this.exchanges.isAlive(this.endpoint).then((isAlive) => {
-      if (!isAlive && !this.hasProgressed) this.onFailure({ type: 'dead' });
-      else if (this.isOpen) this.waitUntil(performance.now() + this.probeIntervalMs);
+    void endpoints.shouldAbandon(this.endpoint, this.slowMs).then((shouldAbandon) => {
+      if (shouldAbandon && !this.hasProgressed) this.onFailure({ type: 'dead' });
+      else if (this.isOpen) this.waitUntil(performance.now() + probeMs + this.blockingDelayMs);
     });
   }
 }

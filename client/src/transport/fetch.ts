@@ -7,7 +7,7 @@ export interface FetchInit {
   headers: Record<string, string>;
   body?: string | Uint8Array | undefined;
   signal: AbortSignal;
-  redirect: 'manual';
+  redirect: 'manual' | 'follow';
   cache: 'no-store';
   mode?: 'no-cors';
 }
@@ -38,7 +38,8 @@ export function createFetchClient(fetch: Fetch): HttpClient {
     const { signal } = controller;
     const init: FetchInit = { method, headers, signal, redirect: 'manual', cache: 'no-store' };
     if (body !== undefined) init.body = body;
-    if (isOpaque === true) init.mode = 'no-cors';
+    // Browsers reject a cross-origin `no-cors` request that does not follow redirects.
+    if (isOpaque === true) Object.assign(init, { mode: 'no-cors', redirect: 'follow' });
     const receive = async () => {
       const response = await fetch(endpoint + target, init);
       handler.onHead(response);

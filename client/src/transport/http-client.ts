@@ -9,7 +9,7 @@ export interface HttpRequest {
   body?: string | Uint8Array | undefined;
   /** Whether the body of the response is needed as it arrives. Otherwise it may be delivered in one piece. */
   isStreamed?: boolean;
-  /** Whether only the arrival of a response matters. A browser then does not require CORS headers. */
+  /** Whether a browser may hide the status and the content of the response instead of requiring CORS headers. */
   isOpaque?: boolean;
 }
 
@@ -31,7 +31,11 @@ export interface ResponseHandler {
  * Sends one request, and returns a function that cancels it. The handler is never called synchronously. It
  * may still be called after the cancellation.
  */
-export type HttpClient = (endpoint: string, request: HttpRequest, handler: ResponseHandler) => () => void;
+export interface HttpClient {
+  (endpoint: string, request: HttpRequest, handler: ResponseHandler): () => void;
+  /** Closes the pooled connections to an endpoint that are not in use. `fetch` cannot do this. */
+  closeIdleConnections?: (endpoint: string) => void;
+}
 
 /** Matches the messages and codes of certificate validation errors, which occur before the request is sent. */
 export const certificateError = /CERT|certificate|LEAF_SIGNATURE/;

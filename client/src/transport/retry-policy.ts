@@ -23,10 +23,10 @@ export interface FailedAttempt {
     | 'refused'
     /** The connection closed before the response was complete. */
     | 'broken'
-    /** There was no response, and the endpoint also failed a liveness probe. */
+    /** There was no response, and the endpoint also failed a readiness probe. */
     | 'dead'
     /**
-     * The attempt timed out without a response. Unlike with `dead`, no liveness probe of the server has
+     * The attempt timed out without a response. Unlike with `dead`, no readiness probe of the server has
      * failed, so the server may only be slow.
      */
     | 'silent';
@@ -137,26 +137,11 @@ function retry(
   if (cost > input.credit) {
     return { type: 'wait', pauseMs: Math.min(input.remainingMs, firstPauseMs * (1 + input.random)) };
   }
-  return { type: 'repeat', pauseMs, switchEndpoint: !hasResponse || outcome.status !== 429, cost };
+  return { type: 'repeat', pauseMs, switchEndpoint: isEndpointFailure(outcome), cost };
 }
 
-/**
- * Returns the index of the endpoint that a new client uses first. The choice is random, to spread clients
- * across workers.
- *
- * @param count - The number of endpoints.
- * @param random - A random number in [0, 1).
- */
-export function initialEndpointIndex(count: number, random: number): number {
-  return Math.floor(random * count) % count;
-}
-
-/**
- * Returns the index of the endpoint to use after a request to the endpoint with index `failed` has failed.
- *
- * The client moves to the next endpoint only if it is still using the failed one. Several concurrent failures
- * of one endpoint therefore cause only one switch.
- */
-export function failoverEndpointIndex(current: number, failed: number, count: number): number {
-  return current === failed ? (failed + 1) % count : current;
+/** Returns whether an attempt failed in a way that another endpoint might not. */
+export function isEndpointFailure(outcome: AttemptOutcome): boolean {
+  if (outcome.type !== 'answer') return outcome.type !== 'unsendable';
+  return outcome.status !== 429 && transientStatuses.has(outcome.status);
 }

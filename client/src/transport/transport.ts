@@ -10,8 +10,7 @@ import type { HttpClient } from './http-client.js';
 import {
   recordAttempt,
   decideRetry,
-  initialEndpointIndex,
-  failoverEndpointIndex,
+  isEndpointFailure,
   tooLate,
   type CallState,
   type FailedAttempt,
@@ -82,7 +81,6 @@ const headerText = /^[ -~]*$/;
 const noToken: FailedAttempt = { type: 'refused', cause: new Error('The token function timed out') };
 
 export class Transport {
-  private endpoint: number;
   private readonly budget = new RetryBudget();
   /**
    * Random prefix for this client's idempotency keys. Each idempotency key is this prefix plus a counter. The
@@ -95,9 +93,10 @@ export class Transport {
   private readonly startingWatches = new Set<Promise<unknown>>();
 
   constructor(readonly options: TransportOptions) {
-    this.exchanges = new Exchanges(options.http);
+    const { http, endpoints } = options;
+    // The random start spreads clients across workers.
+    this.exchanges = new Exchanges(http, endpoints, Math.floor(Math.random() * endpoints.length));
     this.batcher = options.defer && new Batcher(this.exchanges, options.defer);
-    this.endpoint = initialEndpointIndex(options.endpoints.length, Math.random());
   }
 
   /**
@@ -118,7 +117,8 @@ export class Transport {
   async send(call: TransportCall): Promise<ParsedResponse> {
     // Operations pass on the options that they do not recognize.
     rejectUnsupportedOptions(call);
-    const { endpoints, tokens, timeoutMs } = this.options;
+    const { tokens, timeoutMs } = this.options;
+    const { endpoints } = this.exchanges;
     const isWrite = call.method !== 'GET' && call.isRead !== true;
     let remainingMs = createTimeoutCountdown(call.timeoutMs ?? timeoutMs, isWrite);
     if (isWrite && this.startingWatches.size > 0)
@@ -131,9 +131,10 @@ export class Transport {
     let state: CallState = { isWrite, hasVersionCondition, attempts: 0, uncertain: false };
     let spent = 0;
     let mayRenewToken = tokens.isRenewable;
-    for (;;) {
-      const at = this.endpoint;
-      const url = endpoints[at] ?? '';
+    let selected = endpoints.current;
+    for (let url = selected; ;) {
+      // Retries try the endpoints in turn, unless a ready one has been selected in the meantime.
+      if (selected !== endpoints.current) url = selected = endpoints.current;
       const token = tokens.current(url);
       const bearer =
         token.value ?? (await withTimeout(remainingMs(), call.signal, noToken, () => token.loaded));
@@ -160,6 +161,8 @@ export class Transport {
       for (; next.type === 'wait'; next = decide()) await sleep(next.pauseMs, call.signal);
       if (next.type === 'return') {
         this.budget.refund(spent);
+        // A successful retry selects its endpoint even if no endpoint reports ready.
+        if (endpoints.current === selected) endpoints.current = url;
         return outcome as ParsedResponse;
       }
       const { attempts } = state;
@@ -170,7 +173,7 @@ export class Transport {
       }
       this.budget.spend(next.cost);
       spent += next.cost;
-      if (next.switchEndpoint) this.endpoint = failoverEndpointIndex(this.endpoint, at, endpoints.length);
+      if (next.switchEndpoint) url = endpoints.startingAt(url)[1] ?? url;
       if (next.pauseMs > 0) await sleep(next.pauseMs, call.signal);
     }
   }
@@ -180,13 +183,13 @@ export class Transport {
     return `${this.idempotencyKeyPrefix}-${this.writes}`;
   }
 
-  private attempt(
+  private async attempt(
     url: string,
     call: TransportCall,
     token: string | FailedAttempt,
     remainingMs: () => number,
     batcher: Batcher | undefined,
-  ): Promise<AttemptResult> | FailedAttempt {
+  ): Promise<AttemptResult> {
     if (call.signal?.aborted === true) throw call.signal.reason;
     if (typeof token === 'object') return token;
     // The preceding steps may have overrun the deadline.
@@ -197,9 +200,17 @@ export class Transport {
       token === '' ? (call.headers ?? {}) : { Authorization: `Bearer ${token}`, ...call.headers };
     if (!Object.values(headers).every((text) => headerText.test(text))) return { type: 'unsendable' };
     const request = { method, target, headers, body };
-    if (batcher?.accepts(url, request) === true)
-      return batcher.send({ endpoint: url, request, remainingMs, signal });
-    return this.exchanges.fetch(url, request, { timeLeftMs, waitMs, signal });
+    // An abort signal often implements a timeout, but it is also the normal end of a blocking request.
+    let hasFailed = waitMs === 0;
+    try {
+      const result = await (batcher?.accepts(url, request) === true
+        ? batcher.send({ endpoint: url, request, remainingMs, signal })
+        : this.exchanges.fetch(url, request, { timeLeftMs, waitMs, signal }));
+      hasFailed = isEndpointFailure(result);
+      return result;
+    } finally {
+      if (hasFailed) this.exchanges.endpoints.leave(url);
+    }
   }
 }
 

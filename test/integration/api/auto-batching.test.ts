@@ -48,7 +48,7 @@ function recording(
 ): Collection<string> {
   const fetch: Fetch = (url, init) => {
     const { pathname } = new URL(url);
-    if (pathname !== '/livez') paths.push(pathname);
+    if (pathname !== '/readyz') paths.push(pathname);
     return (pathname === '/v1/multiplex' ? sendBatch : runtimeFetch)(url, init);
   };
   return connect(`http://127.0.0.1:${port}`, { fetch, ...options });

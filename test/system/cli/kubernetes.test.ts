@@ -55,7 +55,7 @@ describe('the CLI with a cluster in Kubernetes', () => {
     const keys = Array.from({ length: 50 }, (_, at) => `batched/${at}`);
     await Promise.all(keys.map((key) => kv.put(key, key)));
     expect(await Promise.all(keys.map(async (key) => (await kv.get(key))?.value))).toEqual(keys);
-    const paths = forward.mock.calls.map(([url]) => new URL(url).pathname).filter((one) => one !== '/livez');
+    const paths = forward.mock.calls.map(([url]) => new URL(url).pathname).filter((one) => one !== '/readyz');
     expect(paths).toEqual(['/v1/kv', '/v1/multiplex', '/v1/kv', '/v1/multiplex']);
   });
 

@@ -21,7 +21,7 @@ class UnreliableNetwork {
 
   readonly fetch: Fetch = async (url, init) => {
     const chance = Math.random();
-    if (url.endsWith('/livez') || chance < 0.6) return this.deliver(url, init);
+    if (url.endsWith('/readyz') || chance < 0.6) return this.deliver(url, init);
     if (chance < 0.7) throw new Error('connect ECONNREFUSED');
     if (chance < 0.8) {
       this.late.push(

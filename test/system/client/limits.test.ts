@@ -203,17 +203,4 @@ describe('with several endpoints', () => {
       expect(new Set(requested)).toEqual(new Set(['http://store/v1/kv']));
     }
   });
-
-  it('a call waits for a slow endpoint that passes its liveness check', async () => {
-    const store = new MemoryStore();
-    const requested: string[] = [];
-    const fetch: Fetch = async (url, init) => {
-      requested.push(url.replace(/\?.*/, ''));
-      if (!url.endsWith('/livez')) await new Promise((resolve) => setTimeout(resolve, 1_500));
-      return store.fetch(url, init);
-    };
-    await connect(['http://one', 'http://two'], { fetch }).put('key', 'value');
-    expect(requested.length).toBe(2);
-    expect(requested[1]).toBe(`${new URL(requested[0] ?? '').origin}/livez`);
-  });
 });

@@ -2,8 +2,6 @@ import { describe, expect, it } from '@jest/globals';
 import {
   recordAttempt,
   decideRetry,
-  initialEndpointIndex,
-  failoverEndpointIndex,
   type CallState,
   type RetryDecisionInput,
   type AttemptOutcome,
@@ -145,12 +143,5 @@ describe('a client', () => {
     expect(budget.available(3_000)).toBeCloseTo(4.1);
     budget.refund(30);
     expect(budget.available(60_000)).toBe(10);
-  });
-
-  it('starts at a random endpoint, and switches endpoints only once when several calls fail together', () => {
-    expect([0, 0.4, 0.99].map((chance) => initialEndpointIndex(3, chance))).toEqual([0, 1, 2]);
-    expect(failoverEndpointIndex(2, 2, 3)).toBe(0);
-    expect(failoverEndpointIndex(0, 2, 3)).toBe(0);
-    expect(failoverEndpointIndex(0, 0, 1)).toBe(0);
   });
 });

@@ -15,14 +15,14 @@ afterEach(() => {
 const later = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /**
- * Returns a store that delays response headers by `beginMs` and bodies by `endMs`. Liveness checks are
+ * Returns a store that delays response headers by `beginMs` and bodies by `endMs`. Readiness checks are
  * exempt.
  */
 function slowStore({ beginMs = 0, endMs = 0 }) {
   const store = new MemoryStore();
   const requests: string[] = [];
   const fetch: Fetch = async (url, init) => {
-    if (url.endsWith('/livez')) return store.fetch(url, init);
+    if (url.endsWith('/readyz')) return store.fetch(url, init);
     requests.push(init.method);
     await later(beginMs);
     const reply = await store.fetch(url, init);
@@ -61,19 +61,19 @@ describe('a client library call', () => {
     expect(requests).toEqual(['GET', 'GET']);
   });
 
-  it('continues after a failed liveness probe if its response is arriving', async () => {
+  it('continues after a failed readiness probe if its response is arriving', async () => {
     const { fetch, requests } = slowStore({ beginMs: 1_500, endMs: 1_000 });
     const congested: Fetch = (url, init) =>
-      url.endsWith('/livez') ? new Promise(() => undefined) : fetch(url, init);
+      url.endsWith('/readyz') ? new Promise(() => undefined) : fetch(url, init);
     expect(await outcomeOf(connect('http://store', { fetch: congested }).put('key', 'value'))).toBe('done');
     expect(requests).toEqual(['PUT']);
   });
 
-  it('continues if a liveness probe timed out while the event loop was blocked', async () => {
+  it('continues if a readiness probe timed out while the event loop was blocked', async () => {
     const { fetch, requests } = slowStore({ beginMs: 2_500 });
     const now = performance.now.bind(performance);
     const blocking: Fetch = (url, init) => {
-      if (!url.endsWith('/livez')) return fetch(url, init);
+      if (!url.endsWith('/readyz')) return fetch(url, init);
       // The clock advances, but no timer runs.
       void later(500).then(() => jest.spyOn(performance, 'now').mockImplementation(() => now() + 1_000));
       return new Promise(() => undefined);

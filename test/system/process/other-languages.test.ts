@@ -10,6 +10,7 @@ import { afterAll, beforeAll, describe, expect, jest } from '@jest/globals';
 import { connect } from '@kvorum/client';
 import type { Dependency } from '../../support/optional-dependencies.js';
 import { itWith } from '../../support/conditional-tests.js';
+import { hostileServer, serverFaults } from '../client/hostile-server.js';
 import { longTimeouts, ProcessCluster } from './cluster.js';
 import { withRotatingCredentials } from './rotating-credentials.js';
 import { until } from '../../support/until.js';
@@ -67,6 +68,7 @@ describe.each(Object.entries(languages))('the documented code for %s', (name, la
       const [start = [], ...preparing] = [...language.commands].reverse();
       for (const command of preparing) await run(command, place);
       expect(await run([...start, greeting], place)).toContain('current value: hello');
+      await expectToLeaveFaultyEndpoints([...start, greeting], place);
       const store = connect(urls);
       await store.delete('stop');
       const output = await run([...start, check], place, async () => {
@@ -90,6 +92,22 @@ describe.each(Object.entries(languages))('the documented code for %s', (name, la
     },
   );
 });
+
+/** Runs the example with a stalled and a slow endpoint before the workers. Each must get only one request. */
+async function expectToLeaveFaultyEndpoints(command: string[], place: string): Promise<void> {
+  const success = 'HTTP/1.1 200 OK\r\nETag: "1-1"\r\nConnection: close\r\nContent-Length: 0\r\n\r\n';
+  const faulty = [
+    await hostileServer(serverFaults['stalls within the body']),
+    await hostileServer((socket) => setTimeout(() => socket.end(success), 700)),
+  ];
+  try {
+    const environment = { KVORUM_URL: [...faulty.map(({ url }) => url), ...urls].join(',') };
+    expect(await run(command, place, undefined, environment)).toContain('current value: hello');
+    expect(faulty.map(({ requests }) => requests())).toEqual([1, 1]);
+  } finally {
+    for (const { close } of faulty) close();
+  }
+}
 
 /**
  * Writes each code block of the document to the file named in the preceding line, and adds the test files.
