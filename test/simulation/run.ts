@@ -248,6 +248,7 @@ class SeedRun {
   /** Describes an internal record of a TTL, claim, dependency or transaction that should have been removed by now. */
   private leftoverRecord(): string | undefined {
     // Imported keys expire by the wall clock, which may have jumped. Unfinished jobs keep their attempt count.
+    // The availability probes never release their locks and claims.
     const mayRemain = (key: string) =>
       [prefixes.copies, prefixes.queues, heldByProbes].some((part) => key.includes(part));
     for (const { partition, replicas } of finalPartitions(this.world)) {

@@ -73,12 +73,16 @@ export class AvailabilityCheck {
     // A worker may have no reason to read, for example if none of its partitions is probed.
     const isLatent = () => fault.definition.isLatent === true && !fault.victim.disk.hasStalledOperation;
     for (let waitedMs = 0; isLatent(); waitedMs += stepMs) {
-      if (waitedMs >= holdMs) return world.coverage.count('availability: fault without effect');
+      if (waitedMs >= holdMs) {
+        world.coverage.count('availability: fault without effect');
+        return;
+      }
       await this.pass(stepMs);
     }
     this.beganAt = world.scheduler.now;
     await this.pass(diagnosisBoundMs);
     await this.pass(holdMs - diagnosisBoundMs, () => this.checkDiagnosis(healthy));
+    this.checkStatus();
   }
 
   private probeOptions(healthy: readonly number[]): ProbeOptions {
@@ -133,7 +137,10 @@ export class AvailabilityCheck {
         timeoutMs: backupBoundMs,
         keepUntilMs: 0,
       });
-      if ('refused' in started) return this.fail('backup', started.refused);
+      if ('refused' in started) {
+        this.fail('backup', started.refused);
+        return;
+      }
       await sleep(backupEveryMs);
       while (!backups.isIdle) await sleep(roundEveryMs);
       const { phase, reason } = present(backups.recent[0]);
@@ -152,11 +159,27 @@ export class AvailabilityCheck {
       this.chosen.workers === 3 && this.chosen.isAnotherDown && definition.reports.includes('network');
     if (!definition.reports.includes(report) && !isAmbiguous)
       this.fail('diagnosis', `${blamed.id} is reported as ${report}, not ${definition.reports.join(' or ')}`);
+    // Only the worker itself can close its open connections. It learns its state if the controller reaches it.
+    if (
+      (report === 'disk' || report === 'network') &&
+      !definition.reports.includes('unreachable') &&
+      blamed.run?.worker.unfitReason() === null
+    )
+      this.fail('eviction', `${blamed.id} reports that it is ready`);
     if (second !== undefined) this.fail('false eviction', 'both ends of the link are evicted');
     const mayLead = definition.reports.includes('healthy') && this.chosen.fault !== 'crashLoop';
     const led = healthy.find((partition) => this.partitions()[partition]?.primary.id === blamed.id);
     if (led !== undefined && !mayLead)
       this.fail('eviction', `${blamed.id} is the primary of partition ${led}`);
+  }
+
+  /** Checks that the status shows the diagnosis. Building it after every step would be too slow. */
+  private checkStatus(): void {
+    const { workers } = this.controller.status();
+    for (const node of this.blamed()) {
+      const { state, suspect = state } = present(workers.find(({ id }) => id === node.id));
+      if (suspect !== this.reportOf(node)) this.fail('diagnosis', `the status of ${node.id} is ${suspect}`);
+    }
   }
 
   private async awaitRebuild(): Promise<void> {

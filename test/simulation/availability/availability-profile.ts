@@ -1,4 +1,4 @@
-/** The profile of `--workload availability`: a quiet cluster with the default limits and one permanent fault. */
+/** The profile of `--workload availability`: a quiet cluster with the default timeouts and one permanent fault. */
 import { defaultLimits } from '../../../core/limits.js';
 import { noApplications } from '../applications/application-profile.js';
 import type { FaultProfile } from '../fault-profile-builders.js';
@@ -15,7 +15,7 @@ export interface AvailabilityCase {
   ending: 'rebuild' | 'return' | 'none';
 }
 
-export const availabilityFaults = Object.keys(permanentFaults) as PermanentFault[];
+const availabilityFaults = Object.keys(permanentFaults) as PermanentFault[];
 
 /** Returns a profile that draws the parts of the case that are not `fixed`. Consecutive seeds cycle through the faults. */
 export function availabilityProfile(fixed: Partial<AvailabilityCase> = {}): FaultProfile {
@@ -28,7 +28,12 @@ export function availabilityProfile(fixed: Partial<AvailabilityCase> = {}): Faul
       ...fixed,
     };
     const { workers, ending, fault } = availability;
-    const limits = { ...defaultLimits, ...(ending === 'rebuild' ? { replacementDelayMs: 8_000 } : {}) };
+    // Allocating the default row cache would slow down every seed.
+    const limits = {
+      ...defaultLimits,
+      rowCacheSize: 65_536,
+      ...(ending === 'rebuild' ? { replacementDelayMs: 8_000 } : {}),
+    };
     Object.assign(profile, {
       availability,
       workers,
