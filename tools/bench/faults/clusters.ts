@@ -97,7 +97,7 @@ export async function startEtcd(bed: TestBed): Promise<ProbedCluster> {
   return { servers, findVictim, keys, paths, stateChanges: [], evictions: () => [] };
 }
 
-/** Returns keys whose primaries alternate between the workers, or null while the primaries are unbalanced. */
+/** Returns keys whose primaries alternate between the workers, or null if the primaries are unbalanced. */
 function spreadKeys(servers: readonly Host[], primaries: readonly string[]): string[] | null {
   const fewest = Math.min(...servers.map(({ name }) => primaries.filter((id) => id === name).length));
   if (fewest < primaries.length / servers.length / 2) return null;
@@ -119,7 +119,8 @@ async function followStatus(
   servers: readonly Host[],
   changes: StateChange[],
 ): Promise<never> {
-  for (; ; await sleep(0.25)) {
+  for (;;) {
+    await sleep(0.25);
     const { workers } = await getJson<Status>(controller.url, '/v1/status');
     const unfit = workers.filter(({ state }) => state === 'unreachable' || state === 'degraded');
     for (const host of servers)

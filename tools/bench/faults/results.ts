@@ -41,14 +41,12 @@ export function formatTrial(result: TrialResult): string {
 /** Returns a table with one row per fault. Only Kvorum's trials determine the `result` column. */
 export function faultTable(results: readonly TrialResult[]): Table {
   const faults = [...new Set(results.map(({ fault }) => fault))];
+  // The blank row keeps the columns in order if the first trial is inconclusive.
+  const columns = ['fault', ...pathsOf(results).map(({ path }) => path)];
+  const blank = Object.fromEntries(columns.map((column) => [column, null]));
   return {
     title: 'Longest outage of a key',
-    rows: faults.map((name) =>
-      faultRow(
-        name,
-        results.filter(({ fault }) => fault === name),
-      ),
-    ),
+    rows: faults.map((name) => ({ ...blank, ...faultRow(name, results) })),
     note:
       'Each cell shows the worst run, and bold misses the target. A percentage or a p90 applies from 5 s after ' +
       'the fault begins. The etcd column is measured through the Service, and the other columns refer to Kvorum. ' +
@@ -56,11 +54,15 @@ export function faultTable(results: readonly TrialResult[]): Table {
   };
 }
 
-function faultRow(fault: FaultName, results: readonly TrialResult[]): Row {
+function pathsOf(results: readonly TrialResult[]): Measurement['paths'] {
+  return results.flatMap((result) => ('paths' in result ? result.paths : []));
+}
+
+function faultRow(fault: FaultName, all: readonly TrialResult[]): Row {
   const { title, isControl = false } = catalog[fault];
   const row: Row = { fault: title };
-  const measurements = results.filter((result) => 'paths' in result);
-  const paths = measurements.flatMap((result) => result.paths);
+  const results = all.filter((result) => result.fault === fault);
+  const paths = pathsOf(results);
   for (const { path } of paths) {
     const max = (field: keyof Availability) =>
       Math.max(...paths.filter((run) => run.path === path).map((run) => run[field]));

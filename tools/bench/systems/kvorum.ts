@@ -18,7 +18,7 @@ import type { Connection, Endpoint, System } from './system.js';
 /** The fields of the controller's `/v1/status` that the benchmarks use. */
 export interface Status {
   controller: { pid: number };
-  workers: { id: string; url: string; pid: number; state: string; suspect?: string | null }[];
+  workers: { id: string; url: string; pid: number; state: string; suspect?: string }[];
   partitions: { total: number; fullyReplicated: number };
 }
 
