@@ -2,6 +2,7 @@
  * The faults that expose the mutation of each safety rule. A fault profile modifies the seed's random
  * profile. With all rules enabled, the same faults must pass.
  */
+import { availabilityFaultProfiles } from './availability/availability-profile.js';
 import { safetyRules } from '../../core/safety-rules.js';
 import { noApplications } from './applications/application-profile.js';
 import { clientMutations } from './applications/client-mutations.js';
@@ -117,6 +118,7 @@ const disagreement: Partial<Record<FaultKind, number>> = {
 };
 
 const byRule: Partial<Record<MutationName, FaultProfile>> = {
+  ...availabilityFaultProfiles,
   ...workloadFaultProfiles,
   ...backupFaultProfiles,
   ...transactionFaultProfiles,
