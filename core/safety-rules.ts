@@ -230,7 +230,7 @@ export const safetyRules = {
   'eviction-needs-quorum': 'A degraded primary is fenced only if the other voters form a working quorum.',
   'all-disk-queues-measured': 'The health signal covers log reads and table writes as well as log syncs.',
   'only-outliers-degraded': 'A worker is degraded only if it is much slower than the others.',
-  'busy-worker-not-degraded': 'A busy worker is degraded only if it stalls.',
+  'busy-worker-not-degraded': 'A worker is not degraded for a delay that its load explains.',
   'rejoin-after-delay': 'A worker that has failed regains its primaries only after a period without faults.',
 
   // Backups and restores

@@ -165,7 +165,7 @@ async function run(): Promise<void> {
     table: store.table,
     peers,
     queuedTo: (peer) => peers.loadOf(peer)?.urgentBytes ?? 0,
-    resourceUsage: measureResourceUsage(streamMetrics),
+    resourceUsage: measureResourceUsage(streamMetrics, () => ticker),
     controllers,
     access: policyFile,
     rejectedConfiguration: rejected.kinds,
@@ -198,7 +198,7 @@ async function run(): Promise<void> {
     nextSlice: new SliceScheduler(clock).next,
     checksum,
   });
-  const ticker = createTicker(worker, gateway);
+  const ticker: Ticker = createTicker(worker, gateway);
   const inbox: PeerMessageDispatcher = new PeerMessageDispatcher(worker, gateway, () => ticker.wake());
   const components = { runId, store, worker, gateway, restorer, ticker, peers, controllers, tracer, keys };
   await serve(components, new TcpListener(streams, peers, controllers), clock, metrics);
@@ -209,9 +209,13 @@ function startWorkerTracer(): Promise<Tracer | null> {
   return startTracer({ endpoint, ratio, service: 'kvorum-worker', instance: id });
 }
 
-function measureResourceUsage({ traffic }: StreamMetrics) {
+function measureResourceUsage({ traffic }: StreamMetrics, ticker: () => Ticker) {
   const thread = new ThreadClock();
-  return () => ({ cpuMs: thread.cpuDemandMs(), peerBytes: traffic.sent + traffic.received });
+  return () => ({
+    cpuMs: thread.cpuDemandMs(),
+    peerBytes: traffic.sent + traffic.received,
+    lagMs: ticker().takeLagMs(),
+  });
 }
 
 function createTicker(worker: Worker, gateway: Gateway): Ticker {

@@ -16,6 +16,8 @@ export interface TickRate {
 export class Ticker {
   private timer: NodeJS.Timeout | null = null;
   private isIdle = false;
+  private dueAt = 0;
+  private lagMs = 0;
 
   /**
    * Creates a ticker, which does not run until `start` is called.
@@ -48,12 +50,21 @@ export class Ticker {
     this.timer = null;
   }
 
+  /** Returns the longest time by which a tick was late since the previous call, in milliseconds. */
+  takeLagMs(): number {
+    const { lagMs } = this;
+    this.lagMs = 0;
+    return lagMs;
+  }
+
   private wait(pauseMs: number): void {
+    this.dueAt = performance.now() + pauseMs;
     this.timer = setTimeout(this.run, pauseMs);
   }
 
   private readonly run = (): void => {
     const { everyMs, idleMs } = this.rate;
+    this.lagMs = Math.max(this.lagMs, performance.now() - this.dueAt);
     // Clear the flag first, so that a tick that calls `wake` does not schedule a second timer.
     this.isIdle = false;
     this.isIdle = this.tick() === 'idle';

@@ -90,7 +90,12 @@ function clusterChanges({ release }: Fixtures): SpecChange[] {
     },
     {
       name: 'heartbeat',
-      valid: { 'heartbeat.intervalMs': 700, 'heartbeat.timeoutMs': 4_000, replacementDelaySeconds: 600 },
+      valid: {
+        'heartbeat.intervalMs': 700,
+        'heartbeat.timeoutMs': 4_000,
+        'heartbeat.degradedLatencyMs': 300,
+        replacementDelaySeconds: 600,
+      },
       effect: [worker, '"700ms"'],
       unusable: [
         fails({ 'heartbeat.intervalMs': 60_000 }, /at least twice heartbeat.intervalMs/),

@@ -203,6 +203,7 @@ export class PermanentFaultInjector {
   /** Delays the messages and the completed syncs that the victim receives, as a slow event loop does. */
   delayEvents(delayMs: number): void {
     this.victim.disk.syncDelayMs = delayMs;
+    this.victim.lagMs = delayMs;
     for (const [from, to] of this.links())
       if (to === this.victim.id) this.world.network.slowDown(from, to, delayMs);
   }

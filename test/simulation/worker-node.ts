@@ -50,6 +50,7 @@ export class WorkerNode {
   starts = 0;
   /** The CPU time that the worker reports. Only an injected load consumes any. */
   cpuMs = 0;
+  lagMs = 0;
 
   constructor(
     private readonly world: World,
@@ -182,7 +183,7 @@ export class WorkerRun implements Endpoint {
       checksum,
       defer: (run) => this.process.defer(run),
       observe: (note) => this.observed(note),
-      resourceUsage: () => ({ cpuMs: node.cpuMs, peerBytes: 0 }),
+      resourceUsage: () => ({ cpuMs: node.cpuMs, peerBytes: 0, lagMs: node.lagMs }),
       deleteQuarantined: () => undefined,
       stop: (reason, isKept) => world.crashed(this, reason, isKept ? 'kept' : 'disowned'),
     });

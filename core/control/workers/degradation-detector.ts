@@ -13,7 +13,7 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import type { PlanningScheduler } from '../planning/planning-scheduler.js';
 import type { WorkerRequestSender } from '../worker-request-sender.js';
 import { HealthComparison } from './health-comparison.js';
-import type { WorkerDirectory, WorkerRecord } from './worker-directory.js';
+import { isDegraded, type WorkerDirectory, type WorkerRecord } from './worker-directory.js';
 
 /** The rejoin delay doubles with each relapse, up to this multiple of `rejoinDelayMs`. */
 const maxBackoffFactor = 30;
@@ -23,6 +23,8 @@ const startupGraceMs = 3_500;
 interface History {
   /** Multiplier of the rejoin delay. */
   factor: number;
+  /** Total time with a fault since the worker was degraded. */
+  faultMs: number;
   /** Time at which the worker's process was last seen to be stopping, stopped or replaced. */
   stoppedAt: number;
   runId: string;
@@ -38,28 +40,50 @@ interface Dependencies {
 
 export class DegradationDetector {
   private readonly histories = new WeakMap<WorkerRecord, History>();
+  private tickedAt = Infinity;
 
   constructor(private readonly components: Dependencies) {}
 
   tick(now: number): void {
     const { limits, workers } = this.components;
-    // The order decides between the two ends of a broken connection. Every controller chooses the same one.
-    const all = workers.all().sort((a, b) => (a.id < b.id ? 1 : -1));
+    const all = workers.all();
     for (const worker of all) this.observeProcess(worker, now);
     const live = all.filter(({ liveness }) => liveness === 'alive' || liveness === 'suspected');
     const startedBefore = now - startupGraceMs - limits.heartbeatIntervalMs;
     const running = live.filter((worker) => this.historyOf(worker).stoppedAt <= startedBefore);
-    const comparison = new HealthComparison(limits, now);
+    // At least half of the live workers stay in service.
+    const maxDegraded = Math.floor(live.length / 2);
+    const faulty = this.findFaults(running, maxDegraded, now);
+    for (const [worker, suspect] of faulty) this.degrade(worker, suspect, now);
+    // A worker that has recovered cannot wait for its rejoin delay if it has to take over from another one.
+    const isNeeded =
+      live.filter(isDegraded).length > maxDegraded ||
+      [...faulty.keys()].some((worker) => !worker.isPersistentlyDegraded);
     for (const worker of running) {
-      // A worker that is known to have failed must not mask the failure of another one.
-      const others = running.filter((other) => other !== worker && other.degraded === null);
-      // At least half of the live workers stay in service.
-      const hasSpare =
-        live.filter((other) => other !== worker && other.degraded === null).length >= live.length / 2;
-      const suspect = hasSpare ? comparison.findSuspect(worker, others) : null;
-      if (suspect !== null) this.degrade(worker, suspect, now);
-      else if (worker.degraded !== null && (!hasSpare || now >= worker.rejoinAt)) this.restore(worker);
+      if (isDegraded(worker) && !faulty.has(worker) && (isNeeded || now >= worker.rejoinAt))
+        this.restore(worker);
     }
+    this.tickedAt = now;
+  }
+
+  /** Returns up to `limit` workers that have a fault now. */
+  private findFaults(running: WorkerRecord[], limit: number, now: number): Map<WorkerRecord, Suspect> {
+    const comparison = new HealthComparison(this.components.limits, now);
+    const faulty = new Map<WorkerRecord, Suspect>();
+    // The order decides between the two ends of a broken connection. Every controller chooses the same one.
+    const ordered = running.toSorted(
+      (a, b) => Number(isDegraded(b)) - Number(isDegraded(a)) || (a.id < b.id ? 1 : -1),
+    );
+    for (const worker of ordered) {
+      if (faulty.size === limit) break;
+      // A known fault must not mask another one.
+      const suspect = comparison.findSuspect(
+        worker,
+        running.filter((other) => other !== worker && !faulty.has(other)),
+      );
+      if (suspect !== null) faulty.set(worker, suspect);
+    }
+    return faulty;
   }
 
   /** Repeats the current decision to a worker, on which it would otherwise expire. */
@@ -94,8 +118,9 @@ export class DegradationDetector {
     const before = worker.degraded;
     const since = before?.since ?? now;
     worker.degraded = { suspect, since };
-    // Only a fault that is still present leads to a rebuild, not the backoff that follows it.
-    worker.isPersistentlyDegraded = now - since >= this.components.limits.replacementDelayMs;
+    const history = this.historyOf(worker);
+    history.faultMs = before === null ? 0 : history.faultMs + now - this.tickedAt;
+    worker.isPersistentlyDegraded = history.faultMs >= this.components.limits.replacementDelayMs;
     this.recordFault(worker, now);
     if (before !== null) return;
     this.components.logEvent('worker degraded', { event: 'worker_degraded', worker: worker.id, suspect });
@@ -125,7 +150,7 @@ export class DegradationDetector {
   }
 
   private historyOf(worker: WorkerRecord): History {
-    const history = this.histories.get(worker) ?? { factor: 1, stoppedAt: -Infinity, runId: '' };
+    const history = this.histories.get(worker) ?? { factor: 1, faultMs: 0, stoppedAt: -Infinity, runId: '' };
     this.histories.set(worker, history);
     return history;
   }

@@ -23,7 +23,9 @@ export class HealthComparison {
     if (this.hasFaultyNetwork(worker, others)) return 'network';
     const otherDisks = () => others.flatMap((other) => this.reportOf(other)?.disk ?? []);
     const { medianMs } = this.disk(worker);
-    return medianMs > this.toleratedMs(worker) && isOutlier(medianMs, otherDisks()) ? 'disk' : null;
+    return medianMs > this.toleratedMs(worker, 'disk') && this.isOutlier(worker, medianMs, otherDisks())
+      ? 'disk'
+      : null;
   }
 
   disk(worker: WorkerRecord): Delay {
@@ -38,37 +40,39 @@ export class HealthComparison {
   }
 
   private hasFaultyNetwork(worker: WorkerRecord, others: readonly WorkerRecord[]): boolean {
+    // The maximum reveals a new fault sooner. The median keeps a brief delay from reversing an earlier decision.
+    const measure = worker.degraded === null ? 'maxMs' : 'medianMs';
+    const countSlowLinks = (end: WorkerRecord) =>
+      [worker, ...others].filter((peer) => this.link(end, peer)[measure] > this.limits.degradedLatencyMs)
+        .length;
     let worstMs = 0;
     for (const peer of others) {
       const { medianMs } = this.link(worker, peer);
-      if (medianMs <= Math.max(worstMs, this.toleratedMs(worker))) continue;
+      if (medianMs <= Math.max(worstMs, this.toleratedMs(worker, 'network'))) continue;
       // A slow connection is attributed to the end that has more of them. In a tie, it could be either end.
-      const lead = this.countSlowLinks(worker, others) - this.countSlowLinks(peer, [worker, ...others]);
-      if (lead > 0 || (lead === 0 && medianMs > this.toleratedMs(peer))) worstMs = medianMs;
+      const lead = countSlowLinks(worker) - countSlowLinks(peer);
+      if (lead > 0 || (lead === 0 && medianMs > this.toleratedMs(peer, 'network'))) worstMs = medianMs;
     }
     if (worstMs === 0) return false;
     const otherLinks = others.flatMap((a, index) => others.slice(index + 1).map((b) => this.link(a, b)));
-    return isOutlier(worstMs, otherLinks);
-  }
-
-  private countSlowLinks(worker: WorkerRecord, peers: readonly WorkerRecord[]): number {
-    return peers.filter((peer) => this.link(worker, peer).maxMs > this.limits.degradedLatencyMs).length;
+    return this.isOutlier(worker, worstMs, otherLinks);
   }
 
   /** Returns the longest acceptable delay. A busy worker may be slow, because its load would follow its primaries. */
-  private toleratedMs(worker: WorkerRecord): number {
+  private toleratedMs(worker: WorkerRecord, part: Suspect): number {
     const { degradedLatencyMs, peerIdleTimeoutMs } = this.limits;
-    const isExcused = this.reportOf(worker)?.isBusy === true && isRuleEnabled('busy-worker-not-degraded');
-    return isExcused ? Math.max(degradedLatencyMs, peerIdleTimeoutMs) : degradedLatencyMs;
+    const busyMs = isRuleEnabled('busy-worker-not-degraded') ? (this.reportOf(worker)?.busyMs[part] ?? 0) : 0;
+    return Math.max(degradedLatencyMs, Math.min(busyMs, peerIdleTimeoutMs));
   }
 
   private reportOf({ health, peersAt }: WorkerRecord): WorkerRecord['health'] {
     return this.now - peersAt <= this.limits.heartbeatTimeoutMs ? health : null;
   }
-}
 
-function isOutlier(delayMs: number, others: readonly Delay[]): boolean {
-  const sorted = others.map(({ maxMs }) => maxMs).sort((a, b) => a - b);
-  const typicalMs = sorted[Math.floor(sorted.length / 2)] ?? Infinity;
-  return delayMs > outlierFactor * typicalMs || !isRuleEnabled('only-outliers-degraded');
+  /** Compares a delay with the typical one, or a known fault with the shortest, so that a second fault cannot hide it. */
+  private isOutlier(worker: WorkerRecord, delayMs: number, others: readonly Delay[]): boolean {
+    const sorted = others.map(({ maxMs }) => maxMs).sort((a, b) => a - b);
+    const typicalMs = sorted[worker.degraded === null ? Math.floor(sorted.length / 2) : 0] ?? Infinity;
+    return delayMs > outlierFactor * typicalMs || !isRuleEnabled('only-outliers-degraded');
+  }
 }

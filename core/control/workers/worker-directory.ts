@@ -54,7 +54,7 @@ export interface WorkerRecord {
   /** Monotonic time at which the worker last reported its connections to other workers (`peers`). */
   peersAt: number;
   /** The health signal that arrived at `peersAt`, or null if the worker's current process has sent none. */
-  health: { disk: Delay; network: Map<WorkerId, Delay>; isBusy: boolean } | null;
+  health: { disk: Delay; network: Map<WorkerId, Delay>; busyMs: Record<Suspect, number> } | null;
   /**
    * The worker's latest report about its database files, or null if it has sent none. `lastSeenAt` is the
    * time of the first such report from the worker's current process.
@@ -78,7 +78,7 @@ export interface WorkerRecord {
   diskFullSince: number;
   /** The likely cause and the monotonic start time of the degraded state, or null if the worker is not degraded. */
   degraded: { suspect: Suspect; since: number } | null;
-  /** Whether the fault of a degraded worker has lasted for the replacement delay. */
+  /** Whether the fault of a degraded worker has been present for a total of the replacement delay. */
   isPersistentlyDegraded: boolean;
   /** Monotonic time before which the worker does not regain its primaries after a fault. */
   rejoinAt: number;

@@ -249,7 +249,7 @@ const heartbeat = struct({
   health: struct({
     disk: struct(delayFields),
     network: list(struct({ id: identifierCodec, ...delayFields }), 1_024),
-    isBusy: boolean,
+    busyMs: struct({ disk: timeCodec, network: timeCodec }),
   }),
   /** True if the worker is shutting down and requests a handover of its primaries. */
   leaving: boolean,

@@ -22,6 +22,6 @@ export interface HealthReport {
   disk: Delay;
   /** The round-trip time to each other member of the ring. */
   network: (Delay & { id: WorkerId })[];
-  /** True if the worker's load, or a lack of CPU on its host, explains moderate delays. */
-  isBusy: boolean;
+  /** The delay that is explained by the worker's load, or by a lack of CPU on its host. */
+  busyMs: Record<Suspect, number>;
 }

@@ -12,10 +12,6 @@ export class SampleWindow {
     this.samples.push(sample);
   }
 
-  countAbove(limit: number): number {
-    return this.samples.filter((sample) => sample > limit).length;
-  }
-
   summarize(): Delay {
     const sorted = this.samples.toSorted((a, b) => a - b);
     return { medianMs: sorted[(windowSamples - 1) / 2] ?? 0, maxMs: sorted.at(-1) ?? 0 };
@@ -29,6 +25,7 @@ export class SampleWindow {
 export class DelayGauge {
   private pending = 0;
   private longestMs = 0;
+  private lastMs = 0;
   /** Monotonic time of the last completion, or of the start of the current wait if that is later. */
   since = -Infinity;
 
@@ -43,13 +40,17 @@ export class DelayGauge {
 
   end(now: number): void {
     this.pending -= 1;
-    this.longestMs = Math.max(this.longestMs, now - this.since);
+    this.lastMs = now - this.since;
+    this.longestMs = Math.max(this.longestMs, this.lastMs);
     this.since = now;
   }
 
-  /** Returns the longest wait since the previous call, including the current one, in milliseconds. */
+  /**
+   * Returns the longest wait since the previous call, in milliseconds. An unfinished wait is expected to take at
+   * least as long as the one before it.
+   */
   take(now: number): number {
-    const delayMs = Math.max(this.longestMs, this.isWaiting ? now - this.since : 0);
+    const delayMs = Math.max(this.longestMs, this.isWaiting ? Math.max(this.lastMs, now - this.since) : 0);
     this.longestMs = 0;
     return delayMs;
   }

@@ -7,7 +7,7 @@ import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import type { DegradedWorker, HealthReport } from '../../protocol/model/degradation.js';
 import { commitQuorumSize, type WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import type { ReplicaContext, ResourceUsage } from '../state/replica-context.js';
+import type { ReplicaContext } from '../state/replica-context.js';
 import { DelayGauge, SampleWindow } from './delay-gauge.js';
 
 const sampleIntervalMs = 250;
@@ -19,10 +19,10 @@ const connectGraceMs = 3_000;
 const idleDiskProbeMs = 4_000;
 /** Normal durations of the disk operations that run in large batches. Only the excess counts as a delay. */
 const allowanceMs = { logReads: 1_000, table: 3_000 };
-/** A worker is busy if its use of the CPU and of the network add up to one of these rates. */
-const busyRate = { cpuMsPerMs: 0.5, peerBytesPerMs: 4_000 };
-/** Fewer samples than the median needs, so that a worker reports its load before its peers report the delay. */
-const busySamples = 3;
+/** Number of event loop iterations that a round trip or a sync may span. */
+const iterationsPerWait = 3;
+/** Pessimistic throughputs. */
+const bytesPerMs = { network: 4_000, disk: 20_000 };
 /** Number of heartbeats for which the controller's announcement is valid. It is repeated on each of them. */
 const announcementHeartbeats = 20;
 
@@ -47,11 +47,11 @@ export class HealthMonitor {
     table: new DelayGauge(),
   };
   private readonly diskDelays = new SampleWindow();
-  private readonly load = new SampleWindow();
+  private readonly load = { disk: new SampleWindow(), network: new SampleWindow() };
   private readonly links = new Map<WorkerId, Link>();
-  private usage: ResourceUsage = { cpuMs: 0, peerBytes: 0 };
+  private totals = { cpuMs: 0, peerBytes: 0, loggedBytes: 0 };
   private sampledAt = -Infinity;
-  private summary: string | null = null;
+  private slowCount = 0;
   private isDiskProbeWanted = false;
   private announcement = { workers: [] as readonly DegradedWorker[], until: -Infinity };
 
@@ -61,20 +61,20 @@ export class HealthMonitor {
   tick(): boolean {
     const { now, limits } = this.context;
     if (now - this.sampledAt < sampleIntervalMs - limits.tickIntervalMs / 2) return false;
-    this.sampleLoad(now - this.sampledAt);
+    this.sampleLoad();
     this.sampledAt = now;
     this.samplePeers(this.sampleDisk());
-    const { disk, network, isBusy } = this.report();
-    const before = this.summary;
-    this.summary = `${isBusy} ${[disk, ...network].filter(({ medianMs }) => medianMs > limits.degradedLatencyMs).length}`;
-    return before !== null && before !== this.summary;
+    const { disk, network } = this.report();
+    const before = this.slowCount;
+    this.slowCount = [disk, ...network].filter(({ medianMs }) => medianMs > limits.degradedLatencyMs).length;
+    return this.slowCount > before;
   }
 
   report(): HealthReport {
     return {
       disk: this.diskDelays.summarize(),
       network: Array.from(this.links, ([id, { delays }]) => ({ id, ...delays.summarize() })),
-      isBusy: this.load.countAbove(1) >= busySamples,
+      busyMs: { disk: this.load.disk.summarize().maxMs, network: this.load.network.summarize().maxMs },
     };
   }
 
@@ -117,12 +117,15 @@ export class HealthMonitor {
     return isIsolated === true ? 'this worker cannot reach a quorum of any partition' : null;
   }
 
-  private sampleLoad(elapsedMs: number): void {
-    const before = this.usage;
-    this.usage = this.context.resourceUsage();
-    const cpu = (this.usage.cpuMs - before.cpuMs) / busyRate.cpuMsPerMs;
-    const network = (this.usage.peerBytes - before.peerBytes) / busyRate.peerBytesPerMs;
-    this.load.add((cpu + network) / elapsedMs);
+  private sampleLoad(): void {
+    const before = this.totals;
+    const { cpuMs, peerBytes, lagMs } = this.context.resourceUsage();
+    const { loggedBytes } = this.context;
+    this.totals = { cpuMs, peerBytes, loggedBytes };
+    // A process that lags without needing a CPU is stopped or blocked, not busy.
+    const queueMs = cpuMs - before.cpuMs >= lagMs / 2 ? iterationsPerWait * lagMs : 0;
+    this.load.network.add(queueMs + (peerBytes - before.peerBytes) / bytesPerMs.network);
+    this.load.disk.add(queueMs + (loggedBytes - before.loggedBytes) / bytesPerMs.disk);
   }
 
   /**

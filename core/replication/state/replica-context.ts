@@ -35,12 +35,13 @@ export interface ClockReading {
   wall: number;
 }
 
-/** Totals since the process started. */
 export interface ResourceUsage {
-  /** Time spent running or waiting for a CPU. */
+  /** Total time spent running or waiting for a CPU. */
   cpuMs: number;
-  /** Bytes sent to and received from other processes of the cluster. */
+  /** Total bytes sent to and received from other processes of the cluster. */
   peerBytes: number;
+  /** The longest delay of the event loop since the previous measurement. */
+  lagMs: number;
 }
 
 /** The state of one connected peer. */
@@ -129,6 +130,8 @@ export class ReplicaContext {
    * forces the next measurement to count all entries again.
    */
   unmeasuredBytes = Infinity;
+  /** Total size of the log entries that this process has accepted. */
+  loggedBytes = 0;
   leaving = false;
   /** Callbacks waiting for writes to resume, or null if writes are not paused. See `write-barrier.ts`. */
   pausedWrites: (() => void)[] | null = null;
@@ -137,7 +140,7 @@ export class ReplicaContext {
   stopped = false;
   /** Returns the size of a peer's send queue, in bytes. */
   queuedTo: (peer: WorkerId) => number = () => 0;
-  resourceUsage: () => ResourceUsage = () => ({ cpuMs: 0, peerBytes: 0 });
+  resourceUsage: () => ResourceUsage = () => ({ cpuMs: 0, peerBytes: 0, lagMs: 0 });
   /**
    * True if the worker may connect to the peer addresses in its ring configuration. If its disk was cloned
    * from another cluster, the stored addresses still point to that cluster. They are then not used until the
@@ -217,6 +220,7 @@ export class ReplicaContext {
   /** Accounts for an entry that was added to memory and will soon be written to disk. */
   recordEntry(entry: Entry): void {
     this.unmeasuredBytes += entry.bytes.length;
+    this.loggedBytes += entry.bytes.length;
     this.diskPressure.recordEntry(entry.bytes.length);
   }
 

@@ -40,7 +40,12 @@ class Cluster {
     for (const end = this.now + forMs; this.now < end; this.now += 500) {
       for (const worker of all) {
         const network = new Map(all.map(({ id }) => [id, delay(delays[worker.id + id])]));
-        worker.health = { disk: delay(delays[worker.id]), network, isBusy: this.busy.includes(worker.id) };
+        const busyMs = worker.id === this.busy ? 5_000 : 0;
+        worker.health = {
+          disk: delay(delays[worker.id]),
+          network,
+          busyMs: { disk: busyMs, network: busyMs },
+        };
         worker.peersAt = this.now;
       }
       this.detector.tick(this.now);
@@ -85,6 +90,35 @@ describe('the degradation detector', () => {
     cluster.crash('b');
     cluster.crash('c');
     expect(cluster.run({ a: 200 })).toEqual([]);
+  });
+
+  it.each<[string, Delays, string]>([
+    ['abc', { b: 2_000 }, 'b disk'],
+    ['abc', { ab: 2_000, cb: 2_000 }, 'b network'],
+    ['abcd', { b: 2_000 }, 'b disk'],
+  ])('ends the rejoin delay when another worker of %s fails with %j', (ids, delays, expected) => {
+    const cluster = new Cluster(ids);
+    cluster.run({ a: 2_000 });
+    expect(cluster.run({})).toEqual(['a disk']);
+    expect(cluster.run(delays)).toEqual([expected]);
+  });
+
+  it('finds a second isolated worker', () => {
+    const cluster = new Cluster();
+    const first = { ba: 9e3, ca: 9e3, da: 9e3 };
+    cluster.run(first);
+    expect(cluster.run({ ...first, cb: 9e3, db: 9e3 })).toEqual(['a network', 'b network']);
+  });
+
+  it('counts only the time with a fault toward a rebuild', () => {
+    const cluster = new Cluster();
+    for (let relapse = 0; relapse < 10; relapse += 1) {
+      cluster.run({ a: 200 }, 1_000);
+      cluster.run({}, 8_000);
+    }
+    expect(cluster.worker('a').isPersistentlyDegraded).toBe(false);
+    cluster.run({ a: 200 }, 51_000);
+    expect(cluster.worker('a').isPersistentlyDegraded).toBe(true);
   });
 
   it('gives a restarted worker time to connect', () => {

@@ -367,7 +367,7 @@ export class FakeWorker {
     const ringVersion = this.ring?.version ?? 0;
     const report: WorkerReport = {
       type: 'heartbeat',
-      health: { disk: { medianMs: 0, maxMs: 0 }, network: [], isBusy: false },
+      health: { disk: { medianMs: 0, maxMs: 0 }, network: [], busyMs: { disk: 0, network: 0 } },
       ...this.identity(),
       runId,
       ringVersion,
