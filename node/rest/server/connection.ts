@@ -124,7 +124,7 @@ export class Connection {
    */
   dismiss(): void {
     this.finish({ closeIdle: !this.keepAlive });
-    this.request.endWaiting?.();
+    this.request.interruptWait();
   }
 
   destroy(): void {
@@ -352,6 +352,13 @@ export class Connection {
   }
 
   private send(response: HttpResponse): void {
+    if (this.request.endedEarly(response.status))
+      response = errorResponse(
+        new KvorumError(
+          'unavailable',
+          'This worker is out of service, so the wait has ended early. Nothing was changed. Retry on another worker.',
+        ),
+      );
     this.request.record(response);
     if (this.state === 'closed' || this.state === 'closing') return;
     response = this.context.backlog.admit(response, this.request);

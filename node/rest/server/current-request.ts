@@ -67,6 +67,7 @@ export class CurrentRequest implements AuthContext, HttpCaller {
    * not waiting.
    */
   endWaiting: (() => void) | null = null;
+  private isInterrupted = false;
 
   /** @param enclosing - The request in whose body this request arrived, if any. */
   constructor(
@@ -87,6 +88,17 @@ export class CurrentRequest implements AuthContext, HttpCaller {
 
   get clientName(): string {
     return clientNameOf(this);
+  }
+
+  /** Ends the wait of a blocking request before its timeout. */
+  interruptWait(): void {
+    this.isInterrupted = this.endWaiting !== null;
+    this.endWaiting?.();
+  }
+
+  /** Returns whether `status` would wrongly report that an interrupted read, lock request or claim has timed out. */
+  endedEarly(status: number): boolean {
+    return this.isInterrupted && (this.method === 'POST' ? [204] : [304, 404, 412]).includes(status);
   }
 
   onRevoked(end: () => void): void {
@@ -129,6 +141,7 @@ export class CurrentRequest implements AuthContext, HttpCaller {
     this.verification = null;
     this.client = null;
     this.endWaiting = null;
+    this.isInterrupted = false;
   }
 
   /** Parses and authorizes the request head. Throws `KvorumError` to reject it before the body is read. */

@@ -41,3 +41,19 @@ it.each([
     expect(api.store.watches[index]?.isStopped).toBe(true);
   }
 });
+
+it.each([
+  ['blocking read', '/v1/kv/absent?wait=60', {}],
+  [
+    'lock request',
+    '/v1/kv/held?ttl=30&wait=60',
+    { method: 'PUT', body: 'me', headers: { 'If-None-Match': '*' } },
+  ],
+  ['claim', '/v1/claim?prefix={jobs}/&ttl=30&wait=60', { method: 'POST' }],
+])('ends a %s with a retryable error instead of a timeout', async (_name, target, init) => {
+  await api.put('held', 'other');
+  const response = api.fetch(target, init);
+  await until(() => api.store.watches.length > 0);
+  isUnfit = true;
+  expect((await response).status).toBe(503);
+});
