@@ -7,12 +7,21 @@ export class ControllerCommandRouter {
   constructor(private readonly components: ReplicaComponents) {}
 
   route(controller: string, request: ControlRequest): void {
-    const { context, fencing, leadership, handover, ringReconciler, heartbeat, writeBarrier, access } =
-      this.components;
+    const {
+      context,
+      fencing,
+      leadership,
+      handover,
+      ringReconciler,
+      heartbeat,
+      writeBarrier,
+      access,
+      health,
+    } = this.components;
     const { storeId, bootCount } = context.self;
     switch (request.type) {
       case 'fence':
-        if (this.components.health.unfitReason() !== null) handover.yieldTo(request);
+        if (health.unfitReason() !== null) handover.yieldTo(request);
         return fencing.fence(controller, request);
       case 'lead':
         return leadership.lead(controller, request);
@@ -24,7 +33,13 @@ export class ControllerCommandRouter {
         ringReconciler.offer(request.payload, 'controller');
         return heartbeat.sendSoon();
       case 'probe':
-        return context.report(controller, { type: 'probed', nonce: request.nonce, storeId, bootCount });
+        return context.report(controller, {
+          type: 'probed',
+          nonce: request.nonce,
+          storeId,
+          bootCount,
+          health: health.report(),
+        });
       case 'fetchRing':
         return this.sendRing(controller, request.requestId);
       case 'reportAll': {
@@ -53,7 +68,7 @@ export class ControllerCommandRouter {
         access.offer(request, 'controller');
         return access.reportToController(controller);
       case 'degraded':
-        return this.components.health.announce(request.workers);
+        return health.announce(request.workers);
       case 'mark':
         return writeBarrier.handleRequest(controller, request);
       // These commands are handled outside the state machine.

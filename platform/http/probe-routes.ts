@@ -29,7 +29,11 @@ export function addProbeRoutes(app: Express, { probes, metrics }: ProbeOptions):
       .then(async () => Buffer.from(await metrics.text()))
       .finally(() => (rendering = null)));
   addGetRoute(app, '/livez', (_request, response) => probe(response, probes.live()));
-  addGetRoute(app, '/readyz', (_request, response) => probe(response, probes.ready()));
+  addGetRoute(app, '/readyz', (request, response) => {
+    // The client pads its probe to test whether large packets pass, and needs the same for the return path.
+    if (request.get('Kvorum-Padding') !== undefined) response.set('Kvorum-Padding', 'X'.repeat(1_500));
+    probe(response, probes.ready());
+  });
   addGetRoute(app, '/startupz', (_request, response) => probe(response, probes.started()));
   addGetRoute(app, '/metrics', async (_request, response) => {
     if (!metrics.enabled) sendResponse(response, problemResponse('unknown-path', 'Metrics are disabled.'));

@@ -13,10 +13,10 @@ import {
   countPrimariesPerWorker,
   type PlannerInput,
 } from './planner-input.js';
-import { countPrimaryReachability, hasHealthyQuorum, isPrimaryPartitioned } from './reachability.js';
+import { countPrimaryReachability, hasHealthierQuorum, isPrimaryPartitioned } from './reachability.js';
 import { planEmergencyReplacement } from './plan-voter-replacement.js';
 import type { ReconfigurationTask } from '../reconfiguration-task.js';
-import { isDegraded, isWorkerUp } from '../workers/worker-directory.js';
+import { isWorkerUp, severityOf } from '../workers/worker-directory.js';
 
 export interface FailoverPlan {
   tasks: ReconfigurationTask[];
@@ -99,8 +99,8 @@ function failoverCause(
   if (isPrimaryPartitioned(view, partition) && view.lastsMs(`cutOff ${partition}`) >= partitionedMs)
     return { reason: `its primary ${id} cannot reach a quorum`, avoidPrimary: true };
   if (primary.degraded !== null && isRuleEnabled('degraded-primary-replaced')) {
-    if (hasHealthyQuorum(view, partition, record) || !isRuleEnabled('eviction-needs-quorum'))
-      return { reason: `its primary ${id} is degraded` };
+    if (hasHealthierQuorum(view, partition, record) || !isRuleEnabled('eviction-needs-quorum'))
+      return { reason: `its primary ${id} is degraded`, avoidPrimary: true };
   }
 
   // Detect a primary that is up and has the current ring, but can no longer lead in its epoch.
@@ -180,7 +180,9 @@ function failoverTask(
   }
   const excluded = new Set(state.excluded(partition));
   if (cause.avoidPrimary === true) excluded.add(record.primary.id);
-  for (const { id } of record.voters) if (isDegraded(view.workers.get(id))) excluded.add(id);
+  const worst = Math.max(...record.voters.map(({ id }) => severityOf(view.workers.get(id))));
+  for (const { id } of record.voters)
+    if (view.workers.get(id)?.degraded?.severity === worst) excluded.add(id);
   const ordered = rankLeaderCandidates(view, partition, initialMembers ?? record.voters, loads);
   const keep = cause.keepPrimary === true && !isReplicaCorrupt(view, partition, record.primary.id);
   const preferred = keep ? [record.primary.id, ...ordered] : ordered;

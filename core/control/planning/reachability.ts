@@ -5,7 +5,7 @@
 import { commitQuorumSize, type PartitionRecord, type WorkerId } from '../../ring/ring-record.js';
 import { hasDiscardedLog, liveVoters, type PlannerInput } from './planner-input.js';
 import { HealthComparison } from '../workers/health-comparison.js';
-import { isLocalStoreVerified, isWorkerUp } from '../workers/worker-directory.js';
+import { isLocalStoreVerified, isWorkerUp, severityOf } from '../workers/worker-directory.js';
 
 /**
  * Returns whether worker `from` reports a connection to worker `to`. Returns true if there is no report, so
@@ -45,11 +45,12 @@ function formConnectedQuorum(view: PlannerInput, record: PartitionRecord, voters
   );
 }
 
-/** Returns whether the voters that are not degraded can select a leader and commit writes by themselves. */
-export function hasHealthyQuorum(view: PlannerInput, partition: number, record: PartitionRecord): boolean {
+/** Returns whether the voters that are less impaired than the primary can select a leader and commit writes by themselves. */
+export function hasHealthierQuorum(view: PlannerInput, partition: number, record: PartitionRecord): boolean {
+  const severity = severityOf(view.workers.get(record.primary.id));
   const healthy = liveVoters(view, record).filter(({ id }) => {
     const worker = view.workers.get(id);
-    if (worker?.liveness !== 'alive' || worker.degraded !== null || worker.diskFull) return false;
+    if (worker?.liveness !== 'alive' || severityOf(worker) >= severity || worker.diskFull) return false;
     return isLocalStoreVerified(worker) && !hasDiscardedLog(worker, partition);
   });
   return formConnectedQuorum(

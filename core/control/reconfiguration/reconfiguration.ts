@@ -235,9 +235,13 @@ export class Reconfiguration {
       const counted = eligibleFenceResponses(this.selectionInput(item));
       if (counted.length >= requiredFenceResponseCount(item.base)) item.quorumAt ??= now;
       const missing = item.base.voters.filter((voter) => !item.responded.has(voter.id));
-      const late = this.isLate(item, now);
+      // A quorum that depends on an evicted voter might select it as the leader again.
+      const canSkip = !counted.some(
+        ({ id }) => item.task.excluded.has(id) && this.dependencies.isDegraded(id),
+      );
+      const late = canSkip && this.isLate(item, now);
       const complete = missing.every(
-        (voter) => !this.dependencies.isUp(voter) || this.dependencies.isDegraded(voter.id),
+        (voter) => !this.dependencies.isUp(voter) || (canSkip && this.dependencies.isDegraded(voter.id)),
       );
       const hasty = !isRuleEnabled('fence-before-selection') && item.responses.size > 0;
       if (late || hasty || (complete && item.quorumAt !== null) || missing.length === 0)
@@ -254,8 +258,6 @@ export class Reconfiguration {
     const { quorumAt, task, base, responded } = item;
     if (quorumAt === null || now - quorumAt < this.dependencies.limits.reconfigurationBatchWaitMs)
       return false;
-    // A quorum that depends on a degraded voter might select it as the leader.
-    if ([...responded].some((id) => task.excluded.has(id) && this.dependencies.isDegraded(id))) return false;
     const desired = base.voters.find((voter) => voter.id === task.preferred[0]);
     const planned = task.kind === 'move' || task.kind === 'replace';
     return !planned || desired === undefined || responded.has(desired.id) || !this.dependencies.isUp(desired);

@@ -8,12 +8,19 @@
  */
 import type { Limits } from '../../limits.js';
 import type { LogFields } from '../../log-event.js';
-import type { DegradedWorker, Suspect } from '../../protocol/model/degradation.js';
+import type { DegradedWorker } from '../../protocol/model/degradation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { PlanningScheduler } from '../planning/planning-scheduler.js';
 import type { WorkerRequestSender } from '../worker-request-sender.js';
 import { HealthComparison } from './health-comparison.js';
-import { isDegraded, type WorkerDirectory, type WorkerRecord } from './worker-directory.js';
+import {
+  isDegraded,
+  severities,
+  severityOf,
+  type Fault,
+  type WorkerDirectory,
+  type WorkerRecord,
+} from './worker-directory.js';
 
 /** The rejoin delay doubles with each relapse, up to this multiple of `rejoinDelayMs`. */
 const maxBackoffFactor = 30;
@@ -45,45 +52,48 @@ export class DegradationDetector {
   constructor(private readonly components: Dependencies) {}
 
   tick(now: number): void {
-    const { limits, workers } = this.components;
-    const all = workers.all();
+    const all = this.components.workers.all();
     for (const worker of all) this.observeProcess(worker, now);
-    const live = all.filter(({ liveness }) => liveness === 'alive' || liveness === 'suspected');
-    const startedBefore = now - startupGraceMs - limits.heartbeatIntervalMs;
-    const running = live.filter((worker) => this.historyOf(worker).stoppedAt <= startedBefore);
-    // At least half of the live workers stay in service.
-    const maxDegraded = Math.floor(live.length / 2);
-    const faulty = this.findFaults(running, maxDegraded, now);
-    for (const [worker, suspect] of faulty) this.degrade(worker, suspect, now);
-    // A worker that has recovered cannot wait for its rejoin delay if it has to take over from another one.
-    const isNeeded =
-      live.filter(isDegraded).length > maxDegraded ||
-      [...faulty.keys()].some((worker) => !worker.isPersistentlyDegraded);
-    for (const worker of running) {
-      if (isDegraded(worker) && !faulty.has(worker) && (isNeeded || now >= worker.rejoinAt))
-        this.restore(worker);
+    // The order decides between the two ends of a broken connection. Every controller chooses the same one.
+    const live = all
+      .filter(({ liveness }) => liveness === 'alive' || liveness === 'suspected')
+      .sort((a, b) => severityOf(b) - severityOf(a) || (a.id < b.id ? 1 : -1));
+    const faults = this.findFaults(live, now);
+    for (const worker of live) {
+      if (faults.has(worker)) this.recordFault(worker, now);
+      else if (worker.degraded !== null && (now < worker.rejoinAt || this.isRestarting(worker, now)))
+        faults.set(worker, { ...worker.degraded, severity: severities.recovered });
     }
+    // The less impaired half of the live workers always stays in service.
+    const ranked = [...faults].sort(([, a], [, b]) => b.severity - a.severity);
+    const worst = new Map(ranked.slice(0, Math.floor(live.length / 2)));
+    for (const worker of live) this.update(worker, worst.get(worker) ?? null, now);
     this.tickedAt = now;
   }
 
-  /** Returns up to `limit` workers that have a fault now. */
-  private findFaults(running: WorkerRecord[], limit: number, now: number): Map<WorkerRecord, Suspect> {
+  private findFaults(live: readonly WorkerRecord[], now: number): Map<WorkerRecord, Fault> {
     const comparison = new HealthComparison(this.components.limits, now);
-    const faulty = new Map<WorkerRecord, Suspect>();
-    // The order decides between the two ends of a broken connection. Every controller chooses the same one.
-    const ordered = running.toSorted(
-      (a, b) => Number(isDegraded(b)) - Number(isDegraded(a)) || (a.id < b.id ? 1 : -1),
-    );
-    for (const worker of ordered) {
-      if (faulty.size === limit) break;
+    const running = live.filter((worker) => !this.isRestarting(worker, now));
+    const faults = new Map<WorkerRecord, Fault>();
+    for (const worker of live) {
       // A known fault must not mask another one.
-      const suspect = comparison.findSuspect(
-        worker,
-        running.filter((other) => other !== worker && !faulty.has(other)),
-      );
-      if (suspect !== null) faulty.set(worker, suspect);
+      const others = (part: Fault['suspect']) =>
+        running.filter((other) => other !== worker && faults.get(other)?.suspect !== part);
+      const network = running.includes(worker)
+        ? comparison.findNetworkFault(worker, others('network'))
+        : null;
+      const disk = comparison.findDiskFault(worker, others('disk'));
+      // The network wins a tie, because a process that stalls as a whole also overestimates its disk's delay.
+      const fault = (disk?.severity ?? 0) > (network?.severity ?? 0) ? disk : network;
+      if (fault !== null) faults.set(worker, fault);
     }
-    return faulty;
+    return faults;
+  }
+
+  private isRestarting(worker: WorkerRecord, now: number): boolean {
+    return (
+      now - this.historyOf(worker).stoppedAt < startupGraceMs + this.components.limits.heartbeatIntervalMs
+    );
   }
 
   /** Repeats the current decision to a worker, on which it would otherwise expire. */
@@ -97,6 +107,9 @@ export class DegradationDetector {
     const isDead = worker.liveness === 'dead';
     const isReplaced = history.runId !== '' && history.runId !== worker.runId;
     history.runId = worker.runId;
+    // A host that loses power is degraded before it is declared dead. Its restart shows that this was a crash.
+    if (isReplaced && worker.lostBy === 'silence' && !worker.isPersistentlyDegraded)
+      this.update(worker, null, now);
     if (worker.leaving || isReplaced || (isDead && (worker.lostBy === 'refusal' || !worker.missed)))
       history.stoppedAt = now;
     // A graceful restart is not a fault, and is how an administrator ends a long backoff.
@@ -114,31 +127,32 @@ export class DegradationDetector {
     worker.rejoinAt = isRuleEnabled('rejoin-after-delay') ? now + history.factor * rejoinDelayMs : now;
   }
 
-  private degrade(worker: WorkerRecord, suspect: Suspect, now: number): void {
-    const before = worker.degraded;
-    const since = before?.since ?? now;
-    worker.degraded = { suspect, since };
+  private update(worker: WorkerRecord, fault: Fault | null, now: number): void {
     const history = this.historyOf(worker);
-    history.faultMs = before === null ? 0 : history.faultMs + now - this.tickedAt;
+    const wasDegraded = isDegraded(worker);
+    if ((fault?.severity ?? severities.none) !== severityOf(worker))
+      this.components.schedule.planImmediately();
+    worker.degraded = fault;
+    if (fault === null || !wasDegraded) history.faultMs = 0;
+    else if (fault.severity > severities.recovered) history.faultMs += now - this.tickedAt;
     worker.isPersistentlyDegraded = history.faultMs >= this.components.limits.replacementDelayMs;
-    this.recordFault(worker, now);
-    if (before !== null) return;
-    this.components.logEvent('worker degraded', { event: 'worker_degraded', worker: worker.id, suspect });
-    this.announce();
-  }
-
-  private restore(worker: WorkerRecord): void {
-    worker.degraded = null;
-    worker.isPersistentlyDegraded = false;
-    this.components.logEvent('worker no longer degraded', { event: 'worker_restored', worker: worker.id });
+    if (wasDegraded === isDegraded(worker)) return;
+    const { id } = worker;
+    if (fault === null)
+      this.components.logEvent('worker no longer degraded', { event: 'worker_restored', worker: id });
+    else
+      this.components.logEvent('worker degraded', {
+        event: 'worker_degraded',
+        worker: id,
+        suspect: fault.suspect,
+      });
     this.announce();
   }
 
   private announce(): void {
-    const { workers, requests, schedule } = this.components;
+    const { workers, requests } = this.components;
     const request = { type: 'degraded', workers: this.list() } as const;
     for (const { id, liveness } of workers.all()) if (liveness !== 'dead') requests.send(id, request);
-    schedule.planImmediately();
   }
 
   private list(): DegradedWorker[] {

@@ -5,7 +5,7 @@
 import type { Limits } from '../../limits.js';
 import type { Delay, Suspect } from '../../protocol/model/degradation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import type { WorkerRecord } from './worker-directory.js';
+import { severities, type Fault, type WorkerRecord } from './worker-directory.js';
 
 /** Factor by which a worker's usual delay must exceed the longest delay of a typical other worker. */
 const outlierFactor = 4;
@@ -17,15 +17,27 @@ export class HealthComparison {
     private readonly now: number,
   ) {}
 
-  /** Returns the part of `worker` that is much slower than those of `others`, or null if there is none. */
-  findSuspect(worker: WorkerRecord, others: readonly WorkerRecord[]): Suspect | null {
-    // The network comes first, because a process that stalls as a whole also overestimates its disk's delay.
-    if (this.hasFaultyNetwork(worker, others)) return 'network';
-    const otherDisks = () => others.flatMap((other) => this.reportOf(other)?.disk ?? []);
+  /** Returns the fault of the worker's disk, or null unless it is much slower than those of `others`. */
+  findDiskFault(worker: WorkerRecord, others: readonly WorkerRecord[]): Fault | null {
     const { medianMs } = this.disk(worker);
-    return medianMs > this.toleratedMs(worker, 'disk') && this.isOutlier(worker, medianMs, otherDisks())
-      ? 'disk'
-      : null;
+    if (medianMs <= this.toleratedMs(worker, 'disk')) return null;
+    if (
+      !this.isOutlier(
+        worker,
+        medianMs,
+        others.flatMap((other) => this.reportOf(other)?.disk ?? []),
+      )
+    )
+      return null;
+    return { suspect: 'disk', severity: this.isStall(medianMs) ? severities.stalled : severities.slow };
+  }
+
+  /** Returns the fault of the worker's connections to `others`, or null unless they are much slower than the rest. */
+  findNetworkFault(worker: WorkerRecord, others: readonly WorkerRecord[]): Fault | null {
+    if (!this.hasFaultyNetwork(worker, others)) return null;
+    const broken = others.filter((peer) => this.isStall(this.link(worker, peer).medianMs)).length;
+    if (broken === others.length) return { suspect: 'network', severity: severities.stalled };
+    return { suspect: 'network', severity: broken > 0 ? severities.partitioned : severities.slow };
   }
 
   disk(worker: WorkerRecord): Delay {
@@ -65,8 +77,13 @@ export class HealthComparison {
     return Math.max(degradedLatencyMs, Math.min(busyMs, peerIdleTimeoutMs));
   }
 
-  private reportOf({ health, peersAt }: WorkerRecord): WorkerRecord['health'] {
-    return this.now - peersAt <= this.limits.heartbeatTimeoutMs ? health : null;
+  /** Returns whether a delay is too long for the worker to take part in a failover. */
+  private isStall(delayMs: number): boolean {
+    return delayMs >= this.limits.fenceTimeoutMs;
+  }
+
+  private reportOf({ health }: WorkerRecord): WorkerRecord['health'] {
+    return health !== null && this.now - health.at <= this.limits.heartbeatTimeoutMs ? health : null;
   }
 
   /** Compares a delay with the typical one, or a known fault with the shortest, so that a second fault cannot hide it. */

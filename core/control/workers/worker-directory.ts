@@ -3,13 +3,24 @@
  * reports. It only records observations. The failure detector decides whether a worker is alive.
  */
 import type { ConfigurationKind } from '../../protocol/model/configuration-kind.js';
-import type { Delay, Suspect } from '../../protocol/model/degradation.js';
+import type { Delay, HealthReport, Suspect } from '../../protocol/model/degradation.js';
 import type { ReplicaReport, WorkerReportOf } from '../../protocol/messages/control-message.js';
 import type { ReplicaIdentity, WorkerId } from '../../ring/ring-record.js';
 import type { ExpectedWorker } from '../control-event.js';
 
 /** The failure detector's verdict. `unknown` means that no message has been received yet. */
 export type Liveness = 'unknown' | 'alive' | 'suspected' | 'dead';
+
+/**
+ * How much a fault impairs a worker. With several faults, the less impaired workers take over from the others.
+ * `recovered` means that the worker is waiting for its rejoin delay, and `partitioned` that it reaches only some peers.
+ */
+export const severities = { none: 0, recovered: 1, slow: 2, partitioned: 3, stalled: 4 } as const;
+
+export interface Fault {
+  suspect: Suspect;
+  severity: number;
+}
 
 export interface WorkerRecord {
   readonly id: WorkerId;
@@ -53,8 +64,8 @@ export interface WorkerRecord {
   peers: Map<WorkerId, boolean>;
   /** Monotonic time at which the worker last reported its connections to other workers (`peers`). */
   peersAt: number;
-  /** The health signal that arrived at `peersAt`, or null if the worker's current process has sent none. */
-  health: { disk: Delay; network: Map<WorkerId, Delay>; busyMs: Record<Suspect, number> } | null;
+  /** The latest health signal and its arrival time, or null if the worker's current process has sent none. */
+  health: { at: number; disk: Delay; network: Map<WorkerId, Delay>; busyMs: Record<Suspect, number> } | null;
   /**
    * The worker's latest report about its database files, or null if it has sent none. `lastSeenAt` is the
    * time of the first such report from the worker's current process.
@@ -76,8 +87,8 @@ export interface WorkerRecord {
   diskFull: boolean;
   /** Monotonic time at which the disk was reported full. Meaningful only if `diskFull` is true. */
   diskFullSince: number;
-  /** The likely cause and the monotonic start time of the degraded state, or null if the worker is not degraded. */
-  degraded: { suspect: Suspect; since: number } | null;
+  /** The fault for which the worker is degraded, or null if it is not. */
+  degraded: Fault | null;
   /** Whether the fault of a degraded worker has been present for a total of the replacement delay. */
   isPersistentlyDegraded: boolean;
   /** Monotonic time before which the worker does not regain its primaries after a fault. */
@@ -254,10 +265,13 @@ export function mergeHeartbeat(
   const peersChanged = [...peers].some(([id, connected]) => worker.peers.get(id) !== connected);
   worker.peers = peers;
   worker.peersAt = now;
-  const { health } = heartbeat;
-  worker.health = { ...health, network: new Map(health.network.map((link) => [link.id, link])) };
+  recordHealth(worker, heartbeat.health, now);
   const replicasChanged = heartbeat.replicas.length > 0 || heartbeat.deleted.length > 0;
   return replicasChanged || peersChanged || before !== summary(worker);
+}
+
+export function recordHealth(worker: WorkerRecord, health: HealthReport, now: number): void {
+  worker.health = { ...health, at: now, network: new Map(health.network.map((link) => [link.id, link])) };
 }
 
 function summary(worker: WorkerRecord): string {
@@ -307,6 +321,10 @@ export function isWorkerStable(worker: WorkerRecord): boolean {
  */
 export function isLocalStoreVerified({ store, distrustReason }: WorkerRecord): boolean {
   return distrustReason === '' && store?.report.votes === true;
+}
+
+export function severityOf(worker: WorkerRecord | undefined): number {
+  return worker?.degraded?.severity ?? severities.none;
 }
 
 export function isDegraded(worker: WorkerRecord | undefined): boolean {

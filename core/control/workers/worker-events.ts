@@ -11,6 +11,7 @@ import {
   recordWorkerIdentity,
   isFromCurrentBoot,
   mergeHeartbeat,
+  recordHealth,
   type WorkerRecord,
 } from './worker-directory.js';
 
@@ -109,6 +110,9 @@ export class WorkerEventHandler {
         return;
       case 'probed':
         recordWorkerIdentity(worker, report.storeId, report.bootCount);
+        // A worker that is reached only through a relay sends no heartbeats.
+        recordHealth(worker, report.health, now);
+        this.components.degradation.remind(worker);
         if (via !== null && !worker.compared) requests.requestRing(worker, now);
         break;
       case 'ringReply':

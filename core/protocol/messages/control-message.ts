@@ -232,6 +232,12 @@ export const replicaReportCodec = struct({
 export type ReplicaReport = CodecValue<typeof replicaReportCodec>;
 
 const delayFields = { medianMs: timeCodec, maxMs: timeCodec };
+/** See `HealthReport`. */
+const health = struct({
+  disk: struct(delayFields),
+  network: list(struct({ id: identifierCodec, ...delayFields }), 1_024),
+  busyMs: struct({ disk: timeCodec, network: timeCodec }),
+});
 
 const heartbeat = struct({
   ...bootIdentityFields,
@@ -245,12 +251,7 @@ const heartbeat = struct({
   /** Partitions whose replicas were deleted since the previous heartbeat. */
   deleted: list(u16, maxPartitionsPerMessage),
   peers: list(struct({ id: identifierCodec, connected: boolean }), 1_024),
-  /** See `HealthReport`. */
-  health: struct({
-    disk: struct(delayFields),
-    network: list(struct({ id: identifierCodec, ...delayFields }), 1_024),
-    busyMs: struct({ disk: timeCodec, network: timeCodec }),
-  }),
+  health,
   /** True if the worker is shutting down and requests a handover of its primaries. */
   leaving: boolean,
   diskFull: boolean,
@@ -354,7 +355,7 @@ const writesPaused = struct({
   items: partitionListCodec({ epoch: safeIntegerCodec, lastSeq: safeIntegerCodec, refused: ascii(128) }),
 });
 
-const probed = struct({ nonce: safeIntegerCodec, ...reportingBoot });
+const probed = struct({ nonce: safeIntegerCodec, ...reportingBoot, health });
 const ringReply = struct({
   requestId: safeIntegerCodec,
   storeId: identifierCodec,

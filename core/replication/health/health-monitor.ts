@@ -67,6 +67,8 @@ export class HealthMonitor {
     const { disk, network } = this.report();
     const before = this.slowCount;
     this.slowCount = [disk, ...network].filter(({ medianMs }) => medianMs > limits.degradedLatencyMs).length;
+    // Without a controller, its last decision holds for as long as this worker still measures a fault.
+    if (this.slowCount > 0 && this.context.controllers.size === 0) this.announce(this.degradedWorkers());
     return this.slowCount > before;
   }
 

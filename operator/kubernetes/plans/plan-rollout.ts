@@ -69,7 +69,7 @@ export function planRollout(
     stuck: false,
   };
   const scope: RolloutScope = {
-    members: members.filter((worker) => worker.id === target?.pod || !isOutOfUse(worker)),
+    members: members.filter((worker) => worker.id === target?.pod || !isWaitingForCapacity(worker)),
     fullyReplicated: view.fullyReplicated,
     ring: observation.controller?.ring ?? null,
   };
@@ -94,13 +94,11 @@ interface RolloutScope {
 }
 
 /**
- * Whether a worker stores no replicas, and is degraded or has a pod that cannot be created or scheduled. It
- * must not block a rollout, which may be what frees the quota or the node capacity that it needs.
+ * Whether a worker stores no replicas and its pod cannot be created or scheduled. It must not block a
+ * rollout, which may be what frees the quota or the node capacity that it needs.
  */
-function isOutOfUse({ hasReplicas, failure, pod, worker }: ObservedWorker): boolean {
-  return (
-    !hasReplicas && (worker?.state === 'degraded' || (failure !== '' && (pod?.spec?.nodeName ?? '') === ''))
-  );
+function isWaitingForCapacity({ hasReplicas, failure, pod }: ObservedWorker): boolean {
+  return !hasReplicas && failure !== '' && (pod?.spec?.nodeName ?? '') === '';
 }
 
 function continueRestart(target: PodRestartTarget, scope: RolloutScope, plan: RolloutPlan): void {

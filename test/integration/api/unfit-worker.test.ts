@@ -57,3 +57,8 @@ it.each([
   isUnfit = true;
   expect((await response).status).toBe(503);
 });
+
+it('answers a padded readiness probe with more than one packet', async () => {
+  const { headers } = await api.fetch('/readyz', { headers: { 'Kvorum-Padding': 'X' } });
+  expect(headers.get('Kvorum-Padding')).toHaveLength(1_500);
+});

@@ -1,6 +1,7 @@
 /** Tests the controller's connections to workers over real sockets. */
 import { createServer, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from '@jest/globals';
+import { healthyReport } from '../../support/healthy-report.js';
 import { workerReportCodec, type WorkerReport } from '../../../core/protocol/messages/control-message.js';
 import { helloCodec } from '../../../core/protocol/messages/peer-message.js';
 import { encode } from '../../../core/protocol/wire/wire.js';
@@ -63,7 +64,13 @@ describe('connections between the controller and workers', () => {
     return { links, reports, connected, disconnected };
   }
 
-  const probed: WorkerReport = { type: 'probed', nonce: 4, storeId: 's', bootCount: 1 };
+  const probed: WorkerReport = {
+    type: 'probed',
+    health: healthyReport,
+    nonce: 4,
+    storeId: 's',
+    bootCount: 1,
+  };
 
   it('carry controller requests and worker reports, including those relayed by another worker', async () => {
     const worker = await startWorker('m');

@@ -1,8 +1,7 @@
-/** Watches and readiness of an isolated worker, on a simulated cluster with simulated time. */
+/** Watches on an isolated worker, on a simulated cluster with simulated time. */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import type { WatchRequest } from '../../../node/ports.js';
-import { createWorkerProbes, type StatusSources } from '../../../node/telemetry/status/status-providers.js';
 import { present } from '../present.js';
 import type { WorkerRun } from '../worker-node.js';
 import { ScenarioCluster } from './scenario-cluster.js';
@@ -83,21 +82,4 @@ it('idle watches stay open without causing continuous read lease renewals on the
   // One confirmation every two seconds, regardless of the number of watchers.
   expect(worker.stats.readsByRound + worker.stats.readsByLease).toBeLessThan(20);
   expect(worker.inspect()[0]?.leader?.readAt).toBe(-Infinity);
-});
-
-it('a worker that has lost the controller stays ready as long as it can reach a quorum of workers', () => {
-  const { primary } = start();
-  const { worker } = primary.run;
-  const peers = new Set(scenario.cluster.nodes.map(({ id }) => id));
-  const probes = createWorkerProbes({
-    ...{ id: `w${primary.number}`, worker, pidOf: (peer: string) => (peers.has(peer) ? 1 : null) },
-    ...{ isLeaving: () => false, isPolicyMissing: () => false, tls: {}, now: () => 0 },
-    ...{ reconfigurations: { ageMs: () => 0 }, rejected: { current: () => [] } },
-  } as unknown as StatusSources);
-  run('controller stop', 'run 10000');
-  expect(probes.ready()).toBeNull();
-  peers.clear();
-  expect(probes.ready()).toContain('neither a controller nor a quorum');
-  run('controller start', 'run 10000');
-  expect(probes.ready()).toBeNull();
 });

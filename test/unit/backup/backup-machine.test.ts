@@ -128,7 +128,7 @@ describe('backup source selection', () => {
 
   it('uses a degraded worker only if there is no other source', () => {
     const input = buildSelectionInput(record, ids);
-    Object.assign(input.workers.get('b') ?? {}, { degraded: { suspect: 'disk', since: 0 } });
+    Object.assign(input.workers.get('b') ?? {}, { degraded: { suspect: 'disk', severity: 4 } });
     expect(listBackupSourceWorkers(input, 0, false)).toEqual([['c'], ['a']]);
     for (const worker of input.workers.all()) worker.connected = worker.id === 'b';
     expect(listBackupSourceWorkers(input, 0, false)).toEqual([['b'], []]);
@@ -138,7 +138,7 @@ describe('backup source selection', () => {
     const scenario = new Scenario();
     scenario.tick();
     scenario.workers.delete(id);
-    Object.assign(scenario.input.workers.get(id) ?? {}, { degraded: { suspect: 'disk', since: 0 } });
+    Object.assign(scenario.input.workers.get(id) ?? {}, { degraded: { suspect: 'disk', severity: 4 } });
     expect(scenario.toItsEnd()).toBe('Completed');
     expect(scenario.target.fault(partitionCount)).toBe('');
   });

@@ -114,7 +114,7 @@ describe('the log archive', () => {
   it.each([0, 20])('continues without a worker that stalls and becomes degraded after %i steps', (steps) => {
     const scenario = new Scenario();
     scenario.goOn(steps);
-    Object.assign(scenario.input.workers.get('a') ?? {}, { degraded: { suspect: 'disk', since: 0 } });
+    Object.assign(scenario.input.workers.get('a') ?? {}, { degraded: { suspect: 'disk', severity: 4 } });
     scenario.workers.delete('a');
     const before = scenario.logs.restorePoints.length;
     scenario.goOn(120);

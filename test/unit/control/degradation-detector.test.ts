@@ -42,11 +42,11 @@ class Cluster {
         const network = new Map(all.map(({ id }) => [id, delay(delays[worker.id + id])]));
         const busyMs = worker.id === this.busy ? 5_000 : 0;
         worker.health = {
+          at: this.now,
           disk: delay(delays[worker.id]),
           network,
           busyMs: { disk: busyMs, network: busyMs },
         };
-        worker.peersAt = this.now;
       }
       this.detector.tick(this.now);
     }
@@ -95,8 +95,9 @@ describe('the degradation detector', () => {
   it.each<[string, Delays, string]>([
     ['abc', { b: 2_000 }, 'b disk'],
     ['abc', { ab: 2_000, cb: 2_000 }, 'b network'],
-    ['abcd', { b: 2_000 }, 'b disk'],
-  ])('ends the rejoin delay when another worker of %s fails with %j', (ids, delays, expected) => {
+    ['abc', { a: 200, b: 2_000 }, 'b disk'],
+    ['abc', { a: 200, bc: 2_000 }, 'c network'],
+  ])('returns a worker of %s to service when another one has a worse fault: %j', (ids, delays, expected) => {
     const cluster = new Cluster(ids);
     cluster.run({ a: 2_000 });
     expect(cluster.run({})).toEqual(['a disk']);
@@ -119,6 +120,19 @@ describe('the degradation detector', () => {
     expect(cluster.worker('a').isPersistentlyDegraded).toBe(false);
     cluster.run({ a: 200 }, 51_000);
     expect(cluster.worker('a').isPersistentlyDegraded).toBe(true);
+  });
+
+  it('ends the degraded state when a worker restarts after a power loss', () => {
+    const cluster = new Cluster();
+    expect(cluster.run({ ba: 500, ca: 500, da: 500 })).toEqual(['a network']);
+    Object.assign(cluster.worker('a'), { lostBy: 'silence', runId: 'second' });
+    expect(cluster.run({})).toEqual([]);
+  });
+
+  it('finds a stalled disk during a graceful shutdown', () => {
+    const cluster = new Cluster();
+    cluster.worker('a').leaving = true;
+    expect(cluster.run({ a: 2_000 })).toEqual(['a disk']);
   });
 
   it('gives a restarted worker time to connect', () => {

@@ -8,6 +8,7 @@ import type {
   ReplicaReport,
   WorkerReport,
 } from '../../../core/protocol/messages/control-message.js';
+import { healthyReport } from '../../support/healthy-report.js';
 import { decodeRing } from '../../../core/protocol/wire/ring-codec.js';
 import { latestDataFormat } from '../../../core/ring/data-format.js';
 import {
@@ -164,7 +165,12 @@ export class FakeWorker {
       case 'relay':
         return;
       case 'probe':
-        return this.report(controller, { type: 'probed', nonce: request.nonce, ...this.identity() });
+        return this.report(controller, {
+          type: 'probed',
+          health: healthyReport,
+          nonce: request.nonce,
+          ...this.identity(),
+        });
       case 'fetchRing': {
         const payload = this.ring === null ? null : this.cluster.encoded(this.ring);
         const highestEpoch = Math.max(0, ...[...this.replicas.values()].map((r) => r.promisedEpoch));
@@ -367,7 +373,7 @@ export class FakeWorker {
     const ringVersion = this.ring?.version ?? 0;
     const report: WorkerReport = {
       type: 'heartbeat',
-      health: { disk: { medianMs: 0, maxMs: 0 }, network: [], busyMs: { disk: 0, network: 0 } },
+      health: healthyReport,
       ...this.identity(),
       runId,
       ringVersion,

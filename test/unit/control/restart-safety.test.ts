@@ -60,7 +60,7 @@ describe('the check of which workers are safe to restart', () => {
     { behind: ['b'], safe: [], needed: ['a', 'c'] },
   ])('allows $safe to restart while c is degraded and $behind lags', ({ behind, safe, needed }) => {
     const found = safetyOf((fixture) => {
-      fixture.worker('c').degraded = { suspect: 'disk', since: 0 };
+      fixture.worker('c').degraded = { suspect: 'disk', severity: 4 };
       lagging(...behind)(fixture);
     });
     expect(idsOf(found, (worker) => worker.safe)).toEqual(safe);

@@ -62,7 +62,7 @@ it.each([{ unreadable: 'EIO' }, { swapLatencyMs: 60_000 }])(
 it('names a degraded worker and its suspect', async () => {
   const cluster = settledCluster();
   Object.assign(cluster.controllers.get('c1')?.controllerView().workers.get('w1') ?? {}, {
-    degraded: { suspect: 'disk', since: 0 },
+    degraded: { suspect: 'disk', severity: 4 },
   });
   expect(await scrape(cluster, 'kvorum_cluster_worker_degraded{worker="w1",suspect="disk"}')).toBe(1);
   expect(await scrape(cluster, 'kvorum_cluster_worker_degraded{worker="w1",suspect="network"}')).toBe(0);

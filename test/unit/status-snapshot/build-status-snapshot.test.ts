@@ -191,7 +191,7 @@ describe.each([
   { id: 'd', underReplicated: 0 },
 ])('a degraded worker with $underReplicated replicas', ({ id, underReplicated }) => {
   const degrade = (fixture: PlannerFixture) => {
-    fixture.worker(id).degraded = { suspect: 'disk', since: 0 };
+    fixture.worker(id).degraded = { suspect: 'disk', severity: 4 };
   };
   const message = expect.stringContaining(`${id} is degraded (suspect: disk)`);
   const workers = expect.arrayContaining([

@@ -1,0 +1,8 @@
+import type { HealthReport } from '../../core/protocol/model/degradation.js';
+
+/** The health signal of a worker without any delay. */
+export const healthyReport: HealthReport = {
+  disk: { medianMs: 0, maxMs: 0 },
+  network: [],
+  busyMs: { disk: 0, network: 0 },
+};
