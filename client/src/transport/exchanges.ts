@@ -33,6 +33,11 @@ const probeMs = 1_000;
 const maxBlockingDelayMs = 2_500;
 /** Share of its timeout after which a request counts as slow at the latest. This leaves time for a retry. */
 const slowShareOfTimeout = 0.2;
+/**
+ * Minimum wait before a write is abandoned, unless that exceeds half of its timeout. Its retry may have to report an
+ * unknown outcome, which a briefly overloaded worker must not cause.
+ */
+const minWriteWaitMs = 1_600;
 /** Delay of a probe's timeout from which the client itself counts as stalled, in milliseconds. */
 const stalledClientMs = 250;
 /** The padding makes the probe larger than one packet, so that it fails on a path that drops large packets. */
@@ -118,6 +123,7 @@ export class Exchange implements ResponseHandler {
   private readonly blockingDelayMs: number;
   private readonly isProbe: boolean;
   private readonly deadline: number;
+  private readonly mayAbandonAt: number;
   /** When the attempt ends if the headers, or the next part of a streamed body, have not arrived. */
   private progressDeadline: number;
   private timer: ReturnType<typeof setTimeout> | undefined;
@@ -141,6 +147,7 @@ export class Exchange implements ResponseHandler {
     this.progressDeadline = now + headMs;
     // Downloading a value may use the call's entire remaining time.
     this.deadline = now + (method === 'GET' || isStreamed ? timeLeftMs : headMs);
+    this.mayAbandonAt = now + (method === 'GET' ? 0 : Math.min(minWriteWaitMs, timeLeftMs / 2));
     this.isStreamed = isStreamed;
     this.isProbe = request === probe;
     const canMove = !this.isProbe && exchanges.endpoints.urls.length > 1;
@@ -217,8 +224,11 @@ export class Exchange implements ResponseHandler {
     if (this.blockingDelayMs === 0 && !this.hasProgressed) endpoints.resetConnections();
     this.hasProgressed = false;
     void endpoints.shouldAbandon(this.endpoint, this.slowMs).then((shouldAbandon) => {
-      if (shouldAbandon && !this.hasProgressed) this.onFailure({ type: 'dead' });
-      else if (this.isOpen) this.waitUntil(performance.now() + probeMs + this.blockingDelayMs);
+      if (!this.isOpen) return;
+      const now = performance.now();
+      if (!shouldAbandon || this.hasProgressed) this.waitUntil(now + probeMs + this.blockingDelayMs);
+      else if (now < this.mayAbandonAt) this.waitUntil(this.mayAbandonAt);
+      else this.onFailure({ type: 'dead' });
     });
   }
 }

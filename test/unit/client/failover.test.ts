@@ -116,14 +116,14 @@ describe('a waiting call', () => {
   it.each([100, 1_000, 15_000])('moves in time with a timeout of %i ms', async (timeoutMs) => {
     for (const fault of ['is paused', 'drops large packets', 'reaches no quorum'] as const) {
       hosts.a = faults[fault];
-      expect(await within(1_000, client().put('key', value, { timeoutMs }))).toMatchObject({ key: 'key' });
+      expect(await within(2_500, client().put('key', value, { timeoutMs }))).toMatchObject({ key: 'key' });
     }
   });
 
   it('moves with its batch', async () => {
     hosts.a = faults['is paused'];
     const kv = client();
-    expect(await within(1_000, Promise.all(['1', '2', '3'].map((key) => kv.put(key, value))))).toHaveLength(
+    expect(await within(2_500, Promise.all(['1', '2', '3'].map((key) => kv.put(key, value))))).toHaveLength(
       3,
     );
     expect(requests).toContain('a/v1/multiplex');
@@ -153,6 +153,12 @@ describe('a waiting call', () => {
       return later(6_000).then(() => 'held');
     };
     expect(await within(9_000, withLock(client(['a']), 'lock', work, { ttl: 6 }))).toBe('held');
+  });
+
+  it('does not repeat a write on an endpoint that pauses briefly', async () => {
+    hosts.a = () => ({ delayMs: 1_200 });
+    expect(await within(2_000, client().put('key', value))).toMatchObject({ key: 'key' });
+    expect(requests).not.toContain('b/v1/kv');
   });
 
   it('stays on a busy endpoint', async () => {
