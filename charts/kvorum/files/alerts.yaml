@@ -44,8 +44,8 @@ groups:
           runbook_url: docs/runbooks/KvorumWorkerDown.md
       - alert: KvorumWorkerDegraded
         expr: |-
-          max by (namespace, cluster, worker, suspect) (kvorum_cluster_worker_degraded{cluster!=""}) == 1
-        for: 1m
+          max by (namespace, cluster, worker, suspect) (max_over_time(kvorum_cluster_worker_degraded{cluster!=""}[90s])) == 1
+        for: 2m
         labels:
           severity: warning
         annotations:

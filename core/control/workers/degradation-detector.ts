@@ -72,16 +72,14 @@ export class DegradationDetector {
   }
 
   private findFaults(live: readonly WorkerRecord[], now: number): Map<WorkerRecord, Fault> {
-    const comparison = new HealthComparison(this.components.limits, now);
-    const running = live.filter((worker) => !this.isRestarting(worker, now));
+    const restarting = new Set(live.filter((worker) => this.isRestarting(worker, now)));
+    const comparison = new HealthComparison(this.components.limits, now, restarting);
     const faults = new Map<WorkerRecord, Fault>();
     for (const worker of live) {
       // A known fault must not mask another one.
       const others = (part: Fault['suspect']) =>
-        running.filter((other) => other !== worker && faults.get(other)?.suspect !== part);
-      const network = running.includes(worker)
-        ? comparison.findNetworkFault(worker, others('network'))
-        : null;
+        live.filter((other) => other !== worker && faults.get(other)?.suspect !== part);
+      const network = comparison.findNetworkFault(worker, others('network'));
       const disk = comparison.findDiskFault(worker, others('disk'));
       // The network wins a tie, because a process that stalls as a whole also overestimates its disk's delay.
       const fault = (disk?.severity ?? 0) > (network?.severity ?? 0) ? disk : network;

@@ -15,6 +15,8 @@ export class HealthComparison {
   constructor(
     private readonly limits: Limits,
     private readonly now: number,
+    /** Workers that are stopping or have just started. Their peers' reports may be about the downtime. */
+    private readonly restarting: ReadonlySet<WorkerRecord> = new Set(),
   ) {}
 
   /** Returns the fault of the worker's disk, or null unless it is much slower than those of `others`. */
@@ -46,9 +48,13 @@ export class HealthComparison {
 
   /** Returns the delay between two workers, as seen by the one that waits longer. */
   link(a: WorkerRecord, b: WorkerRecord): Delay {
-    const there = this.reportOf(a)?.network.get(b.id) ?? noDelay;
-    const back = this.reportOf(b)?.network.get(a.id) ?? noDelay;
+    const there = this.reportedDelay(a, b);
+    const back = this.reportedDelay(b, a);
     return { medianMs: Math.max(there.medianMs, back.medianMs), maxMs: Math.max(there.maxMs, back.maxMs) };
+  }
+
+  private reportedDelay(from: WorkerRecord, to: WorkerRecord): Delay {
+    return this.restarting.has(to) ? noDelay : (this.reportOf(from)?.network.get(to.id) ?? noDelay);
   }
 
   private hasFaultyNetwork(worker: WorkerRecord, others: readonly WorkerRecord[]): boolean {

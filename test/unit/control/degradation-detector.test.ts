@@ -135,6 +135,12 @@ describe('the degradation detector', () => {
     expect(cluster.run({ a: 2_000 })).toEqual(['a disk']);
   });
 
+  it('finds a broken pair while the third worker is shutting down', () => {
+    const cluster = new Cluster('abc');
+    cluster.worker('c').leaving = true;
+    expect(cluster.run({ ab: 2_000 })).toEqual(['b network']);
+  });
+
   it('gives a restarted worker time to connect', () => {
     const cluster = new Cluster();
     cluster.run({});

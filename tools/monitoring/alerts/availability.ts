@@ -57,8 +57,9 @@ export const availabilityAlerts: AlertGroup = {
     {
       name: 'KvorumWorkerDegraded',
       severity: 'warning',
-      holdsFor: '1m',
-      expr: `max by (${clusterLabels}, worker, suspect) (${select('kvorum_cluster_worker_degraded')}) == 1`,
+      holdsFor: '2m',
+      // A flapping worker alternates between degraded and unreachable.
+      expr: `max by (${clusterLabels}, worker, suspect) (max_over_time(${select('kvorum_cluster_worker_degraded')}[90s])) == 1`,
       meaning: 'a worker is running, but was taken out of service because of its disk or its network',
       summary: `Worker ${workerTemplate} is degraded`,
       description:

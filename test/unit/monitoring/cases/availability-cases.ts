@@ -69,7 +69,7 @@ export const availabilityCases: Record<string, AlertCases> = {
   },
   KvorumWorkerDegraded: {
     fires: {
-      series: { [degraded('disk')]: '0 1 1 1', [degraded('network')]: steady(0) },
+      series: { [degraded('disk')]: '0 1 0 1', [degraded('network')]: steady(0) },
       at: '3m',
       labels: { worker: 'kv-worker-2', suspect: 'disk' },
       summary: 'Worker kv-worker-2 in shop/kv is degraded',
@@ -77,7 +77,7 @@ export const availabilityCases: Record<string, AlertCases> = {
         'The likely cause is its disk. Its partitions have one healthy replica fewer until it recovers or ' +
         'is replaced.',
     },
-    silent: { series: { [degraded('disk')]: '0 1 0 1' }, at: '3m' },
+    silent: { series: { [degraded('disk')]: '0 1 0 0' }, at: '3m' },
   },
   KvorumWorkerRestarts: {
     fires: {
