@@ -49,7 +49,10 @@ it('the metrics name a blocked partition and its coordinator, until the coordina
   const body = JSON.stringify({ do: keys.map((key) => ({ op: 'put', key, value: 'new' })) });
   expect((await fetch(`${url}/v1/txn`, { method: 'POST', body })).status).toBe(504);
   const series = `kvorum_blocked_partition_seconds{partition="${participant}",coordinator_partition="${coordinator}"}`;
-  await until(series, async () => (await read(`${url}/metrics`)).includes(series));
+  await until(
+    () => `${series}\n${cluster.output}`,
+    async () => (await read(`${url}/metrics`)).includes(series),
+  );
 
   for (const pid of pids) process.kill(pid, 'SIGCONT');
   await until('the resolution of the transaction', async (observe) => {
