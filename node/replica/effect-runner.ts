@@ -78,7 +78,7 @@ export class EffectRunner {
     this.commandsDone = [];
     const done = (results: LogWriterResult[]) =>
       results.forEach((result, index) => commandsDone[index]?.(result));
-    // The log delays notes on purpose, so their latency says nothing about the disk.
+    // The log delays notes on purpose, so their latency does not measure the disk.
     const isUrgent = commands.some(({ type }) => type !== 'note');
     this.options.log.submit(commands, isUrgent ? this.timed('logWrites', done) : this.resuming(done));
   }

@@ -95,7 +95,7 @@ export function voterLossReason(view: PlannerInput, voter: ReplicaIdentity): str
 }
 
 /**
- * Finds a voter whose replacement must not wait for the partition to be healthy: one that is lost, or else a
+ * Finds a voter whose replacement must not wait for the partition to be healthy: a lost voter, or else a
  * degraded follower that the placement no longer includes.
  */
 function findFailedVoter(view: PlannerInput, record: PartitionRecord, desired: readonly string[]) {

@@ -62,7 +62,7 @@ export class HttpServer {
   private readonly fallback;
   private readonly context: ConnectionContext<Connection>;
   private leaving = false;
-  /** Time at which the connections were last ended, or null while the worker is fit. */
+  /** Time at which the connections were last ended, or null if the worker is fit. */
   private dismissedAt: number | null = null;
   private stopSweeping: (() => void) | null = null;
   /** The number of connections accepted so far. */

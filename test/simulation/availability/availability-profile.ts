@@ -57,18 +57,18 @@ export function availabilityProfile(fixed: Partial<AvailabilityCase> = {}): Faul
   };
 }
 
-function holding(fault: PermanentFault, more: Partial<AvailabilityCase> = {}): FaultProfile {
+function withFault(fault: PermanentFault, more: Partial<AvailabilityCase> = {}): FaultProfile {
   return availabilityProfile({ fault, workers: 4, isAnotherDown: false, ending: 'none', ...more });
 }
 
 /** The case that detects the mutation of each availability rule. */
 export const availabilityFaultProfiles = {
-  'degraded-primary-replaced': holding('stalledSyncs'),
-  'degraded-worker-not-ready': holding('parted'),
-  'degraded-replicas-rebuilt': holding('slowSyncs', { ending: 'rebuild' }),
-  'eviction-needs-quorum': holding('stalledSyncs', { workers: 3, isAnotherDown: true }),
-  'all-disk-queues-measured': holding('stalledTable'),
-  'only-outliers-degraded': holding('allDisksSlow'),
-  'busy-worker-not-degraded': holding('hotPartition'),
-  'rejoin-after-delay': holding('flapping'),
+  'degraded-primary-replaced': withFault('stalledSyncs'),
+  'degraded-worker-not-ready': withFault('parted'),
+  'degraded-replicas-rebuilt': withFault('slowSyncs', { ending: 'rebuild' }),
+  'eviction-needs-quorum': withFault('stalledSyncs', { workers: 3, isAnotherDown: true }),
+  'all-disk-queues-measured': withFault('stalledTable'),
+  'only-outliers-degraded': withFault('allDisksSlow'),
+  'busy-worker-not-degraded': withFault('hotPartition'),
+  'rejoin-after-delay': withFault('flapping'),
 };
