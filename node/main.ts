@@ -116,6 +116,9 @@ setDecryptionKeyVariable(values.backupIdentity);
 const policyFile = values.accessPolicyFile === '' ? new PolicyFile(dataDir, logger) : undefined;
 const rejected = new ConfigRejectionTracker();
 try {
+  for (const warning of configuration.warnings) logger.warn('setting ignored', { warning });
+  rejectObsoleteFiles(storePaths(dataDir));
+  prepareDataDirectory(dataDir, /^(lock|log|table)\.db(-wal|-shm)?$/);
   await run();
 } catch (error) {
   if (error instanceof StartupError) await exitWithStartupError(logger, error.message, error.isTransient);
@@ -127,9 +130,6 @@ try {
 }
 
 async function run(): Promise<void> {
-  for (const warning of configuration.warnings) logger.warn('setting ignored', { warning });
-  rejectObsoleteFiles(storePaths(dataDir));
-  prepareDataDirectory(dataDir, /^(lock|log|table)\.db(-wal|-shm)?$/);
   const keys = watchKeyFile(values.clusterKeyFile, logger);
   const clock = new SystemClock();
   const endOfTick = new EndOfTickScheduler();
@@ -153,6 +153,7 @@ async function run(): Promise<void> {
     seen: (peer: string, storeId?: string) => worker.recordedBoot(peer, storeId),
   };
   const restorer = createRestorer(configuration, { clock, store, logger, end: () => worker.end() });
+  const tablePath = store.paths.table;
   const peers: TcpPeerConnections = new TcpPeerConnections(streams, () => inbox);
   const controllers: TcpControllerConnections = new TcpControllerConnections(logger, () => inbox);
   const worker: Worker = new Worker({
@@ -170,13 +171,7 @@ async function run(): Promise<void> {
     access: policyFile,
     rejectedConfiguration: rejected.kinds,
     restorer,
-    backups: createBackupHandlers({
-      id,
-      logger,
-      tablePath: store.paths.table,
-      controllers,
-      worker: () => worker,
-    }),
+    backups: createBackupHandlers({ id, logger, tablePath, controllers, worker: () => worker }),
     keyRestores: createKeyRestoreSupervisor(configuration, controllers, () => gateway),
     checksum,
     defer: endOfTick.defer,

@@ -7,17 +7,8 @@ export class ControllerCommandRouter {
   constructor(private readonly components: ReplicaComponents) {}
 
   route(controller: string, request: ControlRequest): void {
-    const {
-      context,
-      fencing,
-      leadership,
-      handover,
-      ringReconciler,
-      heartbeat,
-      writeBarrier,
-      access,
-      health,
-    } = this.components;
+    const { context, fencing, leadership, handover, ringReconciler, heartbeat, access, health } =
+      this.components;
     const { storeId, bootCount } = context.self;
     switch (request.type) {
       case 'fence':
@@ -70,7 +61,7 @@ export class ControllerCommandRouter {
       case 'degraded':
         return health.announce(request.workers);
       case 'mark':
-        return writeBarrier.handleRequest(controller, request);
+        return this.components.writeBarrier.handleRequest(controller, request);
       // These commands are handled outside the state machine.
       case 'restore':
       case 'relay':

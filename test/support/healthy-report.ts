@@ -1,6 +1,6 @@
+/** The health signal of a worker without any delay. */
 import type { HealthReport } from '../../core/protocol/model/degradation.js';
 
-/** The health signal of a worker without any delay. */
 export const healthyReport: HealthReport = {
   disk: { medianMs: 0, maxMs: 0 },
   network: [],

@@ -139,7 +139,8 @@ export class LeaseElection {
     if (this.isActive && timers.now() - this.renewedAt >= overdueMs) {
       this.resign(`the Lease could not be renewed for ${Math.round(overdueMs / 1_000)} s`);
     }
-    if (!this.stopped) this.cancelTimers.deadline = timers.after(retryMs / 4, () => this.checkRenewalDeadline());
+    if (!this.stopped)
+      this.cancelTimers.deadline = timers.after(retryMs / 4, () => this.checkRenewalDeadline());
   }
 
   private resign(reason: string): void {

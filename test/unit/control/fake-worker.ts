@@ -161,6 +161,7 @@ export class FakeWorker {
       case 'mark':
       case 'backup':
       case 'log':
+      case 'degraded':
       case 'keyRestore':
       case 'relay':
         return;
