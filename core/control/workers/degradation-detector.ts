@@ -54,10 +54,14 @@ export class DegradationDetector {
   tick(now: number): void {
     const all = this.components.workers.all();
     for (const worker of all) this.observeProcess(worker, now);
-    // The order decides between the two ends of a broken connection. Every controller chooses the same one.
+    // The order decides between the two ends of a broken connection: a recent fault first, then the ID.
+    const hasJustFailed = ({ rejoinAt }: WorkerRecord) => Number(now < rejoinAt);
     const live = all
       .filter(({ liveness }) => liveness === 'alive' || liveness === 'suspected')
-      .sort((a, b) => severityOf(b) - severityOf(a) || (a.id < b.id ? 1 : -1));
+      .sort(
+        (a, b) =>
+          severityOf(b) - severityOf(a) || hasJustFailed(b) - hasJustFailed(a) || (a.id < b.id ? 1 : -1),
+      );
     const faults = this.findFaults(live, now);
     for (const worker of live) {
       if (faults.has(worker)) this.recordFault(worker, now);

@@ -141,6 +141,14 @@ describe('the degradation detector', () => {
     expect(cluster.run({ ab: 2_000 })).toEqual(['b network']);
   });
 
+  it('attributes a broken connection to the end that was just unreachable', () => {
+    const cluster = new Cluster('abc');
+    Object.assign(cluster.worker('a'), { liveness: 'dead', lostBy: 'silence', missed: true });
+    cluster.run({ ca: 2_000 });
+    cluster.worker('a').liveness = 'alive';
+    expect(cluster.run({ ca: 2_000 })).toEqual(['a network']);
+  });
+
   it('gives a restarted worker time to connect', () => {
     const cluster = new Cluster();
     cluster.run({});
