@@ -26,6 +26,8 @@ import {
 const maxBackoffFactor = 30;
 /** Time for a restarted worker to connect to its peers. Their next heartbeats reflect that. */
 const startupGraceMs = 3_500;
+/** Time for random packet loss to show on a second connection, which identifies the faulty end of the first. */
+const tieBreakDelayMs = 2_000;
 
 interface History {
   /** Multiplier of the rejoin delay. */
@@ -35,6 +37,8 @@ interface History {
   /** Time at which the worker's process was last seen to be stopping, stopped or replaced. */
   stoppedAt: number;
   runId: string;
+  /** Latest time at which no slow connection could be attributed to the worker. */
+  unsuspectedAt: number;
 }
 
 interface Dependencies {
@@ -83,13 +87,26 @@ export class DegradationDetector {
       // A known fault must not mask another one.
       const others = (part: Fault['suspect']) =>
         live.filter((other) => other !== worker && faults.get(other)?.suspect !== part);
-      const network = comparison.findNetworkFault(worker, others('network'));
+      const network = this.findNetworkFault(comparison, worker, others('network'), now);
       const disk = comparison.findDiskFault(worker, others('disk'));
       // The network wins a tie, because a process that stalls as a whole also overestimates its disk's delay.
       const fault = (disk?.severity ?? 0) > (network?.severity ?? 0) ? disk : network;
       if (fault !== null) faults.set(worker, fault);
     }
     return faults;
+  }
+
+  private findNetworkFault(
+    comparison: HealthComparison,
+    worker: WorkerRecord,
+    others: readonly WorkerRecord[],
+    now: number,
+  ): Fault | null {
+    const history = this.historyOf(worker);
+    const fault = comparison.findNetworkFault(worker, others);
+    if (fault === null) history.unsuspectedAt = now;
+    const mayGuess = now < worker.rejoinAt || now - history.unsuspectedAt > tieBreakDelayMs;
+    return fault === null || mayGuess ? fault : comparison.findNetworkFault(worker, others, false);
   }
 
   private isRestarting(worker: WorkerRecord, now: number): boolean {
@@ -166,7 +183,13 @@ export class DegradationDetector {
   }
 
   private historyOf(worker: WorkerRecord): History {
-    const history = this.histories.get(worker) ?? { factor: 1, faultMs: 0, stoppedAt: -Infinity, runId: '' };
+    const history = this.histories.get(worker) ?? {
+      factor: 1,
+      faultMs: 0,
+      stoppedAt: -Infinity,
+      runId: '',
+      unsuspectedAt: -Infinity,
+    };
     this.histories.set(worker, history);
     return history;
   }

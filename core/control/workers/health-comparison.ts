@@ -34,9 +34,13 @@ export class HealthComparison {
     return { suspect: 'disk', severity: this.isStall(medianMs) ? severities.stalled : severities.slow };
   }
 
-  /** Returns the fault of the worker's connections to `others`, or null unless they are much slower than the rest. */
-  findNetworkFault(worker: WorkerRecord, others: readonly WorkerRecord[]): Fault | null {
-    if (!this.hasFaultyNetwork(worker, others)) return null;
+  /**
+   * Returns the fault of the worker's connections to `others`, or null unless they are much slower than the rest.
+   *
+   * @param mayGuess - Whether to count a connection that still works, and whose delay either end could cause.
+   */
+  findNetworkFault(worker: WorkerRecord, others: readonly WorkerRecord[], mayGuess = true): Fault | null {
+    if (!this.hasFaultyNetwork(worker, others, mayGuess)) return null;
     const broken = others.filter((peer) => this.isStall(this.link(worker, peer).medianMs)).length;
     if (broken === others.length) return { suspect: 'network', severity: severities.stalled };
     return { suspect: 'network', severity: broken > 0 ? severities.partitioned : severities.slow };
@@ -57,7 +61,11 @@ export class HealthComparison {
     return this.restarting.has(to) ? noDelay : (this.reportOf(from)?.network.get(to.id) ?? noDelay);
   }
 
-  private hasFaultyNetwork(worker: WorkerRecord, others: readonly WorkerRecord[]): boolean {
+  private hasFaultyNetwork(
+    worker: WorkerRecord,
+    others: readonly WorkerRecord[],
+    mayGuess: boolean,
+  ): boolean {
     // The maximum reveals a new fault sooner. The median keeps a brief delay from reversing an earlier decision.
     const measure = worker.degraded === null ? 'maxMs' : 'medianMs';
     const countSlowLinks = (end: WorkerRecord) =>
@@ -65,14 +73,17 @@ export class HealthComparison {
         .length;
     let worstMs = 0;
     for (const peer of others) {
-      const { medianMs } = this.link(worker, peer);
+      const { medianMs, maxMs } = this.link(worker, peer);
       if (medianMs <= Math.max(worstMs, this.toleratedMs(worker, 'network'))) continue;
       // A slow connection is attributed to the end that has more of them. In a tie, it could be either end.
       const lead = countSlowLinks(worker) - countSlowLinks(peer);
-      if (lead > 0 || (lead === 0 && medianMs > this.toleratedMs(peer, 'network'))) worstMs = medianMs;
+      const isTied = lead === 0 && medianMs > this.toleratedMs(peer, 'network');
+      if (lead > 0 || (isTied && (mayGuess || this.isStall(maxMs)))) worstMs = medianMs;
     }
     if (worstMs === 0) return false;
-    const otherLinks = others.flatMap((a, index) => others.slice(index + 1).map((b) => this.link(a, b)));
+    // The connections of a worker that has just started are not known to be fast.
+    const measured = others.filter((other) => other.leaving || !this.restarting.has(other));
+    const otherLinks = measured.flatMap((a, index) => measured.slice(index + 1).map((b) => this.link(a, b)));
     return this.isOutlier(worker, worstMs, otherLinks);
   }
 

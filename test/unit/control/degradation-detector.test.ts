@@ -149,6 +149,24 @@ describe('the degradation detector', () => {
     expect(cluster.run({ ca: 2_000 })).toEqual(['a network']);
   });
 
+  it('waits for further evidence before it blames one end of a connection that is only slow', () => {
+    const [lossy, slowPair] = [new Cluster('abc'), new Cluster('abc')];
+    for (const cluster of [lossy, slowPair]) {
+      cluster.run({});
+      expect(cluster.run({ ac: 300 }, 2_000)).toEqual([]);
+    }
+    expect(lossy.run({ ac: 300, ab: 300 })).toEqual(['a network']);
+    expect(slowPair.run({ ac: 300 })).toEqual(['c network']);
+  });
+
+  it('does not compare a connection with those of a worker that has just started', () => {
+    const cluster = new Cluster('abc');
+    cluster.run({});
+    cluster.worker('b').runId = 'second';
+    expect(cluster.run({ ac: 2_000 }, 3_000)).toEqual([]);
+    expect(cluster.run({ ac: 2_000, ab: 2_000 }, 2_000)).toEqual(['a network']);
+  });
+
   it('gives a restarted worker time to connect', () => {
     const cluster = new Cluster();
     cluster.run({});
