@@ -227,7 +227,13 @@ export interface LocalReplicas {
    * Reads the first rows of a range from `partitions`, merged in key order. Each partition is read as of a
    * single point in time.
    */
-  readRange(partitions: readonly PartitionEpoch[], read: PartitionRangeRead, done: RangeReadCallback): void;
+  readRange(
+    partitions: readonly PartitionEpoch[],
+    read: PartitionRangeRead,
+    done: RangeReadCallback,
+    /** Monotonic time of the first submission, for a read that has waited for locks. */
+    arrivedAt?: number,
+  ): void;
   /**
    * Reads a partition's committed log entries after a given log position. This worker must be the partition's
    * primary.

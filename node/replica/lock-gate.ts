@@ -4,11 +4,7 @@
  *
  * Reads that allow stale data never wait. They see the committed state from before the transaction.
  */
-import type {
-  PartitionEpoch,
-  PartitionRangeRead,
-  RangeReadOutcome,
-} from '../../core/protocol/messages/range-read.js';
+import type { PartitionEpoch, PartitionRangeRead } from '../../core/protocol/messages/range-read.js';
 import { readKeyRange } from '../../core/protocol/model/key-range.js';
 import type {
   NotAppliedOutcome,
@@ -24,7 +20,6 @@ import {
   type LockSet,
 } from '../../core/replication/transactions/lock-set.js';
 import type { TransactionProtocol } from '../../core/replication/transactions/transaction-protocol.js';
-import { mergeRangeResults } from '../cluster/coordinator/ranges/merge-results.js';
 import type { LocalReplicas } from '../ports.js';
 
 /** Queues a request in the lock table of a partition. Exactly one of the callbacks is called. */
@@ -67,44 +62,16 @@ export class LockGate {
     read: PartitionRangeRead,
     next: Uint8Array | null,
     done: RangeReadCallback,
+    arrivedAt: number,
   ): boolean {
     if (read.consistency === 'eventual') return false;
-    const locks = locksOfRangeRead(readKeyRange(read.range, next, read.isReverse));
-    const isLocked = ({ partition }: PartitionEpoch) =>
-      this.transactions.locksOf(partition)?.blocks({ locks, takes: false }) === true;
-    const locked = partitions.filter(isLocked);
-    if (locked[0] === undefined) return false;
-    if (partitions.length === 1) {
-      const { partition } = locked[0];
-      const retry = () => this.local.readRange(partitions, read, done);
-      this.wait(partition, locks, retry, (outcome) => done({ ...outcome, partitions: [partition] }));
-    } else {
-      // Under load, all partitions may never be unlocked at the same time, so each one waits separately.
-      const groups = [...locked.map((each) => [each]), partitions.filter((each) => !isLocked(each))];
-      this.readSeparately(
-        groups.filter(({ length }) => length > 0),
-        read,
-        done,
-      );
-    }
+    const locks = locksOfRangeRead(readKeyRange(read.range, next, read.isReverse), arrivedAt);
+    const locked = partitions
+      .map(({ partition }) => partition)
+      .find((partition) => this.transactions.locksOf(partition)?.blocks({ locks, takes: false }));
+    if (locked === undefined) return false;
+    const retry = () => this.local.readRange(partitions, read, done, arrivedAt);
+    this.wait(locked, locks, retry, (outcome) => done({ ...outcome, partitions: [locked] }));
     return true;
-  }
-
-  /** Reads groups of partitions and merges their rows. Only reads of keys have more than one partition. */
-  private readSeparately(
-    groups: PartitionEpoch[][],
-    read: PartitionRangeRead,
-    done: RangeReadCallback,
-  ): void {
-    const outcomes: RangeReadOutcome[] = [];
-    const collect = (outcome: RangeReadOutcome): void => {
-      if (outcomes.push(outcome) < groups.length) return;
-      const rejections = outcomes.filter((each) => each.type === 'notApplied');
-      if (rejections[0] !== undefined)
-        return done({ ...rejections[0], partitions: rejections.flatMap(({ partitions }) => partitions) });
-      const chunks = outcomes.filter((each) => each.type === 'found');
-      done({ type: 'found', count: 0, ...mergeRangeResults(chunks, read.limit, read.isReverse) });
-    };
-    for (const group of groups) this.local.readRange(group, read, collect);
   }
 }

@@ -330,13 +330,18 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     this.run(machine.read(this.readClocks(), partition, epoch, operation, row, done));
   }
 
-  readRange(partitions: readonly PartitionEpoch[], read: PartitionRangeRead, done: RangeReadCallback): void {
+  readRange(
+    partitions: readonly PartitionEpoch[],
+    read: PartitionRangeRead,
+    done: RangeReadCallback,
+    arrivedAt = this.options.clock.now(),
+  ): void {
     const numbers = partitions.map(({ partition }) => partition);
     if (this.effects.ended) return done({ ...shuttingDown, partitions: numbers });
     const table = this.lookup.range(numbers, read);
     if ('corrupt' in table) return done({ ...corruptRow, partitions: table.corrupt });
     const { hasLocks } = this.machine.transactions;
-    if (hasLocks && this.locks.delaysRangeRead(partitions, read, table.next, done)) return;
+    if (hasLocks && this.locks.delaysRangeRead(partitions, read, table.next, done, arrivedAt)) return;
     this.run(this.machine.readRange(this.readClocks(), partitions, read, table, done));
   }
 

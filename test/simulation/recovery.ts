@@ -90,7 +90,7 @@ export function describeReplicas(world: World): string[] {
   return world.nodes.flatMap(({ id, run }) =>
     (run?.worker.inspect() ?? []).map((replica) => {
       const shown = JSON.stringify(replica, (key, value: unknown) => {
-        if (key === 'tail' || key === 'buffered' || key === 'rows') return undefined;
+        if (['tail', 'buffered', 'rows', 'locks'].includes(key)) return undefined;
         return value instanceof Map ? [...(value as Map<unknown, unknown>).values()] : value;
       });
       return `${id} ${shown}`;

@@ -15,14 +15,17 @@ import { createKeyRangePredicate } from '../primary/merge-unapplied-entries.js';
 export interface LockSet {
   shared: string[];
   exclusive: string[];
-  /** Only requests that wait without taking locks have ranges, so two ranges are never compared. */
+  /** Exclusive ranges. Only requests that take no locks have them, so two ranges are never compared. */
   ranges: LockRange[];
+  /**
+   * Set for a range read, which waits only for the exclusive locks that existed at its arrival. A transaction that
+   * locks a key later also commits later, so the key's previous state was current during the read.
+   */
+  scan?: { contains: LockRange; arrivedAt: number };
 }
 
-interface LockRange {
-  contains: (key: string) => boolean;
-  isExclusive: boolean;
-}
+/** Returns whether a key is in a range. */
+type LockRange = (key: string) => boolean;
 
 /** Returns the name of the lock that covers a data key or an internal key. */
 export function lockNameOf(key: Uint8Array): string {
@@ -37,9 +40,9 @@ export function locksOfRead(key: Uint8Array): LockSet {
   };
 }
 
-export function locksOfRangeRead(range: KeyRange): LockSet {
-  const ranges = [{ contains: createKeyRangePredicate(range), isExclusive: false }];
-  return { shared: [], exclusive: [], ranges: isRuleEnabled('lists-wait-for-locks') ? ranges : [] };
+export function locksOfRangeRead(range: KeyRange, arrivedAt: number): LockSet {
+  const contains = isRuleEnabled('lists-wait-for-locks') ? createKeyRangePredicate(range) : () => false;
+  return { shared: [], exclusive: [], ranges: [], scan: { contains, arrivedAt } };
 }
 
 /** Returns the locks that a put, a delete or a single-partition transaction has to wait for. */
@@ -63,7 +66,7 @@ export function locksOfTransaction({ conditions, operations, reads }: Transactio
         break;
       // Any key with the prefix may be or become the first job. The range includes the name of the queue.
       case 'claim':
-        ranges.push({ contains: createKeyRangePredicate(rangeOfPrefix(key)), isExclusive: true });
+        ranges.push(createKeyRangePredicate(rangeOfPrefix(key)));
         break;
       case 'redrive':
         exclusive.push(key, deadLetterToJobKey(key) ?? key);
@@ -125,8 +128,8 @@ function count(counts: Map<string, number>, keys: readonly string[], delta: numb
   }
 }
 
-function overlaps(range: LockRange, shared: Iterable<string>, exclusive: Iterable<string>): boolean {
-  for (const key of exclusive) if (range.contains(key)) return true;
-  if (range.isExclusive) for (const key of shared) if (range.contains(key)) return true;
+function overlaps(contains: LockRange, shared: Iterable<string>, exclusive: Iterable<string>): boolean {
+  for (const key of exclusive) if (contains(key)) return true;
+  for (const key of shared) if (contains(key)) return true;
   return false;
 }

@@ -6,7 +6,7 @@
  *
  * A request takes all of its locks at once, and never ahead of an earlier waiter that it conflicts with, so no
  * waiter starves. The exception is a waiter behind a stalled lock, such as one whose coordinator partition is
- * unavailable. Otherwise one waiting listing would extend that outage to every key in its range.
+ * unavailable. Otherwise one waiter would extend that outage to all of its keys.
  */
 import { lockWaitMs } from '../../limits.js';
 import type { NotAppliedOutcome } from '../../protocol/model/operation.js';
@@ -29,6 +29,8 @@ export interface LockTicket extends LockRequest {
   state: 'waiting' | 'woken' | 'held' | 'stalled' | 'ended';
   /** The time at which the request started to wait or, if it holds its locks, took them. */
   since: number;
+  /** True for the locks of a stored intent, which a previous primary took before `since`. */
+  isRestored?: boolean;
 }
 
 /** The lock state of a key. A lock is `stalled` after half of the time that a request may wait for it. */
@@ -80,7 +82,14 @@ export class LockTable {
 
   /** Returns whether a request would have to wait. */
   blocks({ locks, takes }: Pick<LockRequest, 'locks' | 'takes'>): boolean {
-    return this.isLoading || this.held.conflicts(locks) || (takes && this.wanted.conflicts(locks));
+    if (this.isLoading) return true;
+    const { scan } = locks;
+    if (scan === undefined) return this.held.conflicts(locks) || (takes && this.wanted.conflicts(locks));
+    return [...this.holders].some(
+      (holder) =>
+        (holder.isRestored === true || holder.since <= scan.arrivedAt) &&
+        holder.locks.exclusive.some(scan.contains),
+    );
   }
 
   /** Lets a request proceed immediately, queues it, or refuses it if the queue is full. */
@@ -111,6 +120,7 @@ export class LockTable {
       refuse: ignore,
       state: 'ended',
       since: 0,
+      isRestored: this.isLoading,
     };
     this.hold(ticket);
     return ticket;

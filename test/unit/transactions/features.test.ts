@@ -187,6 +187,20 @@ describe('listings and watches', () => {
     expect(cluster.finish(listing)).toContain(a);
   });
 
+  it('completes a listing although slow transactions overlap without a gap', () => {
+    const resolves = cluster.hold('txnResolve');
+    cluster.transact({ operations: [put(a, 'x'), put(z, 'x')] });
+    const first = cluster.seen('txnResolve');
+    cluster.pass(700);
+    const listing = cluster.list('');
+    cluster.transact({ operations: [put(`${a}2`, 'x'), put(`${z}2`, 'x')] });
+    expect(listing).toEqual({});
+    for (const resolve of first) cluster.deliver(resolve);
+    cluster.pass(60);
+    expect(listing.result).toEqual(expect.arrayContaining([a, z]));
+    resolves.release();
+  });
+
   it('lets a plain write through between snapshots that overlap without a gap', () => {
     const snapshot = () => cluster.transact({ reads: [bytes(a), bytes(z)] }, 0.2);
     for (let count = 0; count < 30; count += 1) snapshot();
