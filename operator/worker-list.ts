@@ -8,7 +8,8 @@ const item =
   /^([\w.-]{1,128})@(?:\[([\da-fA-F:.]+)\]|([\w.-]{1,255})):(\d{1,5}):(\d{1,5})(?:\/([\w.-]{1,128}))?$/;
 
 /**
- * Parses an entry such as `worker-1@127.0.0.1:7501:7401/zone-a` or `worker-1@[::1]:7501:7401`.
+ * Parses an entry such as `worker-1@127.0.0.1:7501:7401/zone-a` or `worker-1@[::1]:7501:7401`. Workers with
+ * the same host count as one node.
  *
  * @throws SettingError if the entry is malformed or a port is out of range.
  */
@@ -21,5 +22,5 @@ export function parseWorkerListEntry(text: string): ExpectedWorker {
   if (Math.max(worker.peerPort, worker.clientPort) > 65_535) {
     throw new SettingError(`must contain ports up to 65535, not '${text}'`);
   }
-  return { ...worker, ready: null, desiredState: 'stay' };
+  return { ...worker, node: host, ready: null, desiredState: 'stay' };
 }

@@ -5,24 +5,24 @@
  *
  * - A worker never hosts two replicas of the same partition.
  * - A worker never hosts more replicas than the load limit.
- * - The replicas of a partition are in different zones where possible.
+ * - Every partition tolerates the loss of a zone, and of a node, whenever any placement could.
  *
- * If zones differ in size, the load limit is raised so that the workers in small zones can host more
- * replicas. Replicas share a zone only if even the raised limit is not enough.
+ * Fault tolerance takes priority over an even load: the load limit is raised as far as the workers in small
+ * zones or on small nodes require (see `placement-limits.ts`).
  *
  * See "Consistent Hashing with Bounded Loads" (Mirrokni, Thorup, Zadimoghaddam 2016).
  */
 import { assert } from '../assert.js';
 import { isPartitionCount } from './hash.js';
 import { HashRing } from './hash-ring.js';
+import { maxLoadPerWorker, placementLimits } from './placement-limits.js';
 import { PrimaryAssignment } from './primary-assignment.js';
 import { noWorkerIndex, ReplicaAssignment } from './replica-assignment.js';
-import type { WorkerId } from './ring-record.js';
+import type { WorkerId, WorkerLocation } from './ring-record.js';
 
 /** The member fields that placement uses. Omit any worker that must not host replicas. */
-export interface PlacementMember {
+export interface PlacementMember extends WorkerLocation {
   readonly id: WorkerId;
-  readonly zone: string;
 }
 
 export interface PartitionPlacement {
@@ -45,16 +45,6 @@ export interface PlacementRequest {
 }
 
 /**
- * Maximum number of replicas (or primaries) per worker, in tenths of the average: 11 means 110%. The
- * resulting limit is rounded up.
- */
-const loadBoundTenths = 11;
-/**
- * Higher limit on a worker's replica count, in tenths of the mean (20 is twice the mean). It applies only if
- * the normal limit, `loadBoundTenths`, is too low to keep replicas in different zones.
- */
-const zonesBoundTenths = 20;
-/**
  * Rebalancing threshold, in tenths of the average number of replicas per worker: 7 means 70%. A worker with
  * fewer replicas takes some over from other workers. Smaller imbalances are tolerated to avoid copying data.
  */
@@ -75,37 +65,6 @@ export function planPlacement(request: PlacementRequest): PartitionPlacement[] {
   return plan.withPrimaries();
 }
 
-/**
- * Returns the maximum number of replicas (or primaries) per worker, when `total` of them are spread over
- * `workers` workers.
- */
-export function maxLoadPerWorker(total: number, workers: number): number {
-  return Math.ceil((loadBoundTenths * total) / (10 * workers));
-}
-
-/**
- * Returns the maximum number of replicas per worker: the load bound, raised as far as needed to keep each
- * partition's replicas in different zones, but not beyond `zonesBoundTenths`.
- *
- * @param zoneSizes - The number of workers in each zone.
- */
-export function maxReplicasPerWorker(
-  partitionCount: number,
-  voterCount: number,
-  zoneSizes: readonly number[],
-): number {
-  const total = partitionCount * voterCount;
-  const workers = zoneSizes.reduce((sum, size) => sum + size, 0);
-  const baseBound = maxLoadPerWorker(total, workers);
-  if (zoneSizes.length < voterCount) return baseBound;
-  const capacityAt = (load: number) =>
-    zoneSizes.reduce((sum, size) => sum + Math.min(size * load, partitionCount), 0);
-  const most = Math.min(partitionCount, Math.ceil((zonesBoundTenths * total) / (10 * workers)));
-  let bound = baseBound;
-  while (bound < most && capacityAt(bound) < total) bound += 1;
-  return bound;
-}
-
 function loadFloor(total: number, workers: number): number {
   return Math.max(1, Math.floor((loadFloorTenths * total) / (10 * workers)));
 }
@@ -113,10 +72,8 @@ function loadFloor(total: number, workers: number): number {
 class PlacementPlan {
   readonly #isFresh: boolean;
   readonly #ids: readonly WorkerId[];
-  readonly #zones: readonly number[];
   readonly #partitionCount: number;
   readonly #replicaCount: number;
-  readonly #replicasPerZone: number;
   readonly #currentVoters: readonly (readonly number[])[];
   /** The current primary of each partition, or `noWorkerIndex` if it is no longer a member. */
   readonly #currentPrimaries: readonly number[];
@@ -126,15 +83,12 @@ class PlacementPlan {
   constructor(request: PlacementRequest) {
     this.#isFresh = request.current === undefined;
     const members = [...request.members].sort((a, b) => (a.id < b.id ? -1 : 1));
-    const zoneNames = [...new Set(members.map((member) => member.zone))];
     this.#ids = members.map((member) => member.id);
-    this.#zones = members.map((member) => zoneNames.indexOf(member.zone));
     this.#partitionCount = request.partitionCount;
     const voterCount = Math.min(request.replicationFactor, members.length);
     this.#replicaCount = voterCount * request.partitionCount;
-    this.#replicasPerZone = Math.ceil(voterCount / zoneNames.length);
-    const zoneSizes = zoneNames.map((_, zone) => this.#zones.filter((other) => other === zone).length);
-    this.#loadMax = maxReplicasPerWorker(request.partitionCount, voterCount, zoneSizes);
+    const limits = placementLimits(members, request.partitionCount, voterCount);
+    this.#loadMax = limits.loadMax;
 
     const indexes = new Map(this.#ids.map((id, index) => [id, index]));
     assert(indexes.size === members.length, 'member IDs must be distinct');
@@ -146,78 +100,32 @@ class PlacementPlan {
 
     const ring = new HashRing(this.#ids);
     this.#assignment = new ReplicaAssignment(
-      this.#currentVoters.map((voters) => this.#slotsFor(voters, voterCount)),
-      this.#zones,
+      partitions.map(() => Array<number>(voterCount).fill(noWorkerIndex)),
+      members,
       partitions.map((partition) => ring.preference(partition, request.partitionCount)),
-      {
-        loadTarget: Math.ceil(this.#replicaCount / members.length),
-        loadMax: this.#loadMax,
-        replicasPerZone: this.#replicasPerZone,
-      },
+      { ...limits, loadTarget: Math.ceil(this.#replicaCount / members.length) },
     );
   }
 
-  /**
-   * Adjusts a partition's list of workers to the length `voterCount`. A short list is padded with `noWorkerIndex`.
-   * A long list first loses its `noWorkerIndex` entries, then workers that share a zone, then its last entries.
-   */
-  #slotsFor(current: readonly number[], voterCount: number): number[] {
-    const slots = [...current];
-    while (slots.length < voterCount) slots.push(noWorkerIndex);
-    while (slots.length > voterCount) slots.splice(this.#leastWorthKeeping(slots), 1);
-    return slots;
-  }
-
-  #leastWorthKeeping(slots: readonly number[]): number {
-    const vacant = slots.indexOf(noWorkerIndex);
-    if (vacant !== -1) return vacant;
-    const sharesZone = (worker: number) =>
-      slots.filter((other) => this.#zones[other] === this.#zones[worker]).length > 1;
-    // The first slot is the primary, which is kept as long as another slot can be removed.
-    const candidates = slots.slice(1).filter(sharesZone);
-    return slots.lastIndexOf(candidates.at(-1) ?? slots.at(-1) ?? noWorkerIndex);
-  }
-
-  /**
-   * Assigns a worker to every replica that has none. Replicas that can be placed within the limit of replicas
-   * per zone are placed first.
-   */
+  /** Keeps the current replicas that are within the zone and node limits, and places the missing ones. */
   fillSlots(): void {
     const assignment = this.#assignment;
+    this.#currentVoters.forEach((voters, partition) => assignment.keep(partition, voters));
     assignment.slots.forEach((slots, partition) => {
       // Each iteration fills one slot.
-      while (slots.includes(noWorkerIndex) && assignment.placeStrictly(partition, noWorkerIndex));
-    });
-    assignment.slots.forEach((slots, partition) => {
-      while (slots.includes(noWorkerIndex)) assignment.place(partition, noWorkerIndex);
+      while (slots.includes(noWorkerIndex)) {
+        const isPlaced = assignment.place(partition, noWorkerIndex);
+        assert(isPlaced, 'the limits must allow placing every replica', { partition });
+      }
     });
   }
 
-  /**
-   * Runs one rebalancing pass after all replicas have been placed. It separates replicas that share a zone,
-   * and evens out the number of replicas per worker. Returns whether any replica was moved.
-   */
+  /** Runs one pass that evens out the number of replicas per worker. Returns whether any replica was moved. */
   improve(): boolean {
     const before = this.#assignment.changeCount;
-    this.#repairZones();
     this.#fillWorkers();
     this.#shedExcess();
     return this.#assignment.changeCount > before;
-  }
-
-  /**
-   * Moves replicas that share a zone with another replica of their partition to a zone that has capacity. It
-   * never displaces other replicas to make room, because that would transfer too much data.
-   */
-  #repairZones(): void {
-    const assignment = this.#assignment;
-    assignment.slots.forEach((slots, partition) => {
-      const primary = this.#currentPrimaries[partition];
-      for (const worker of [...slots].sort((a, b) => Number(a === primary) - Number(b === primary))) {
-        if (assignment.inZoneOf(worker, partition, worker) < this.#replicasPerZone) continue;
-        assignment.placeDirectly(partition, worker);
-      }
-    });
   }
 
   /** Moves replicas from the most loaded workers to those far below the mean. */
@@ -249,14 +157,13 @@ class PlacementPlan {
   /** Moves replicas away from workers that exceed the load bound. */
   #shedExcess(): void {
     const assignment = this.#assignment;
-    const loadMax = this.#loadMax;
-    assignment.forgetExhausted();
     for (const worker of this.#byLoad().reverse()) {
-      let zonesHaveCapacity = true;
-      while (assignment.load(worker) > loadMax) {
-        const givable = this.#movablePartitions(worker);
-        zonesHaveCapacity &&= givable.some((partition) => assignment.placeStrictly(partition, worker));
-        if (!zonesHaveCapacity) assignment.place(givable[0] ?? 0, worker);
+      assignment.forgetExhausted();
+      while (assignment.load(worker) > this.#loadMax) {
+        const isMoved = this.#movablePartitions(worker).some((partition) =>
+          assignment.place(partition, worker),
+        );
+        assert(isMoved, 'the limits must allow relieving every worker', { worker });
       }
     }
   }

@@ -2,15 +2,16 @@
  * Tracks which worker hosts each replica while a placement is being computed, and finds workers for replicas
  * that need one.
  *
- * The search tries three strategies in order:
+ * The search tries two strategies in order:
  *
  * - Use a worker that has spare capacity.
  * - Make room on a full worker by moving one of its other replicas elsewhere, which may displace further
  *   replicas. This augmenting path search finds a solution whenever one exists.
- * - Repeat both strategies, ignoring the limit on a partition's replicas per zone.
  */
 import { assert } from '../assert.js';
 import type { WorkerPreferenceOrder } from './hash-ring.js';
+import type { PlacementLimits } from './placement-limits.js';
+import type { WorkerLocation } from './ring-record.js';
 
 /**
  * Worker index that means "no worker": for a replica that is not placed yet, or a move in which no worker
@@ -18,26 +19,13 @@ import type { WorkerPreferenceOrder } from './hash-ring.js';
  */
 export const noWorkerIndex = -1;
 
-export interface ReplicasPerWorkerLimits {
+export interface ReplicasPerWorkerLimits extends PlacementLimits {
   /**
    * Preferred maximum number of replicas per worker. A replica goes to a worker that has reached this number
    * only if no eligible worker has fewer.
    */
   readonly loadTarget: number;
-  /** Maximum number of replicas per worker. */
-  readonly loadMax: number;
-  /** Maximum number of replicas of one partition per zone, as long as the zones have capacity. */
-  readonly replicasPerZone: number;
 }
-
-/**
- * Placing a replica on a full worker displaces other replicas in a chain of moves. This type specifies which
- * of those moves must respect the limit of replicas per zone:
- * - `strict`: all moves.
- * - `first-free`: all moves but the first.
- * - `free`: no move.
- */
-type ZoneRule = 'strict' | 'first-free' | 'free';
 
 interface Search {
   /**
@@ -61,17 +49,28 @@ export class ReplicaAssignment {
   changeCount = 0;
 
   constructor(
-    /** The replica slots of each partition: one entry per replica, holding a worker or {@link noWorkerIndex}. */
+    /** The replica slots of each partition: one entry per replica, each initially {@link noWorkerIndex}. */
     readonly slots: number[][],
-    private readonly zones: readonly number[],
+    private readonly locations: readonly WorkerLocation[],
     /** The hash ring's preference order of workers for each partition. */
     private readonly preferences: readonly WorkerPreferenceOrder[],
     private readonly limits: ReplicasPerWorkerLimits,
   ) {
-    this.#held = zones.map(() => new Set<number>());
-    this.#exhausted = new Uint8Array(zones.length);
-    slots.forEach((workers, partition) => {
-      for (const worker of workers) if (worker !== noWorkerIndex) this.#heldBy(worker).add(partition);
+    this.#held = locations.map(() => new Set<number>());
+    this.#exhausted = new Uint8Array(locations.length);
+  }
+
+  /**
+   * Fills the empty slots of a partition with its current voters, in order, skipping those that would exceed
+   * the zone or node limit. Voters keep their positions unless the replication factor has decreased.
+   */
+  keep(partition: number, voters: readonly number[]): void {
+    const slots = this.#slotsOf(partition);
+    voters.forEach((worker, position) => {
+      const slot = position < slots.length ? position : slots.indexOf(noWorkerIndex);
+      if (slot === -1 || worker === noWorkerIndex || !this.mayHold(worker, partition, noWorkerIndex)) return;
+      slots[slot] = worker;
+      this.#heldBy(worker).add(partition);
     });
   }
 
@@ -85,25 +84,20 @@ export class ReplicaAssignment {
   }
 
   /**
-   * Counts the partition's replicas that are in the same zone as `worker`, except the one on worker
-   * `leaving`.
-   */
-  inZoneOf(worker: number, partition: number, leaving: number): number {
-    const zone = this.zones[worker];
-    let count = 0;
-    for (const other of this.#slotsOf(partition)) {
-      if (other !== noWorkerIndex && other !== leaving && this.zones[other] === zone) count += 1;
-    }
-    return count;
-  }
-
-  /**
    * Returns whether `worker` may take over the partition's replica from worker `leaving`. It must not have a
-   * replica already, and its zone must stay within the limit of replicas per zone. Its load is ignored.
+   * replica already, and its zone and node must stay within their limits. Its load is ignored.
    */
   mayHold(worker: number, partition: number, leaving: number): boolean {
-    if (this.#slotsOf(partition).includes(worker)) return false;
-    return this.inZoneOf(worker, partition, leaving) < this.limits.replicasPerZone;
+    const location = this.locations[worker];
+    let [inZone, onNode] = [0, 0];
+    for (const other of this.#slotsOf(partition)) {
+      if (other === worker) return false;
+      if (other === noWorkerIndex || other === leaving) continue;
+      if (this.locations[other]?.zone !== location?.zone) continue;
+      inZone += 1;
+      if (this.locations[other]?.node === location?.node) onNode += 1;
+    }
+    return inZone < this.limits.perZone && onNode < this.limits.perNode;
   }
 
   /**
@@ -129,34 +123,14 @@ export class ReplicaAssignment {
   }
 
   /**
-   * Moves the partition's replica from worker `leaving` to a worker that has capacity, within the limit of
-   * replicas per zone. Returns false if there is no such worker.
+   * Assigns a replica of `partition` to a worker, moving it away from the worker `leaving` if it has one. Other
+   * replicas may move to make room. Returns false if the limits do not allow it.
    */
-  placeDirectly(partition: number, leaving: number): boolean {
+  place(partition: number, leaving: number): boolean {
     const direct = this.#findWorker(partition, leaving);
-    if (direct === undefined) return false;
+    if (direct === undefined) return this.#placeByChain(partition, leaving);
     this.replace(partition, leaving, direct);
     return true;
-  }
-
-  /** Like {@link placeDirectly}, but may make room on a full worker by moving other replicas. */
-  placeStrictly(partition: number, leaving: number): boolean {
-    if (this.placeDirectly(partition, leaving)) return true;
-    return this.#placeByChain(partition, leaving, 'strict');
-  }
-
-  /**
-   * Assigns a replica of `partition` to a worker, moving it away from the worker `leaving` if it has one. If
-   * necessary, the limit on a partition's replicas per zone is exceeded. The limit on replicas per worker is
-   * never exceeded.
-   */
-  place(partition: number, leaving: number): void {
-    if (this.placeStrictly(partition, leaving)) return;
-    const direct = this.#findWorkerIgnoringZones(partition, leaving);
-    if (direct !== undefined) return this.replace(partition, leaving, direct);
-    const placed =
-      this.#placeByChain(partition, leaving, 'first-free') || this.#placeByChain(partition, leaving, 'free');
-    assert(placed, 'the load limit must allow placing every replica', { partition });
   }
 
   /**
@@ -177,44 +151,31 @@ export class ReplicaAssignment {
   }
 
   /**
-   * Selects a worker regardless of the zone limit. It prefers the zone with the fewest replicas of the
-   * partition, then workers below `loadTarget`, then the ring's order.
+   * Makes room with the shortest chain of moves. Each move is checked on its own, even if two belong to the same
+   * partition: if they exceeded a limit together, a shorter chain would exist.
    */
-  #findWorkerIgnoringZones(partition: number, leaving: number): number | undefined {
-    let best: number | undefined;
-    let bestRank = Infinity;
-    const order = this.#preferenceOf(partition);
-    for (let place = 0, worker = order.at(0); worker !== undefined; worker = order.at((place += 1))) {
-      if (this.load(worker) >= this.limits.loadMax || this.#slotsOf(partition).includes(worker)) continue;
-      const aboveTarget = this.load(worker) >= this.limits.loadTarget ? 0.5 : 0;
-      const rank = this.inZoneOf(worker, partition, leaving) + aboveTarget;
-      if (rank < bestRank) [best, bestRank] = [worker, rank];
-    }
-    return best;
-  }
-
-  #placeByChain(partition: number, leaving: number, rule: ZoneRule): boolean {
+  #placeByChain(partition: number, leaving: number): boolean {
     const search: Search = {
-      from: new Int32Array(this.zones.length).fill(notReached),
-      partition: new Int32Array(this.zones.length),
+      from: new Int32Array(this.locations.length).fill(notReached),
+      partition: new Int32Array(this.locations.length),
     };
     const queue: number[] = [];
     const order = this.#preferenceOf(partition);
     for (let place = 0, worker = order.at(0); worker !== undefined; worker = order.at((place += 1))) {
-      if (!this.#mayEnter(worker, partition, leaving, rule === 'strict')) continue;
-      if (worker === leaving || (rule === 'strict' && this.#exhausted[worker] === 1)) continue;
+      if (!this.mayHold(worker, partition, leaving)) continue;
+      if (worker === leaving || this.#exhausted[worker] === 1) continue;
       search.from[worker] = noWorkerIndex;
       search.partition[worker] = partition;
       queue.push(worker);
     }
     // Each worker is enqueued at most once.
     for (const worker of queue) {
-      const end = this.#spread(worker, leaving, search, queue, rule !== 'free');
+      const end = this.#spread(worker, leaving, search, queue);
       if (end === undefined) continue;
       this.#applyChain(end, leaving, search);
       return true;
     }
-    if (rule === 'strict') for (const worker of queue) this.#exhausted[worker] = 1;
+    for (const worker of queue) this.#exhausted[worker] = 1;
     return false;
   }
 
@@ -222,20 +183,13 @@ export class ReplicaAssignment {
    * Performs one step of the search for a chain of moves. Enqueues the workers that could take over a replica
    * from `worker`, and returns the first one that has capacity.
    */
-  #spread(
-    worker: number,
-    leaving: number,
-    search: Search,
-    queue: number[],
-    strict: boolean,
-  ): number | undefined {
+  #spread(worker: number, leaving: number, search: Search, queue: number[]): number | undefined {
     for (const partition of this.#heldBy(worker)) {
-      if (strict && this.#isOnPath(worker, partition, search)) continue;
       const order = this.#preferenceOf(partition);
       for (let place = 0, next = order.at(0); next !== undefined; next = order.at((place += 1))) {
         if (next === leaving || search.from[next] !== notReached) continue;
-        if (!this.#mayEnter(next, partition, worker, strict)) continue;
-        if (strict && this.#exhausted[next] === 1) continue;
+        if (!this.mayHold(next, partition, worker)) continue;
+        if (this.#exhausted[next] === 1) continue;
         search.from[next] = worker;
         search.partition[next] = partition;
         if (this.load(next) < this.limits.loadMax) return next;
@@ -243,23 +197,6 @@ export class ReplicaAssignment {
       }
     }
     return undefined;
-  }
-
-  #mayEnter(worker: number, partition: number, leaving: number, strict: boolean): boolean {
-    return strict ? this.mayHold(worker, partition, leaving) : !this.#slotsOf(partition).includes(worker);
-  }
-
-  /**
-   * Returns whether the chain of moves that leads to `worker` already moves a replica of this partition. Two
-   * such moves would be checked independently, and together could exceed the limit of replicas per zone.
-   */
-  #isOnPath(worker: number, partition: number, search: Search): boolean {
-    let at = worker;
-    while (at !== noWorkerIndex) {
-      if (search.partition[at] === partition) return true;
-      at = search.from[at] ?? noWorkerIndex;
-    }
-    return false;
   }
 
   /**

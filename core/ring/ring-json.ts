@@ -170,7 +170,7 @@ function parseMembers(value: unknown): Record<WorkerId, RingMember> {
 }
 
 function parseMember(value: unknown, path: string): RingMember {
-  const fields = parseFields(value, path, ['host', 'peerPort', 'clientPort', 'zone', 'state']);
+  const fields = parseFields(value, path, ['host', 'peerPort', 'clientPort', 'zone', 'node', 'state']);
   const { state } = fields;
   require(state === 'active' || state === 'draining', `${path}.state is neither active nor draining`);
   return {
@@ -178,6 +178,7 @@ function parseMember(value: unknown, path: string): RingMember {
     peerPort: parseInteger(fields.peerPort, `${path}.peerPort`, 65_535),
     clientPort: parseInteger(fields.clientPort, `${path}.clientPort`, 65_535),
     zone: identifier(fields.zone, `${path}.zone`),
+    node: printable(fields.node, `${path}.node`, 255),
     state,
   };
 }

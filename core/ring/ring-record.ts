@@ -39,13 +39,22 @@ export interface PartitionRecord {
 
 export type MemberState = 'active' | 'draining';
 
-export interface RingMember {
+/**
+ * The failure domains of a worker. An empty string means unknown: all such workers count as one zone, or as
+ * one node of their zone.
+ */
+export interface WorkerLocation {
+  zone: string;
+  /** The machine that runs the worker. On Kubernetes, it is the name of the node. */
+  node: string;
+}
+
+export interface RingMember extends WorkerLocation {
   host: string;
   /** TCP port for peer connections. */
   peerPort: number;
   /** TCP port of the HTTP API. */
   clientPort: number;
-  zone: string;
   state: MemberState;
 }
 

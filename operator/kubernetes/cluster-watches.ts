@@ -108,7 +108,7 @@ export class ClusterWatches {
     } else if (!this.hasWarnedAboutNodes) {
       this.hasWarnedAboutNodes = true;
       const reason = describeApiFailure(response);
-      warn('cannot list nodes; treating each node as a separate zone', { reason });
+      warn('cannot list nodes; the zones of new workers are unknown', { reason });
     }
     this.areZonesFetched = true;
     changed();

@@ -181,6 +181,7 @@ export class World {
       peerPort: 7_000 + index,
       clientPort: 8_000 + index,
       zone,
+      node: id,
       ready: null,
       desiredState,
     }));

@@ -9,6 +9,7 @@ import { planPlacement, type PartitionPlacement, type PlacementMember } from '..
 import type { PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import { supportsDataFormat } from '../ring/data-format-upgrade-gate.js';
+import { toPlacementMember } from '../ring/membership.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
 /**
@@ -40,7 +41,7 @@ export class DesiredPlacement {
       if (!canRead(record, worker)) continue;
       const isUnreported = worker.expected !== null && this.isUnreportedVoter(record, worker, now);
       if (isUnreported || canHostReplicas(worker, this.replacementDelayMs, now))
-        members.push({ id: worker.id, zone: worker.expected?.zone ?? '' });
+        members.push(toPlacementMember(worker));
     }
     members.sort((a, b) => (a.id < b.id ? -1 : 1));
     const { partitionCount, replicationFactor } = record;

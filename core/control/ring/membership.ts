@@ -2,14 +2,20 @@
  * Maintains the list of workers and their network addresses in the ring configuration. Updating the list
  * never changes which replicas a partition has.
  */
+import type { PlacementMember } from '../../ring/placement.js';
 import type { RingMember, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { PeerAddress, ExpectedWorker } from '../control-event.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
+/** Returns the ID and the location of a worker. */
+export function toPlacementMember({ id, expected }: WorkerRecord): PlacementMember {
+  return { id, zone: expected?.zone ?? '', node: expected?.node ?? '' };
+}
+
 export function toRingMember(expectation: ExpectedWorker): RingMember {
-  const { host, peerPort, clientPort, zone, desiredState } = expectation;
-  return { host, peerPort, clientPort, zone, state: desiredState === 'remove' ? 'draining' : 'active' };
+  const { host, peerPort, clientPort, zone, node, desiredState } = expectation;
+  return { host, peerPort, clientPort, zone, node, state: desiredState === 'remove' ? 'draining' : 'active' };
 }
 
 /**
@@ -32,7 +38,7 @@ export function workerAddresses(
 }
 
 function sameMember(a: RingMember | undefined, b: RingMember): boolean {
-  const fields = ['host', 'peerPort', 'clientPort', 'zone', 'state'] as const;
+  const fields = ['host', 'peerPort', 'clientPort', 'zone', 'node', 'state'] as const;
   return fields.every((field) => a?.[field] === b[field]);
 }
 

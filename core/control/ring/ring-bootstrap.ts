@@ -10,7 +10,7 @@ import { planPlacement } from '../../ring/placement.js';
 import { oldestDataFormat } from '../../ring/data-format.js';
 import type { RingMember, PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { latestCommonDataFormat } from './data-format-upgrade-gate.js';
-import { toRingMember } from './membership.js';
+import { toPlacementMember, toRingMember } from './membership.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
 export interface ClusterTopology {
@@ -97,7 +97,7 @@ export function buildInitialRing(
     if (expectation !== null) members[id] = toRingMember(expectation);
   }
   const stores = new Map(known.map((worker) => [worker.id, worker.storeId]));
-  const hosts = known.map((worker) => ({ id: worker.id, zone: worker.expected?.zone ?? '' }));
+  const hosts = known.map(toPlacementMember);
   const placement = planPlacement({ members: hosts, partitionCount, replicationFactor });
   const partitions = placement.map(({ voters, primary }): PartitionRecord => {
     const ordered = [primary, ...voters.filter((id) => id !== primary)];

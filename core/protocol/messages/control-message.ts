@@ -65,6 +65,7 @@ export const ringRecordCodec = struct({
       peerPort: u16,
       clientPort: u16,
       zone: identifierCodec,
+      node: ascii(255),
       state: stringEnum(['active', 'draining']),
     }),
     1_024,

@@ -36,9 +36,9 @@ describe('status endpoints', () => {
     const ring = api.ring;
     if (ring !== null)
       ring.members = {
-        a: { host: '127.0.0.1', peerPort: 1, clientPort: 7401, zone: 'z1', state: 'active' },
-        b: { host: '127.0.0.2', peerPort: 2, clientPort: 7402, zone: 'z2', state: 'draining' },
-        c: { host: '127.0.0.3', peerPort: 3, clientPort: 7403, zone: 'z3', state: 'active' },
+        a: { host: '127.0.0.1', peerPort: 1, clientPort: 7401, zone: 'z1', node: '', state: 'active' },
+        b: { host: '127.0.0.2', peerPort: 2, clientPort: 7402, zone: 'z2', node: '', state: 'draining' },
+        c: { host: '127.0.0.3', peerPort: 3, clientPort: 7403, zone: 'z3', node: '', state: 'active' },
       };
     const url = 'http://127.0.0.1:7401';
     expect(await read('/v1/status')).toMatchObject({

@@ -23,7 +23,9 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-const members = { a: { host: 'h', peerPort: 1, clientPort: 2, zone: 'z', state: 'active' as const } };
+const members = {
+  a: { host: 'h', peerPort: 1, clientPort: 2, zone: 'z', node: 'n', state: 'active' as const },
+};
 
 function recordOf(version: number): RingRecord {
   const partitions = [

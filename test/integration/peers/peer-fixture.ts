@@ -127,7 +127,7 @@ export async function startWorker(id: string, settings: WorkerSettings = {}) {
 export type StartedWorker = Awaited<ReturnType<typeof startWorker>>;
 
 export function members(...workers: { id: string; port: number }[]): Map<string, RingMember> {
-  const rest = { host, clientPort: 1, zone: 'z', state: 'active' as const };
+  const rest = { host, clientPort: 1, zone: 'z', node: '', state: 'active' as const };
   return new Map(workers.map(({ id, port }) => [id, { ...rest, peerPort: port }]));
 }
 

@@ -42,7 +42,8 @@ function pendingWork(state: ClusterState, ring: RingRecord, down: readonly strin
     ...new Set([primary, ...voters].map(({ id }) => id)),
   ]);
   const { partitionCount, replicationFactor } = ring;
-  const misplaced = planPlacement({ members, partitionCount, replicationFactor, current }).findIndex(
+  const located = members.map(({ id, zone }) => ({ id, zone, node: ring.members[id]?.node ?? '' }));
+  const misplaced = planPlacement({ members: located, partitionCount, replicationFactor, current }).findIndex(
     ({ primary, voters }, partition) =>
       current[partition]?.[0] !== primary || voters.some((id) => current[partition]?.includes(id) !== true),
   );

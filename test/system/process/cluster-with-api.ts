@@ -138,6 +138,7 @@ export class ClusterWithApi {
       peerPort: this.processes.peerPortOf(index + 1),
       clientPort: this.processes.portOf(index + 1),
       zone: '',
+      node: '',
       ready: null,
       desiredState: 'stay' as const,
     }));

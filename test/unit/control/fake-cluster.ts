@@ -99,7 +99,16 @@ export class FakeCluster {
     const port = 7_000 + this.workers.size;
     this.expected = [
       ...this.expected,
-      { id, host: 'h', peerPort: port, clientPort: port + 1_000, zone, ready: null, desiredState: 'stay' },
+      {
+        id,
+        host: 'h',
+        peerPort: port,
+        clientPort: port + 1_000,
+        zone,
+        node: id,
+        ready: null,
+        desiredState: 'stay',
+      },
     ];
     this.reportExpectedWorkers();
     this.every(this.limits.heartbeatIntervalMs, () => worker.beat());

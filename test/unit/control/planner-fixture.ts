@@ -46,6 +46,7 @@ export class PlannerFixture {
       peerPort: 1,
       clientPort: 2,
       zone: 'z',
+      node: '',
       ready: null,
       desiredState: 'stay',
     } as const;

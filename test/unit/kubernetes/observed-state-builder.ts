@@ -184,7 +184,14 @@ function ringOfHolders(workers: readonly WorkerDescription[], replicationFactor 
     partitionCount: ids.length,
     replicationFactor,
     members: {
-      'kv-worker-0': { host: '10.0.0.9', peerPort: 7_400, clientPort: 8_080, zone: 'known', state: 'active' },
+      'kv-worker-0': {
+        host: '10.0.0.9',
+        peerPort: 7_400,
+        clientPort: 8_080,
+        zone: 'known',
+        node: 'last',
+        state: 'active',
+      },
     },
     partitions: ids.map((id) => ({
       epoch: 1,

@@ -106,13 +106,20 @@ describe('the worker list that the operator passes to the controller', () => {
     expect(expected[1]).toMatchObject({ id: 'kv-worker-1', peerPort: 7_400, clientPort: 8_080 });
   });
 
-  it('uses the zone labels of the nodes if there are enough zones, and otherwise treats each node as its own zone', () => {
+  const locations = (state: StateDescription) =>
+    planCluster(buildObservedState(state)).expected.map(({ zone, node }) => `${zone}/${node}`);
+
+  it('reports the zone and the node of each worker, regardless of nodes without workers', () => {
     const workers = [{ node: 'n1' }, { node: 'n2' }, { node: 'n3' }, { pod: 'none' as const }];
-    const zones = (labels: Record<string, string>) =>
-      planCluster(buildObservedState({ workers, zones: labels })).expected.map(({ zone }) => zone);
-    expect(zones({ n1: 'a', n2: 'b', n3: 'c' })).toEqual(['a', 'b', 'c', '']);
-    expect(zones({ n1: 'a', n2: 'b', n3: 'b' })).toEqual(['n1', 'n2', 'n3', '']);
-    expect(zones({})).toEqual(['n1', 'n2', 'n3', '']);
+    const zones = { n1: 'a', n2: 'a', n3: '' };
+    const expected = ['a/n1', 'a/n2', '/n3', '/'];
+    expect(locations({ workers, zones })).toEqual(expected);
+    expect(locations({ workers, zones: { ...zones, other: 'b', another: 'c' } })).toEqual(expected);
+  });
+
+  it('keeps the last location of a worker whose pod is pending or whose node is not listed', () => {
+    expect(locations({ workers: [{ pod: 'unready' }], zones: {} })[0]).toBe('known/last');
+    expect(locations({ workers: [{ node: 'new' }], zones: {} })[0]).toBe('known/new');
   });
 });
 

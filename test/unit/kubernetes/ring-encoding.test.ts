@@ -27,6 +27,7 @@ function largeRing(partitionCount: number, workerCount: number): RingRecord {
       peerPort: 7_400,
       clientPort: 8_080,
       zone: 'europe-west1-b',
+      node: '',
       state: 'active' as const,
     },
   ]);

@@ -5,7 +5,7 @@ import type { RingRecord } from '../../../core/ring/ring-record.js';
 const everyMs = 2_000;
 
 function ringOf(...ids: string[]): RingRecord {
-  const member = { host: 'h', clientPort: 1, peerPort: 2, zone: 'z', state: 'active' };
+  const member = { host: 'h', clientPort: 1, peerPort: 2, zone: 'z', node: '', state: 'active' };
   const members = Object.fromEntries(ids.map((id) => [id, member]));
   return { version: 1, members, partitions: [] } as unknown as RingRecord;
 }

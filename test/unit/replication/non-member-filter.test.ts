@@ -52,7 +52,7 @@ describe('a worker that is not a member of the ring configuration', () => {
 
   it('can send ring updates to other workers once it has been added as a member', () => {
     const { a, ring } = settled();
-    const place = { host: 'x', peerPort: 1, clientPort: 2, zone: '', state: 'active' } as const;
+    const place = { host: 'x', peerPort: 1, clientPort: 2, zone: '', node: '', state: 'active' } as const;
     a.from('b', changed(ring, { members: { ...ring.members, x: place } }));
     a.from('x', changed(ring, { version: ring.version + 20 }));
     expect(a.worker.ring()?.version).toBe(ring.version + 20);

@@ -4,5 +4,5 @@ import type { ReplicaIdentity, RingMember } from '../../../core/ring/ring-record
 export const voters: ReplicaIdentity[] = ['a', 'b', 'c'].map((id) => ({ id, storeId: `store-${id}` }));
 
 export function memberAt(host: string): RingMember {
-  return { host, peerPort: 1, clientPort: 2, zone: '', state: 'active' };
+  return { host, peerPort: 1, clientPort: 2, zone: '', node: '', state: 'active' };
 }

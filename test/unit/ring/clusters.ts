@@ -10,7 +10,7 @@ export interface Cluster {
 }
 
 export function membersIn(zones: readonly number[]): PlacementMember[] {
-  return zones.map((zone, index) => ({ id: `worker-${index}`, zone: `zone-${zone}` }));
+  return zones.map((zone, index) => ({ id: `worker-${index}`, zone: `zone-${zone}`, node: `node-${index}` }));
 }
 
 const partitionCounts = fc.constantFrom(16, 32, 64, 128, 256, 512, 1024);

@@ -19,7 +19,7 @@ const record: RingRecord = {
   epochCounter: 40,
   partitionCount: 2,
   replicationFactor: 2,
-  members: { a: { host: '127.0.0.1', peerPort: 1, clientPort: 2, zone: '', state: 'active' } },
+  members: { a: { host: '127.0.0.1', peerPort: 1, clientPort: 2, zone: '', node: '', state: 'active' } },
   partitions: [
     {
       epoch: 3,

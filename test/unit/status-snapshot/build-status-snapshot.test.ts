@@ -216,7 +216,7 @@ describe.each([
   });
 
   it.each([true, false])('is named by a peer and the CLI (connected: %s)', (isConnected) => {
-    const member = { host: 'h', peerPort: 1, clientPort: 2, zone: 'z', state: 'active' } as const;
+    const member = { host: 'h', peerPort: 1, clientPort: 2, zone: 'z', node: '', state: 'active' } as const;
     const ring = { ...new PlannerFixture().view().record, members: { a: member, [id]: member } };
     const status = buildStatusResponse(ring, {
       id: 'a',

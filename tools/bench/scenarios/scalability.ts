@@ -64,7 +64,11 @@ export const scalability = defineScenario({
 export function measurePlanning(workers: number): Row {
   const partitionCount = 2 ** Math.ceil(Math.log2(workers * 16));
   const plan = (count: number, current: string[][]) => {
-    const members = times(count, (index) => ({ id: `worker-${index}`, zone: `zone-${index % 3}` }));
+    const members = times(count, (index) => ({
+      id: `worker-${index}`,
+      zone: `zone-${index % 3}`,
+      node: `node-${index}`,
+    }));
     const before = process.cpuUsage();
     const placement = planPlacement({ members, partitionCount, replicationFactor: 3, current });
     const { user, system } = process.cpuUsage(before);
