@@ -1,4 +1,5 @@
 /** Pure functions that derive diagnostics from a controller's or worker's status response. */
+import type { FaultToleranceStatus } from '../core/ring/fault-tolerance.js';
 import { describeDegradedWorkers } from '../core/status-snapshot/degraded-message.js';
 
 /** A diagnosed problem: what is failing, what recovery is waiting for, and a suggested command. */
@@ -43,6 +44,7 @@ export interface StatusResponse {
 export interface RestartSafetyResponse {
   summary: string;
   workers: { id: string; safe: boolean; withoutQuorum: number; reason: string }[];
+  faultTolerance: FaultToleranceStatus;
   /** The state of the backups, if the controller reports it. */
   backup?: { state: 'good' | 'late' | 'failed' | 'none' | 'unknown'; message: string };
 }

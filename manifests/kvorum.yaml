@@ -10,8 +10,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '12'
-    kvorum.dev/schema-digest: 476b37f8f858768c
+    kvorum.dev/schema-revision: '13'
+    kvorum.dev/schema-digest: c32e4aaeb6f2f625
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -50,6 +50,9 @@ spec:
         - name: Replicated
           type: string
           jsonPath: .status.replicated
+        - name: Tolerates
+          type: string
+          jsonPath: .status.faultTolerance
         - name: Message
           type: string
           jsonPath: .status.message
@@ -66,7 +69,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 12
+          title: KvorumCluster, schema revision 13
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -1116,6 +1119,8 @@ spec:
                     revision11:
                       type: boolean
                     revision12:
+                      type: boolean
+                    revision13:
                       type: boolean
                 observedGeneration:
                   type: integer

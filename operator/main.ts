@@ -4,6 +4,7 @@
  */
 import { hostname } from 'node:os';
 import path from 'node:path';
+import { noFaultTolerance } from '../core/control/status/fault-tolerance-status.js';
 import {
   getDeploymentMode,
   processSettings,
@@ -243,6 +244,7 @@ const standbyStatus: ClusterStatus = {
   waitingFor: 'the Lease, which another operator holds',
   workers: [],
   partitions: emptyPartitionCounts,
+  faultTolerance: noFaultTolerance,
   unconfirmedDataLoss: null,
   minRollbackVersion: null,
 };

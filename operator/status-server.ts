@@ -120,7 +120,8 @@ export function createControllerApp(options: StatusServerOptions): Express {
     if (workers === null)
       throw new KvorumError('unavailable', 'This controller is a standby, or has not loaded the ring yet.');
     const summary = formatRestartSafety(workers);
-    sendJson(response, { summary, workers, backup: source.backup?.(), reportedBy: id });
+    const { faultTolerance } = source.status();
+    sendJson(response, { summary, workers, faultTolerance, backup: source.backup?.(), reportedBy: id });
   });
   addGetRoute(app, '/v1/ring', (_request, response) => {
     const ring = source.ring();

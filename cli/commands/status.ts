@@ -1,5 +1,6 @@
 /** The `status` and `explain` commands, which report problems and suggest a next step for each. */
 import type { Command } from 'commander';
+import { describeFaultTolerance } from '../../core/ring/fault-tolerance.js';
 import { KvorumError, UnavailableError } from '../../client/src/index.js';
 import type { AgentFetch } from '../connection/http-agent-fetch.js';
 import { defaultControllerUrl, type ControllerLookupOptions } from '../connection/controller-discovery.js';
@@ -34,7 +35,10 @@ async function status(options: ControllerLookupOptions): Promise<CommandOutcome>
   const { view, findings: found, restarts } = await readStatus(options);
   const findings = [...found, ...(restarts === null ? [] : diagnoseBackups(restarts, view))];
   if (options.output === 'json') {
-    const known = restarts === null ? {} : { restarts: restarts.workers, backup: restarts.backup };
+    const known =
+      restarts === null
+        ? {}
+        : { restarts: restarts.workers, backup: restarts.backup, faultTolerance: restarts.faultTolerance };
     await writeJson({ ...view, findings, ...known });
   } else {
     const safe = new Map(restarts?.workers.map((worker) => [worker.id, worker.safe ? 'safe' : 'unsafe']));
@@ -44,7 +48,10 @@ async function status(options: ControllerLookupOptions): Promise<CommandOutcome>
     const titles = ['WORKER', 'URL', 'STATE', 'PRIMARIES', 'REPLICAS', restarts === null ? '' : 'RESTART'];
     const { backup } = restarts ?? {};
     const backupLine = backup?.state === 'good' ? `${backup.message}\n` : '';
-    const summary = restarts === null ? '' : `\n${restarts.summary}\n${backupLine}`;
+    const summary =
+      restarts === null
+        ? ''
+        : `\n${describeFaultTolerance(restarts.faultTolerance)}.\n${restarts.summary}\n${backupLine}`;
     const table = `${formatTable([titles, ...rows])}${summary}`;
     const heading = `${view.message ?? view.phase} (reported by ${view.reportedBy})`;
     await writeData(`${heading}\n\n${table}${formatDiagnostics(findings)}`);

@@ -5,6 +5,20 @@ import { commitQuorumSize, type WorkerLocation } from './ring-record.js';
 export const faultToleranceLevels = ['none', 'worker', 'node', 'zone'] as const;
 export type FaultTolerance = (typeof faultToleranceLevels)[number];
 
+export interface FaultToleranceStatus {
+  /** The level that the in-sync replicas provide now. */
+  readonly current: FaultTolerance;
+  /** The best level that the workers' locations permit, but `node` instead of `worker` if they use several nodes. */
+  readonly expected: FaultTolerance;
+}
+
+/** Describes the fault tolerance in one sentence, without a final period. */
+export function describeFaultTolerance({ current, expected }: FaultToleranceStatus): string {
+  if (current === 'none') return 'The cluster cannot tolerate the loss of a worker';
+  const shortfall = isLessTolerant(current, expected) ? `, but not of a ${expected}` : '';
+  return `The cluster tolerates the loss of a ${current}${shortfall}`;
+}
+
 /** The replicas of one partition. */
 export interface ReplicaSet {
   /** Number of voters, including those that are down or out of sync. It determines the quorum size. */

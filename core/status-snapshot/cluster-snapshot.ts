@@ -2,6 +2,7 @@
  * The data model of the status page: the state of the cluster at one point in time. It is small enough to be
  * sent to several viewers several times per second. The controller builds it and the page renders it.
  */
+import type { FaultToleranceStatus } from '../ring/fault-tolerance.js';
 import type { Suspect } from '../protocol/model/degradation.js';
 import type { WorkerId } from '../ring/ring-record.js';
 
@@ -67,6 +68,8 @@ export interface ClusterSummary {
   message: string;
   waitingFor: string | null;
   counts: PartitionStateCounts;
+  /** Absent if the snapshot comes from a standby operator. */
+  faultTolerance?: FaultToleranceStatus;
   /** Estimated time until all partitions are fully replicated, in milliseconds, or null if unknown. */
   remainingMs: number | null;
   /** Time without heartbeats after which a worker is suspected, in milliseconds. */

@@ -10,7 +10,12 @@ import { PlanExecutor } from './plan-executor.js';
 import { WorkloadInspector } from './workload-inspector.js';
 import type { ClusterKeySecret } from './cluster-key-secret.js';
 import { ClusterObjectWriter, toApiWriteOutcome } from './cluster-object-writer.js';
-import { parseKvorumCluster, validateWorkerCount, type KvorumCluster } from './objects/cluster-spec.js';
+import {
+  fallbackSpec,
+  parseKvorumCluster,
+  validateWorkerCount,
+  type KvorumCluster,
+} from './objects/cluster-spec.js';
 import type { ClusterResourceProvider, ClusterResource } from './cluster-resource-provider.js';
 import type { ClusterWatches } from './cluster-watches.js';
 import type { ControllerHost } from './controller-host.js';
@@ -24,6 +29,7 @@ import { validateRestoreField } from './objects/restore-source.js';
 import { planCluster, type ClusterPlan } from './plans/plan-cluster.js';
 import { planStatus, isSameStatus, plannedStatusFields } from './plans/plan-status.js';
 import { reconcileErrorFields } from './reconcile-loop.js';
+import type { RingLoadOutcome } from '../ports.js';
 import type { ClusterContext } from './api/api-transport.js';
 
 export interface ClusterReconcilerOptions extends ClusterContext {
@@ -186,13 +192,27 @@ export class ClusterReconciler {
     this.reportSuspension();
     const problems = { keyProblem: clusterKey.problem, certificateProblem: certificate.problem };
     const plan = planCluster({ ...observation, ...problems });
-    if (cluster.problems.length === 0 && clusterKey.canConnect) host.ensure(cluster, plan.expected);
-    else host.setExpectedWorkers(plan.expected);
+    const runnable = clusterKey.canConnect ? await this.controllerSettings(cluster) : null;
+    if (!this.isStillActive()) return true;
+    if (runnable === null) host.setExpectedWorkers(plan.expected);
+    else host.ensure(runnable, plan.expected);
     this.inspector.update(plan.inspections);
     const succeeded = await this.executor.execute(plan, observation);
     if (!this.isStillActive()) return succeeded;
     await this.updateStatus(plan, observation, deploymentId);
     return succeeded;
+  }
+
+  /**
+   * Returns the settings for the controller, or null to leave it as it is. An invalid spec neither changes a
+   * running controller nor creates a cluster, but an existing cluster needs a controller for failover.
+   */
+  private async controllerSettings(cluster: KvorumCluster): Promise<KvorumCluster | null> {
+    const { host } = this.options;
+    if (cluster.problems.length === 0) return cluster;
+    if (host.controller !== undefined) return null;
+    const ring = await new Promise<RingLoadOutcome>((resolve) => host.loadRing(cluster, resolve));
+    return ring.status === 'loaded' ? { ...cluster, spec: fallbackSpec(cluster.spec, ring.record) } : null;
   }
 
   private reportSuspension(): void {

@@ -1,4 +1,5 @@
 /** Registers the metrics collectors for the controller and for its view of the cluster. */
+import { faultToleranceLevels } from '../../core/ring/fault-tolerance.js';
 import { suspects } from '../../core/protocol/model/degradation.js';
 import {
   buildClusterStatus,
@@ -86,6 +87,12 @@ function registerCluster(metrics: Metrics, sample: Sampler): void {
   });
   for (const name of ['lowReplicationFactor', 'moving'] as const)
     metrics.gauge(clusterMetrics[name], () => sample().status?.partitions[name] ?? 0);
+  metrics.gauge(clusterMetrics.faultTolerance, () =>
+    (['current', 'expected'] as const).map(
+      (kind) =>
+        [{ kind }, faultToleranceLevels.indexOf(sample().status?.faultTolerance[kind] ?? 'none')] as const,
+    ),
+  );
   metrics.gauge(clusterMetrics.workers, () => {
     const counts = new Map<string, number>();
     for (const { state } of sample().status?.workers ?? []) counts.set(state, (counts.get(state) ?? 0) + 1);

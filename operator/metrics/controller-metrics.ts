@@ -32,6 +32,12 @@ export const clusterMetrics = {
     'kvorum_cluster_partitions_low_replication_factor',
     'Partitions with fewer than three replicas, regardless of the configured replication factor.',
   ),
+  faultTolerance: gauge(
+    'kvorum_cluster_fault_tolerance',
+    'Largest failure that every partition survives. 0: none; 1: a worker; 2: a node; 3: a zone. ' +
+      'current: with the replicas that are in sync; expected: for the locations of the workers.',
+    { kind: ['current', 'expected'] },
+  ),
   moving: gauge(
     'kvorum_cluster_partitions_moving',
     'Partitions that are being reconfigured or are building a new replica, in any state.',

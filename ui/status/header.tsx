@@ -70,7 +70,7 @@ function phaseText({ condition: name, message, waitingFor }: ClusterSummary): st
 }
 
 function ClusterDetails() {
-  const { ringVersion, epochCounter, replicationFactor, controller } = clusterSummary.value;
+  const { ringVersion, epochCounter, replicationFactor, faultTolerance, controller } = clusterSummary.value;
   return (
     <dl class="facts">
       <DescriptionListItem name="Ring version">
@@ -81,6 +81,9 @@ function ClusterDetails() {
       </DescriptionListItem>
       <DescriptionListItem name="Replicas">
         {replicationFactor === 0 ? missingValueText : replicationFactor}
+      </DescriptionListItem>
+      <DescriptionListItem name="Fault tolerance">
+        {faultTolerance?.current ?? missingValueText}
       </DescriptionListItem>
       <DescriptionListItem name="Controller">
         <span class="ending" title={controller}>

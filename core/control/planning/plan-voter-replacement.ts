@@ -3,6 +3,7 @@
  * up to date. Once it is in sync, a reconfiguration gives it the vote of the leaving replica. Only one voter
  * per partition is replaced at a time, and only a few partitions concurrently.
  */
+import { faultToleranceLevels, faultToleranceOf } from '../../ring/fault-tolerance.js';
 import {
   fenceQuorumSize,
   includesReplica,
@@ -116,7 +117,7 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
     return { reason, lost: true, leaving: lost, joining: null };
   }
   const leaving = lost ?? leavingVoter(view, record, desired);
-  const joining = joiningWorker(view, record, desired, lost);
+  const joining = joiningWorker(view, record, byFaultTolerance(view, record, desired, leaving), lost);
   if (joining !== null) {
     if (lost === undefined && (view.unsettled || !isPartitionHealthy(view, partition))) return null;
     if (leaving === null && !mayGrow(view, record)) return null;
@@ -165,6 +166,25 @@ function leavingVoter(
   const surplus = record.voters.filter((voter) => !desired.includes(voter.id) && mayLeave(voter));
   const absent = surplus.find((voter) => !isWorkerUp(view.workers.get(voter.id), voter));
   return absent ?? surplus[0] ?? null;
+}
+
+/**
+ * Sorts the desired voters by the fault tolerance that results if they replace `leaving`, best first. If several
+ * replicas of a partition move, another order could put a quorum on one node or in one zone between the moves.
+ */
+function byFaultTolerance(
+  view: PlannerInput,
+  record: PartitionRecord,
+  desired: readonly string[],
+  leaving: ReplicaIdentity | null,
+): readonly string[] {
+  if (leaving === null) return desired;
+  const staying = record.voters.filter((voter) => voter !== leaving).map(({ id }) => id);
+  const level = (joining: string) => {
+    const inSync = [...staying, joining].flatMap((id) => view.record.members[id] ?? []);
+    return faultToleranceLevels.indexOf(faultToleranceOf([{ voterCount: record.voters.length, inSync }]));
+  };
+  return desired.filter((id) => !staying.includes(id)).sort((a, b) => level(b) - level(a));
 }
 
 function joiningWorker(
@@ -245,7 +265,11 @@ function learnerDropReason(
   const desired = view.desired?.[partition]?.voters;
   if (desired === undefined || view.unsettled) return '';
   if (!desired.includes(learner.id)) return 'the placement changed';
-  const { leaving } = selectReplacedVoter(view, partition, record, learner);
+  const { leaving, reason } = selectReplacedVoter(view, partition, record, learner);
+  // The leaving voter changes with the placement and the primary. The learner wins ties by being first.
+  const ranked = byFaultTolerance(view, record, [learner.id, ...desired], leaving);
+  const better = joiningWorker(view, record, ranked.slice(0, ranked.indexOf(learner.id)), undefined);
+  if (reason === 'placement' && better !== null) return `${better.id} must join first`;
   const full = record.voters.length >= view.record.replicationFactor;
   // If the primary has to leave, keep the learner while the primary hands over.
   const waits = !desired.includes(record.primary.id);

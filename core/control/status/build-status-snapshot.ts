@@ -79,7 +79,7 @@ function buildSummary(
   else if (has('unreported')) condition = 'starting';
   else if (has('few')) condition = 'lowReplicationFactor';
   const text = { message, waitingFor, ...overrideMessage(partitions, condition) };
-  return { ...head, ...text, condition, counts: status.partitions };
+  return { ...head, ...text, condition, counts: status.partitions, faultTolerance: status.faultTolerance };
 }
 
 /**

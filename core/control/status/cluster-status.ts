@@ -15,6 +15,8 @@ import {
   type RingRecord,
   type WorkerId,
 } from '../../ring/ring-record.js';
+import type { FaultToleranceStatus } from '../../ring/fault-tolerance.js';
+import { assessFaultTolerance, noFaultTolerance } from './fault-tolerance-status.js';
 import { isFullyReplicated } from './out-of-sync-partitions.js';
 import { voterLossReason } from '../planning/plan-voter-replacement.js';
 import {
@@ -75,6 +77,7 @@ export interface ClusterStatus {
   waitingFor: string | null;
   workers: WorkerStatus[];
   partitions: PartitionCounts;
+  faultTolerance: FaultToleranceStatus;
   unconfirmedDataLoss: DataLossStatus | null;
   /** The earliest release to which the cluster can be rolled back, or null if there is no ring. */
   minRollbackVersion: string | null;
@@ -310,7 +313,8 @@ export function buildClusterStatus(controllerView: ControllerStatusInput): Clust
   const unconfirmedDataLoss = lossStatus(findUnconfirmedDataLoss(view));
   summary.waitingFor = withLossConfirmation(summary.waitingFor, unconfirmedDataLoss);
   const topology = { ringVersion, epochCounter, partitionCount, replicationFactor };
-  const status = { ...topology, ...summary, workers, partitions, unconfirmedDataLoss };
+  const faultTolerance = assessFaultTolerance(view, partitions.withoutQuorum === 0);
+  const status = { ...topology, ...summary, workers, partitions, faultTolerance, unconfirmedDataLoss };
   return { ...status, minRollbackVersion: minRollbackVersion(record), ...rejectionsOf(view.workers) };
 }
 
@@ -331,6 +335,7 @@ function statusWithoutRing(controllerView: ControllerStatusInput): ClusterStatus
     waitingFor: halted === '' ? withLossConfirmation(waitingFor, unconfirmedDataLoss) : halted,
     workers: workerStatuses(record, workers),
     partitions: emptyPartitionCounts,
+    faultTolerance: noFaultTolerance,
     unconfirmedDataLoss,
     minRollbackVersion: record === null ? null : minRollbackVersion(record),
     ...rejectionsOf(workers),

@@ -5,7 +5,9 @@
  * not reported yet, or a follower is a few messages behind. There is no grace period if the partition has
  * lost a replica.
  */
+import type { ReplicaIdentity } from '../../ring/ring-record.js';
 import {
+  isFollowerCaughtUp,
   isReplicaCorrupt,
   isPartitionHealthy,
   liveVoters,
@@ -67,5 +69,21 @@ export function isFullyReplicated(view: PlannerInput, partition: number): boolea
   if (liveVoters(view, record).length < record.voters.length) return false;
   return record.voters.every(
     ({ id }) => view.workers.get(id)?.degraded === null && !isReplicaCorrupt(view, partition, id),
+  );
+}
+
+/**
+ * Returns the voters that are up, neither degraded nor corrupt, and in sync with the primary. Right after a
+ * reconfiguration, when the primary has not reported yet, they are assumed to be in sync.
+ */
+export function inSyncVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
+  const record = view.record.partitions[partition];
+  if (record === undefined) return [];
+  const report = view.isSettling(partition) ? null : servingPrimaryReport(view, partition);
+  return liveVoters(view, record).filter(
+    (voter) =>
+      view.workers.get(voter.id)?.degraded === null &&
+      !isReplicaCorrupt(view, partition, voter.id) &&
+      (report === null || voter.id === record.primary.id || isFollowerCaughtUp(report, voter)),
   );
 }

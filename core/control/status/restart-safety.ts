@@ -4,14 +4,8 @@
  * of the cluster is healthy.
  */
 import type { RestartSafetySnapshot } from '../../status-snapshot/cluster-snapshot.js';
-import { commitQuorumSize, type ReplicaIdentity, type WorkerId } from '../../ring/ring-record.js';
-import {
-  hasQuorum,
-  isFollowerCaughtUp,
-  liveVoters,
-  servingPrimaryReport,
-  type PlannerInput,
-} from '../planning/planner-input.js';
+import { commitQuorumSize, type WorkerId } from '../../ring/ring-record.js';
+import { hasQuorum, liveVoters, type PlannerInput } from '../planning/planner-input.js';
 import {
   formatPartitionCount,
   buildClusterStatus,
@@ -19,6 +13,7 @@ import {
   type WorkerStatus,
 } from './cluster-status.js';
 import type { ControllerStatusInput } from './controller-status-input.js';
+import { inSyncVoters } from './out-of-sync-partitions.js';
 
 export interface RestartSafety extends RestartSafetySnapshot {
   id: WorkerId;
@@ -78,21 +73,11 @@ function countDependentPartitions(view: PlannerInput): Map<WorkerId, number> {
     if (record.epoch === 0 || !hasQuorum(view, record) || view.unavailableReason(partition) !== '') return;
     const live = liveVoters(view, record);
     const degraded = live.filter(({ id }) => view.workers.get(id)?.degraded !== null);
-    const healthy = live.filter((voter) => !degraded.includes(voter) && isInSync(view, partition, voter));
+    const healthy = inSyncVoters(view, partition);
     const spare = healthy.length - commitQuorumSize(record.voters.length);
     if (spare > 0) return;
     for (const { id } of spare === 0 ? healthy : [...healthy, ...degraded])
       needed.set(id, (needed.get(id) ?? 0) + 1);
   });
   return needed;
-}
-
-/**
- * Returns whether a voter is in sync with its primary. Right after a reconfiguration, when the primary has
- * not reported yet, the voter is assumed to be in sync.
- */
-function isInSync(view: PlannerInput, partition: number, voter: ReplicaIdentity): boolean {
-  const report = servingPrimaryReport(view, partition);
-  if (report === null || view.isSettling(partition)) return true;
-  return voter.id === view.record.partitions[partition]?.primary.id || isFollowerCaughtUp(report, voter);
 }

@@ -156,8 +156,8 @@ function resolveClients({ fields: { clients = {} }, isInvalid }: ParsedFields<Cl
 function resolveBackup({ fields, isInvalid }: ParsedFields<ClusterSpecFields>, name: string) {
   const { target = {}, credentials, encryption, logArchive } = fields.backup ?? {};
   const { interval, retention } = logArchive ?? {};
-  // Ignoring an invalid field could write backups in plaintext, or to another location.
-  const isUsable = !isInvalid('backup.target') && !isInvalid('backup.encryption');
+  // Ignoring an invalid field could write backups in plaintext or to another location, or delete them early.
+  const isUsable = !['backup.target', 'backup.encryption', 'backup.logArchive'].some(isInvalid);
   const { logArchiveIntervalMs, logArchiveRetentionMs } = backupSettings;
   return {
     target: isUsable
@@ -178,6 +178,19 @@ export function limitsOfCluster(spec: ClusterSpec, base: Limits): Limits {
   const { maxConcurrentTransfers, maxTransferRate } = spec;
   const timing = { heartbeatIntervalMs, heartbeatTimeoutMs, degradedLatencyMs, replacementDelayMs };
   return { ...base, ...timing, maxConcurrentTransfers, maxTransferRate };
+}
+
+/**
+ * Returns the settings with which a controller can run an existing cluster whose spec is invalid. The topology
+ * comes from the ring, and inconsistent timeouts are replaced by their defaults.
+ */
+export function fallbackSpec(spec: ClusterSpec, ring: RingRecord): ClusterSpec {
+  const { replicationFactor, partitionCount: partitions } = ring;
+  const existing = { ...spec, replicationFactor, partitions, restore: null, acceptDataLoss: '' };
+  if (validateLimits(limitsOfCluster(spec, defaultLimits)).length === 0) return existing;
+  const { heartbeatIntervalMs, heartbeatTimeoutMs } = defaultLimits;
+  const replacementDelayMs = Math.max(spec.replacementDelayMs, defaultLimits.replacementDelayMs);
+  return { ...existing, heartbeatIntervalMs, heartbeatTimeoutMs, replacementDelayMs };
 }
 
 /** Returns the problems that involve several fields, or that the schema cannot express. */

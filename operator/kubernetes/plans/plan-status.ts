@@ -31,7 +31,9 @@ export function planStatus(input: StatusSummaryInput): KvorumClusterStatus | nul
   const { observation, view, scale } = input;
   const { cluster, controller } = observation;
   const isUnsettled =
-    controller?.settled !== true && cluster.problems.length === 0 && observation.keyProblem === '';
+    controller === null
+      ? cluster.problems.length === 0 && observation.keyProblem === ''
+      : !controller.settled;
   if (isUnsettled && cluster.status.phase !== undefined) return null;
   const summary = summarizeStatus(input);
   const ready = view.workers.filter(({ podReady, ordinal }) => podReady && ordinal < scale.wanted);
@@ -46,6 +48,7 @@ export function planStatus(input: StatusSummaryInput): KvorumClusterStatus | nul
     message: summary.message,
     ready: `${ready.length}/${scale.wanted}`,
     replicated: `${partitions.fullyReplicated}/${partitions.total}`,
+    faultTolerance: controller?.status.faultTolerance.current ?? 'none',
     replicas: view.workers.filter(({ pod, terminating }) => pod !== null && !terminating).length,
     readyWorkers: ready.length,
     selector: formatLabelSelector(workerSelector(cluster.name)),

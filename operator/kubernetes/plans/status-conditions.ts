@@ -2,6 +2,7 @@
  * Derives the human-readable phase, message and conditions of a KvorumCluster. The phase reflects the most
  * urgent state, and each condition has its own message.
  */
+import { describeFaultTolerance, isLessTolerant } from '../../../core/ring/fault-tolerance.js';
 import { describeDegradedWorkers } from '../../../core/status-snapshot/degraded-message.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import {
@@ -61,11 +62,14 @@ const starting: ConditionState = {
 };
 
 export function summarizeStatus(input: StatusSummaryInput): StatusSummary {
-  const degradation = findDegradation(input);
   const { phase, reason, message: activity, isProgressing } = determinePhase(input);
   const { observation } = input;
+  const degradation = findDegradation(input);
   const message = withCause(activity, input);
-  const isReady = isSettled(input);
+  // Balancing happens in the background, but it can hide a pending change or a worker that is not ready.
+  const isReady =
+    reason === 'Reconciled' ||
+    (phase === 'Balancing' && missingWorkers(input) === '' && pendingChange(input) === null);
   const states: Record<string, ConditionState> = {
     // Helm and other generic tools wait for this condition.
     Ready: condition(isReady, isReady ? 'Ready' : reason, message),
@@ -75,9 +79,12 @@ export function summarizeStatus(input: StatusSummaryInput): StatusSummary {
         ? condition(false, 'Paused', 'Reconciliation is paused by spec.paused')
         : condition(isProgressing, reason, message),
     Degraded: degradation
-      ? { status: 'True', ...degradation }
-      : condition(false, 'Healthy', 'No problems detected'),
+      ? { ...degradation, status: 'True' }
+      : isReady
+        ? condition(false, 'Healthy', 'No problems detected')
+        : condition(phase === 'Degraded', reason, message),
     FullyReplicated: replicationCondition(observation),
+    FaultTolerant: toleranceCondition(observation),
     UpgradeInProgress: upgradeCondition(input),
     Secured: securedCondition(observation),
     BackupHealthy: backupCondition(observation),
@@ -185,8 +192,8 @@ function describeLowReplication({ replicationFactor }: RingRecord): string {
  * terminating, because a recreated pod is reported as unreachable until its first heartbeat.
  */
 function isJoining({ hasReplicas, worker, pod, terminating, failure }: ObservedWorker): boolean {
-  if (hasReplicas) return false;
-  return worker?.state !== 'unreachable' || (pod !== null && !terminating && failure === '');
+  if (hasReplicas || terminating || failure !== '') return false;
+  return worker?.state !== 'unreachable' || pod !== null;
 }
 
 /**
@@ -249,16 +256,6 @@ function upgradeCondition(input: StatusSummaryInput): ConditionState {
   return condition(true, input.rollout.stuck ? 'UpgradeStalled' : 'RollingOut', describeUpgrade(input));
 }
 
-/** Returns whether the spec is in effect, and all desired workers are ready and fully replicated. */
-function isSettled(input: StatusSummaryInput): boolean {
-  const { observation, view, scale, rollout } = input;
-  if (observation.cluster.problems.length > 0 || pendingChange(input) !== null) return false;
-  const required = [availableCondition(observation), replicationCondition(observation)];
-  if (required.some(({ status }) => status !== 'True') || isUpgrading(rollout)) return false;
-  const present = view.workers.filter(({ podReady, ordinal }) => podReady && ordinal < scale.wanted).length;
-  return present === scale.wanted && scale.leaving.length === 0 && degradedWorkers(observation).length === 0;
-}
-
 function availableCondition({ controller }: ObservedState): ConditionState {
   if (controller === null) return starting;
   const { total, withoutQuorum } = controller.status.partitions;
@@ -283,6 +280,14 @@ function replicationCondition({ controller }: ObservedState): ConditionState {
   if (total === 0) return condition(false, 'NoRing', message);
   const isFull = fullyReplicated === total;
   return condition(isFull, isFull ? 'AllReplicasInSync' : 'UnderReplicated', message);
+}
+
+function toleranceCondition({ controller }: ObservedState): ConditionState {
+  if (controller === null) return starting;
+  const { current, expected } = controller.status.faultTolerance;
+  const message = describeFaultTolerance({ current, expected });
+  if (isLessTolerant(current, expected)) return condition(false, 'FaultToleranceReduced', message);
+  return condition(current !== 'none', current === 'none' ? 'NoRedundancy' : 'ReplicasSpread', message);
 }
 
 /** Returns the `Secured` condition, which covers both the peer port and the client port. */
@@ -347,6 +352,9 @@ function findDegradation(input: StatusSummaryInput): Explanation | null {
   }
   if (degraded.length > 0) return { reason: 'WorkersDegraded', message: joinCauses(broken) };
   if (broken.length > 0) return { reason: 'PodsNotReady', message: joinCauses(broken) };
+  const { reason, message: outage } = availableCondition(observation);
+  const isCreated = controller?.ring?.partitions.some(({ epoch }) => epoch > 0) === true;
+  if (reason === 'PartitionsWithoutQuorum' && isCreated) return { reason, message: outage };
   const { certificateProblem } = observation;
   if (certificateProblem !== '') return { reason: 'NoCertificate', message: certificateProblem };
   const full = controller?.status.workers.filter(({ diskFull }) => diskFull).map(({ id }) => id) ?? [];
@@ -370,5 +378,6 @@ function findDegradation(input: StatusSummaryInput): Explanation | null {
     const message = `The cluster matches its spec, but ${describeLowReplication(controller.ring)}. ${remedy}`;
     return { reason: 'LowReplicationFactor', message };
   }
-  return null;
+  const tolerance = toleranceCondition(observation);
+  return tolerance.reason === 'FaultToleranceReduced' && isCreated ? tolerance : null;
 }

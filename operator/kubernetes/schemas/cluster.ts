@@ -320,6 +320,9 @@ export const clusterStatus = z
     message: z.string().describe('The operation in progress, and what it is waiting for.'),
     ready: z.string().describe('Ready workers, out of the desired number.'),
     replicated: z.string().describe('Fully replicated partitions, out of all partitions.'),
+    faultTolerance: z
+      .string()
+      .describe('Largest failure that every partition survives now: zone, node, worker or none.'),
     replicas: z.int32().describe('Number of worker pods, for the scale subresource.'),
     readyWorkers: z.int32().describe('Number of desired workers whose pods are ready.'),
     selector: z.string().describe('Label selector of the worker pods, for the scale subresource.'),

@@ -78,6 +78,7 @@ describe('operator', () => {
       'Progressing=False',
       'Degraded=False',
       'FullyReplicated=True',
+      'FaultTolerant=True',
       'UpgradeInProgress=False',
       'Secured=True',
       'BackupHealthy=False',

@@ -125,6 +125,10 @@ export function buildSnapshot(cluster: Cluster, at = Date.now()): ClusterSnapsho
         message: 'fully replicated',
         waitingFor: null,
         counts,
+        faultTolerance: {
+          current: counts.fullyReplicated === counts.total ? 'zone' : 'none',
+          expected: 'zone',
+        },
         remainingMs: null,
         heartbeatTimeoutMs: 1_500,
       },

@@ -142,3 +142,45 @@ describe('workers of a cluster that is not bootstrapped yet', () => {
     expect(statusOf(cluster).workers[0]?.state).toBe('unreachable');
   });
 });
+
+describe('the fault tolerance', () => {
+  const toleranceOf = (cluster: FakeCluster) => statusOf(cluster).faultTolerance;
+
+  it.each([
+    [{ zones: ['a', 'b', 'c'] }, 'zone', 'zone'],
+    [{ zones: ['a', 'b'] }, 'node', 'node'],
+    [{ nodes: ['a', 'a', 'b', 'b'] }, 'worker', 'node'],
+    [{ nodes: ['a', 'a', 'a', 'a'] }, 'worker', 'worker'],
+    [{ replicationFactor: 2 }, 'none', 'none'],
+  ])('with %j is %s, and is expected to be %s', (options, current, expected) => {
+    expect(toleranceOf(settledCluster({ workers: 4, ...options }))).toEqual({ current, expected });
+  });
+
+  it('is reduced while a node is down, also after the repair, and is restored when the node returns', () => {
+    const cluster = settledCluster({ workers: 4, nodes: ['a', 'b', 'c', 'a'] });
+    cluster.worker('w1').kill();
+    cluster.run(3_000);
+    expect(toleranceOf(cluster)).toEqual({ current: 'none', expected: 'node' });
+    cluster.run(30_000);
+    expect(toleranceOf(cluster)).toEqual({ current: 'worker', expected: 'node' });
+    cluster.worker('w1').start();
+    cluster.run(60_000);
+    expect(toleranceOf(cluster)).toEqual({ current: 'node', expected: 'node' });
+  });
+
+  it('is kept between the moves when all replicas of a partition move', () => {
+    const zones = ['a', 'b', 'c'];
+    const cluster = settledCluster({ workers: 3, zones });
+    for (const zone of zones) cluster.addWorker(`new-${zone}`, zone).start();
+    cluster.run(1_000);
+    for (const id of ['w0', 'w1', 'w2']) cluster.desiredState(id, 'remove');
+    const seen = new Set<string>();
+    const hosts = () => statusOf(cluster).workers.filter(({ replicas }) => replicas > 0);
+    cluster.runUntil(() => {
+      seen.add(toleranceOf(cluster).current);
+      return hosts().every(({ id }) => id.startsWith('new'));
+    }, 60_000);
+    expect(hosts().map(({ id }) => id)).toEqual(['new-a', 'new-b', 'new-c']);
+    expect([...seen]).toEqual(['zone']);
+  });
+});

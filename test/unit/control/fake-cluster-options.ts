@@ -8,6 +8,8 @@ export interface FakeClusterOptions {
   replicationFactor?: number | null;
   limits?: Partial<Limits>;
   zones?: string[];
+  /** The node of each worker, in order of creation. By default, each worker has its own. */
+  nodes?: string[];
   /** The latest data format that workers support, until they are restarted with another. */
   readsFormat?: number;
   /**

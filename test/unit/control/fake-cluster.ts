@@ -105,7 +105,7 @@ export class FakeCluster {
         peerPort: port,
         clientPort: port + 1_000,
         zone,
-        node: id,
+        node: this.options.nodes?.[this.workers.size - 1] ?? id,
         ready: null,
         desiredState: 'stay',
       },

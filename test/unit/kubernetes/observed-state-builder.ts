@@ -39,6 +39,10 @@ export interface StateDescription {
   replicas?: number | null;
   mark?: string;
   underReplicated?: number;
+  withoutQuorum?: number;
+  moving?: number;
+  haltReason?: string;
+  faultTolerance?: ClusterStatus['faultTolerance'];
   /** Replication factor, if it is below three. */
   copies?: number;
   /** How many of the under-replicated partitions are settling after a planned change. */
@@ -65,6 +69,7 @@ const noBackup: BackupSnapshot = {
 export function buildObservedState(overrides: StateDescription): ObservedState {
   const { workers, underReplicated = 0, settling = 0, settled = true, noRing = false } = overrides;
   const replicas = overrides.replicas === undefined ? workers.length : overrides.replicas;
+  const { withoutQuorum = 0, moving = 0, haltReason = '' } = overrides;
   const total = 8;
   return {
     cluster: buildCluster(overrides.spec ?? { workers: workers.length }),
@@ -81,7 +86,7 @@ export function buildObservedState(overrides: StateDescription): ObservedState {
       ring: noRing ? null : ringOfHolders(workers, overrides.copies),
       isRingAbsent: noRing,
       settled,
-      haltReason: '',
+      haltReason,
       isSafeToRestart: () => overrides.isSafeToRestart ?? true,
       status: {
         ringVersion: 7,
@@ -99,11 +104,14 @@ export function buildObservedState(overrides: StateDescription): ObservedState {
           : {
               ...emptyPartitionCounts,
               total,
-              fullyReplicated: total - underReplicated,
+              fullyReplicated: total - underReplicated - withoutQuorum,
+              withoutQuorum,
+              moving,
               lowReplicationFactor: overrides.copies === undefined ? 0 : total,
               underReplicated,
               settling,
             },
+        faultTolerance: overrides.faultTolerance ?? { current: 'node', expected: 'node' },
         unconfirmedDataLoss: null,
         minRollbackVersion: null,
       },

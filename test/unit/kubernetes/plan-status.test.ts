@@ -138,6 +138,7 @@ describe('a worker that is added back after a scale-down', () => {
   it.each<[string, WorkerDescription]>([
     ['its pod is broken', { ...gone, pod: 'broken' }],
     ['its pod is terminating', { ...gone, pod: 'terminating' }],
+    ['its pod is broken and the operator has just started', { ...gone, state: 'starting', pod: 'broken' }],
     ['it has no pod', { ...gone, pod: 'none' }],
     ['it has replicas in the ring', { state: 'unreachable', pod: 'unready' }],
   ])('is reported as degraded when %s', (_title, last) => {

@@ -4,6 +4,7 @@ import { clusterLabels } from '../promql.js';
 
 const greatest = (metric: string, matchers?: string) =>
   `max by (${clusterLabels}) (${select(metric, matchers)})`;
+const tolerance = (kind: string) => greatest('kvorum_cluster_fault_tolerance', `kind="${kind}"`);
 const copied = ['kvorum_snapshot_transfer_bytes_total', 'kvorum_catch_up_bytes_total']
   .map((metric) => `sum by (${clusterLabels}) (increase(${select(metric, 'direction="received"')}[15m]))`)
   .join(' + ');
@@ -33,6 +34,17 @@ export const durabilityAlerts: AlertGroup = {
       description:
         '{{ $value }} partitions have only one or two replicas. Losing one worker loses their data or ' +
         'blocks writes to them.',
+    },
+    {
+      name: 'KvorumFaultToleranceReduced',
+      severity: 'warning',
+      holdsFor: '30m',
+      expr: `${tolerance('current')} < ${tolerance('expected')}`,
+      meaning: 'the cluster cannot tolerate the loss of a worker, node or zone, although it is expected to',
+      summary: `The fault tolerance of ${clusterTemplate} is reduced`,
+      description:
+        'The loss of one worker, node or zone can make partitions unavailable, because their replicas are ' +
+        'out of sync or share a node or zone.',
     },
     {
       name: 'KvorumRepairStalled',

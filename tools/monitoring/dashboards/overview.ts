@@ -17,6 +17,9 @@ import { transactions } from './transactions.js';
 const underReplicated =
   `max(${select('kvorum_cluster_partitions', 'state="under_replicated"')} or ` +
   `${select('kvorum_cluster_partitions_low_replication_factor')})`;
+const faultTolerance =
+  `max(${select('kvorum_cluster_fault_tolerance', 'kind="current"')}) and ` +
+  `max(${select('kvorum_controller_leader')}) > 0`;
 
 const latency: Row = {
   title: 'Requests',
@@ -116,6 +119,20 @@ const replication: Row = {
       unit: 'none',
       stacked: true,
     }),
+    statPanel({
+      title: 'Fault tolerance',
+      description: 'Largest failure that every partition survives now. Unknown without an active controller.',
+      queries: [{ expr: faultTolerance }],
+      unit: 'none',
+      noValue: 'Unknown',
+      steps: [
+        { value: null, color: 'orange' },
+        { value: 1, color: 'blue' },
+        { value: 2, color: 'green' },
+      ],
+      words: { 0: 'none', 1: 'worker', 2: 'node', 3: 'zone' },
+      height: 8,
+    }),
     timeSeriesPanel({
       title: 'Degraded workers',
       description: '1 while a worker is out of service, with its disk or its network as the likely cause.',
@@ -126,7 +143,7 @@ const replication: Row = {
         },
       ],
       unit: 'none',
-      width: 24,
+      width: 20,
     }),
     timeSeriesPanel({
       title: 'Replication lag',

@@ -51,6 +51,7 @@ const resources = [
       column('Ready', '.status.ready'),
       column('Available', condition('Available', 'status')),
       column('Replicated', '.status.replicated'),
+      column('Tolerates', '.status.faultTolerance'),
       message,
       column('Ring', '.status.ringVersion', { type: 'integer', priority: 1 }),
       column('Image', '.status.image', { priority: 1 }),

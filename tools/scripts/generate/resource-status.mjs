@@ -7,7 +7,7 @@ const clusterPhases = {
   Starting: 'The controller is starting.',
   Creating: 'The first workers are starting, or a backup is being restored.',
   Running: 'All partitions are available and fully replicated.',
-  ScalingUp: 'New workers are not ready yet.',
+  ScalingUp: 'Workers that have no replicas yet are starting.',
   Draining: 'Replicas are moving off the workers that will be removed.',
   Balancing: 'Partitions are moving to even out the load.',
   Repairing: 'All keys are available, and missing replicas are being rebuilt.',
@@ -18,7 +18,8 @@ const clusterPhases = {
   Degraded: 'All keys are available, but some workers are degraded or not ready.',
   Unavailable: `Some partitions have no quorum. Bring their workers back, and do not delete any PVC. See ${runbook('KvorumQuorumLost')}.`,
   UpgradeStalled: `An updated pod cannot be created or does not become ready. Correct the spec or roll back. See ${runbook('KvorumRolloutStuck')}.`,
-  InvalidSpec: 'The spec is invalid. Correct the field that the message names.',
+  InvalidSpec:
+    'The spec is invalid and is not applied. Correct the field that the message names. Failover and repair continue.',
   Blocked:
     'The operator cannot create or read the cluster key Secret, and starts no workers. Correct the Secret or the permission.',
   RestoreFailed:
@@ -40,7 +41,7 @@ const operationPhases = {
 const clusterConditions = [
   [
     'Ready',
-    'The cluster matches its spec. `helm --wait` can use this condition.',
+    'The cluster matches its spec. With `--wait`, Helm 4 waits for this condition, but Helm 3 does not.',
     '`Ready`',
     'As for `Progressing`',
   ],
@@ -57,6 +58,12 @@ const clusterConditions = [
     '`Starting`, `NoRing`, `UnderReplicated`',
   ],
   [
+    'FaultTolerant',
+    'The cluster has the expected [fault tolerance](../architecture.md#fault-tolerance), and can lose at least a worker.',
+    '`ReplicasSpread`',
+    '`Starting`, `FaultToleranceReduced`, `NoRedundancy`',
+  ],
+  [
     'Progressing',
     'The operator is waiting for a change to complete.',
     'The phase, `Pending` or `PartitionsWithoutQuorum`',
@@ -68,7 +75,12 @@ const clusterConditions = [
     '`RollingOut`, `UpgradeStalled`',
     '`UpToDate`',
   ],
-  ['Degraded', 'A problem needs attention.', 'See [below](#degraded-reasons)', '`Healthy`'],
+  [
+    'Degraded',
+    'A problem needs attention.',
+    'See [below](#degraded-reasons)',
+    '`Healthy` if the cluster is ready; otherwise as for `Ready`',
+  ],
   [
     'Secured',
     'Peers need the cluster key, and clients need a token and TLS.',
@@ -88,6 +100,8 @@ const degradedReasons = {
   WorkersUnreachable: `The controller cannot reach some workers. See ${runbook('KvorumWorkerDown')}.`,
   WorkersDegraded: `A worker has a faulty disk or network. See ${runbook('KvorumWorkerDegraded')}.`,
   PodsNotReady: 'A worker pod cannot be created or scheduled, or does not start.',
+  WorkersMissing: 'All partitions are fully replicated, but a worker pod is not ready.',
+  PartitionsWithoutQuorum: `Some partitions are unavailable. See ${runbook('KvorumQuorumLost')}.`,
   NoCertificate: 'TLS is enabled, but there is no usable [certificate](../how-to/tls.md).',
   DiskFull: `A worker rejects writes because its volume is full. See ${runbook('KvorumDiskFull')}.`,
   UnderReplicated: `Some partitions lack a replica. See ${runbook('KvorumUnderReplicated')}.`,
@@ -97,6 +111,7 @@ const degradedReasons = {
     'The pod that serves a backup PVC does not start, or a Secret with S3 credentials is missing.',
   VolumeMismatch: 'A PVC is larger than `spec.storage.size`, has another StorageClass, or is being deleted.',
   LowReplicationFactor: `The spec asks for fewer than three replicas. See ${runbook('KvorumLowReplicationFactor')}.`,
+  FaultToleranceReduced: `Too many replicas share a node or zone. See ${runbook('KvorumFaultToleranceReduced')}.`,
 };
 
 const meanings = (title, entries) =>

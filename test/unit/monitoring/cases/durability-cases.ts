@@ -5,6 +5,7 @@ const controller = { instance: 'kv-operator-0' };
 const worker = { instance: 'kv-worker-0' };
 const partitions = seriesName('kvorum_cluster_partitions', { state: 'under_replicated', ...controller });
 const fewCopies = seriesName('kvorum_cluster_partitions_low_replication_factor', controller);
+const tolerance = (kind: string) => seriesName('kvorum_cluster_fault_tolerance', { kind, ...controller });
 const missing = seriesName('kvorum_cluster_replicas_missing', controller);
 const misplaced = seriesName('kvorum_cluster_replicas_misplaced', controller);
 const copied = seriesName('kvorum_snapshot_transfer_bytes_total', { direction: 'received', ...worker });
@@ -38,6 +39,18 @@ export const durabilityCases: Record<string, AlertCases> = {
     },
     // Replicas are being added.
     silent: { series: { [fewCopies]: '256-20x12 0x10' }, at: '16m' },
+  },
+  KvorumFaultToleranceReduced: {
+    fires: {
+      series: { [tolerance('current')]: steady(1), [tolerance('expected')]: steady(2) },
+      at: '31m',
+      summary: 'The fault tolerance of shop/kv is reduced',
+      description:
+        'The loss of one worker, node or zone can make partitions unavailable, because their replicas are ' +
+        'out of sync or share a node or zone.',
+    },
+    // All workers run on one node.
+    silent: { series: { [tolerance('current')]: steady(1), [tolerance('expected')]: steady(1) }, at: '31m' },
   },
   KvorumRepairStalled: {
     fires: {
