@@ -42,7 +42,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: grafana
-          image: docker.io/grafana/grafana:11.6.0
+          image: docker.io/grafana/grafana:11.6.16
           imagePullPolicy: IfNotPresent
           env:
             # Anonymous read-only access. No user accounts are created.

@@ -51,6 +51,10 @@ const dependencies = {
   curl: { isHere: () => succeeds('curl', '--version'), from: 'apt-get install curl' },
   etcd: { isHere: () => succeeds('etcd', '--version'), from: 'apt-get install etcd-server' },
   etcdctl: { isHere: () => succeeds('etcdctl', 'version'), from: 'apt-get install etcd-client' },
+  glua: {
+    isHere: () => succeeds('glua', '-v'),
+    from: 'go install github.com/yuin/gopher-lua/cmd/glua@latest',
+  },
   go: { isHere: () => succeeds('go', 'version'), from: 'apt-get install golang, 1.21 or newer' },
   helm: { isHere: () => succeeds(helmProgram, 'version'), from: 'https://helm.sh, or KVORUM_HELM' },
   ipv6: {

@@ -59,7 +59,9 @@ await main(async () => {
 });
 
 async function buildImage(engine, names) {
-  const build = ['build', ...names.flatMap((name) => ['--tag', name]), '.'];
+  // A Docker builder that runs in a container keeps the image in its cache unless --load is given.
+  const output = engine === 'docker' ? ['--load'] : [];
+  const build = ['build', ...names.flatMap((name) => ['--tag', name]), ...output, '.'];
   await step(`Building ${names[0]} (the first build takes a few minutes)`, engine, build);
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-image-'));
   try {

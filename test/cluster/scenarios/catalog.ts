@@ -24,6 +24,7 @@ import { connectApplication, tokenExpiry } from './connect-application.js';
 import { documentedManifests } from './documented-manifests.js';
 import { noClusterKey } from './no-cluster-key.js';
 import { helmTest, install, pastedCommands, reinstall } from './installation.js';
+import { readmeInstall } from './readme-install.js';
 import { helmTemplate, namespaceAdministrator, subchart } from './installation-methods.js';
 import { restrictedPlatform } from './restricted-platform.js';
 import { networkPartition, permanentNodeLoss, powerLoss, powerLossWithOperator } from './node-loss.js';
@@ -94,6 +95,7 @@ export const scenarios: Scenario[] = [
   { name: 'documented-manifests', needs: [], run: documentedManifests },
   { name: 'restricted-platform', needs: [], run: restrictedPlatform },
   { name: 'subchart', needs: [], run: subchart },
+  { name: 'readme-install', needs: [], run: readmeInstall },
   { name: 'helm-template', needs: [], run: helmTemplate },
   { name: 'namespace-admin', needs: [], run: namespaceAdministrator },
   { name: 'operations-guides', needs: [], run: operationsGuides },

@@ -63,7 +63,7 @@ async function checkSpread({ kubernetes }: Trial, row: Row): Promise<void> {
 export function helmTest(trial: Trial): Promise<void> {
   return recordScenario(trial, 'helm test', '', async () => {
     const { namespace, release } = trial.kubernetes;
-    await helm(['test', release, '--namespace', namespace, '--timeout', '3m']);
+    await helm(['test', release, '--logs', '--namespace', namespace, '--timeout', '3m']);
   });
 }
 
@@ -121,15 +121,15 @@ export function reinstall(trial: Trial): Promise<void> {
   });
 }
 
-/** Resolves when only the volumes of the release remain. */
+/** Resolves when only the volumes, the CA and the pod of `helm test` remain. */
 export async function waitForUninstall(kubernetes: Kubernetes): Promise<void> {
   const kinds =
     'all,configmaps,leases,poddisruptionbudgets,serviceaccounts,roles,rolebindings,kvorumclusters';
-  const retained = `configmap/${kubernetes.release}-ca`;
+  const retained = [`configmap/${kubernetes.release}-ca`, `pod/${kubernetes.release}-test`];
   await waitFor('only the volumes and the CA to remain', clearingTimeoutMs, async () => {
     const selector = `--selector=app.kubernetes.io/instance=${kubernetes.release}`;
     const left = await kubernetes.kubectl(['get', kinds, selector, '--output=name']);
-    const names = left.split('\n').filter((name) => name !== '' && name !== retained);
+    const names = left.split('\n').filter((name) => name !== '' && !retained.includes(name));
     if (names.length === 0) return true;
     throw new Error(names.join(', '));
   });

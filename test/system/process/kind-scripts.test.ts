@@ -80,6 +80,7 @@ describe('kind:up', () => {
       const docker = { 'docker -v': 'Docker version 27', 'docker port': `127.0.0.1:${port}`, docker: '' };
       const { failed, stdout, calls } = await run('up', engine === 'docker' ? docker : {});
       expect(failed).toBe(false);
+      expect(calls.includes(' --load .')).toBe(engine === 'docker');
       const tag = new RegExp(`${engine} build --tag localhost/kvorum:(\\S+)`).exec(calls)?.[1] ?? 'no build';
       expect(calls).toContain(
         `--set image.repository=localhost/kvorum --set image.tag=${tag} --set image.digest= `,

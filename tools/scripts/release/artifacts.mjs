@@ -117,7 +117,16 @@ async function buildImage(root, architecture, version, buildArguments) {
       throw new ArtifactSkipped(`${engine} cannot pull ${base} for ${needed}`);
   }
   const tag = isNative ? `kvorum:${version}` : `kvorum:${version}-${architecture}`;
-  await step(`Building ${tag}`, engine, ['build', ...platform, '--tag', tag, ...buildArguments, root]);
+  const output = engine === 'docker' ? ['--load'] : [];
+  await step(`Building ${tag}`, engine, [
+    'build',
+    ...platform,
+    '--tag',
+    tag,
+    ...output,
+    ...buildArguments,
+    root,
+  ]);
   const runs = tryCapture(engine, ['run', '--rm', ...platform, tag, 'kvorum', '--version']) !== undefined;
   if (isNative && !runs) throw new Error(`${tag} does not run`);
   return runs ? 'built, and runs' : 'built, but not tested: this host cannot run the architecture';

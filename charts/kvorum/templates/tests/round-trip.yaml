@@ -1,4 +1,5 @@
 # `helm test`: writes a test key, reads it back, checks that a stale conditional write is rejected, and deletes the key.
+# The pod is kept until the next test, because Helm 3 would delete it before `helm test --logs` reads its log.
 {{- $tests := .Values.tests | default dict }}
 apiVersion: v1
 kind: Pod
@@ -8,7 +9,7 @@ metadata:
   labels:
     {{- include "kvorum.podLabels" (list . "test") | nindent 4 }}
   annotations:
-    {{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+    {{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation" }}
     {{- toYaml (merge $hook ($tests.podAnnotations | default dict) (.Values.operator.podAnnotations | default dict)) | nindent 4 }}
 spec:
   restartPolicy: Never
