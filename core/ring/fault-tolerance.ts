@@ -12,7 +12,7 @@ export interface FaultToleranceStatus {
   readonly expected: FaultTolerance;
 }
 
-/** Describes the fault tolerance in one sentence, without a final period. */
+/** Returns a message that describes the fault tolerance, without a final period. */
 export function describeFaultTolerance({ current, expected }: FaultToleranceStatus): string {
   if (current === 'none') return 'The cluster cannot tolerate the loss of a worker';
   const shortfall = isLessTolerant(current, expected) ? `, but not of a ${expected}` : '';

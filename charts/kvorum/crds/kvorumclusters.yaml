@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '13'
-    kvorum.dev/schema-digest: c32e4aaeb6f2f625
+    kvorum.dev/schema-revision: '14'
+    kvorum.dev/schema-digest: a4ef8a7a4cf53ec6
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -64,7 +64,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 13
+          title: KvorumCluster, schema revision 14
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -1117,6 +1117,8 @@ spec:
                       type: boolean
                     revision13:
                       type: boolean
+                    revision14:
+                      type: boolean
                 observedGeneration:
                   type: integer
                   description: The metadata.generation that this status reflects.
@@ -1134,6 +1136,9 @@ spec:
                 replicated:
                   type: string
                   description: Fully replicated partitions, out of all partitions.
+                faultTolerance:
+                  type: string
+                  description: 'Largest failure that every partition survives now: zone, node, worker or none.'
                 replicas:
                   type: integer
                   description: Number of worker pods, for the scale subresource.

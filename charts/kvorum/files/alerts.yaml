@@ -113,6 +113,16 @@ groups:
           summary: Partitions of {{ $labels.namespace }}/{{ $labels.cluster }} have fewer than three replicas
           description: "{{ $value }} partitions have only one or two replicas. Losing one worker loses their data or blocks writes to them."
           runbook_url: docs/runbooks/KvorumLowReplicationFactor.md
+      - alert: KvorumFaultToleranceReduced
+        expr: |-
+          max by (namespace, cluster) (kvorum_cluster_fault_tolerance{cluster!="",kind="current"}) < max by (namespace, cluster) (kvorum_cluster_fault_tolerance{cluster!="",kind="expected"})
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The fault tolerance of {{ $labels.namespace }}/{{ $labels.cluster }} is reduced
+          description: The loss of one worker, node or zone can make partitions unavailable, because their replicas are out of sync or share a node or zone.
+          runbook_url: docs/runbooks/KvorumFaultToleranceReduced.md
       - alert: KvorumRepairStalled
         expr: |-
           max by (namespace, cluster) (kvorum_cluster_replicas_missing{cluster!=""}) + max by (namespace, cluster) (kvorum_cluster_replicas_misplaced{cluster!=""}) > 0 and sum by (namespace, cluster) (increase(kvorum_snapshot_transfer_bytes_total{cluster!="",direction="received"}[15m])) + sum by (namespace, cluster) (increase(kvorum_catch_up_bytes_total{cluster!="",direction="received"}[15m])) == 0

@@ -132,6 +132,7 @@ const ringMember = objectSchema({
   peerPort: nonNegativeIntSchema,
   clientPort: nonNegativeIntSchema,
   zone: stringSchema,
+  node: stringSchema,
   state: oneOfSchema('active', 'draining'),
 });
 const ringPartition = objectSchema({

@@ -101,6 +101,7 @@ describeWith('chromium')('the status page', () => {
     const { page } = await view('light', 1_440);
     await page.getByText('Any one worker can be restarted now.').waitFor({ timeout: waitMs });
     expect(await page.locator('td.restart').allInnerTexts()).toEqual(['safe', 'safe', 'safe', 'safe']);
+    expect(await page.locator('.top .facts').innerText()).toMatch(/Fault tolerance\s+worker/);
   });
 
   it('the status page is fully operable by keyboard', async () => {

@@ -408,16 +408,15 @@ describe('the kvorum CLI with a real cluster', () => {
     expect(await runJson('status', '--controller', cluster.controller)).toMatchObject({
       code: 0,
       workers: [{ id: 'worker-1' }, { id: 'worker-2' }, { id: 'worker-3' }],
+      faultTolerance: { current: 'worker', expected: 'worker' },
       findings: [],
     });
     expect(await runJson('explain', 'key')).toMatchObject({ code: 0, findings: [] });
     process.kill(await cluster.pidOf('worker-3'), 'SIGKILL');
     const log = [{ nextStep: 'tail -n 20 kvorum-data/logs/worker-3.log' }];
     await until('the failover', async () => (await cluster.status()).workers[2]?.primaries === 0);
-    await until('the findings', async () => {
-      const [status, explained] = await Promise.all([runJson('status'), runJson('explain', 'key')]);
-      return status.findings.length > 0 && explained.findings.length > 0;
-    });
+    for (const command of [['status'], ['explain', 'key']])
+      await until('the findings', async () => (await runJson(...command)).findings.length > 0);
     expect(await runJson('status')).toMatchObject({ code: 0, findings: log });
     expect(await runJson('explain', 'key')).toMatchObject({ code: 0, findings: log });
     process.kill(await cluster.pidOf('worker-2'), 'SIGKILL');

@@ -68,3 +68,12 @@ it('names a degraded worker and its suspect', async () => {
   expect(await scrape(cluster, 'kvorum_cluster_worker_degraded{worker="w1",suspect="network"}')).toBe(0);
   expect(await scrape(cluster, 'kvorum_cluster_worker_degraded{worker="w0",suspect="disk"}')).toBe(0);
 });
+
+it('reports a fault tolerance below the expected one while a worker is down', async () => {
+  const cluster = settledCluster();
+  const level = (kind: string) => scrape(cluster, `kvorum_cluster_fault_tolerance{kind="${kind}"}`);
+  expect([await level('current'), await level('expected')]).toEqual([2, 2]);
+  cluster.worker('w1').kill();
+  cluster.run(3_000);
+  expect([await level('current'), await level('expected')]).toEqual([0, 2]);
+});
