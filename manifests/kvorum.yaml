@@ -10,8 +10,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '14'
-    kvorum.dev/schema-digest: a4ef8a7a4cf53ec6
+    kvorum.dev/schema-revision: '15'
+    kvorum.dev/schema-digest: 5601c07bd31758b0
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -69,7 +69,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 14
+          title: KvorumCluster, schema revision 15
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -257,6 +257,16 @@ spec:
                   type: boolean
                   description: If true, no objects are changed and no workers restarted. Failover and repair continue.
                   default: false
+                hibernate:
+                  type: boolean
+                  description: If true, all workers are stopped and their volumes are kept. Clear it to resume the cluster.
+                podDisruptionBudget:
+                  type: object
+                  description: The PodDisruptionBudget of the workers.
+                  properties:
+                    enabled:
+                      type: boolean
+                      description: If false, node drains evict workers even if partitions become unavailable. Defaults to true.
                 acceptDataLoss:
                   type: string
                   description: Confirms the loss of data that no remaining volume contains. Set it to the token shown in status.message. A
@@ -1123,6 +1133,8 @@ spec:
                     revision13:
                       type: boolean
                     revision14:
+                      type: boolean
+                    revision15:
                       type: boolean
                 observedGeneration:
                   type: integer
@@ -2264,11 +2276,11 @@ metadata:
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 rules:
-  # To spread replicas across zones, and to detect deleted nodes.
+  # To spread replicas across zones, and to detect new, cordoned and deleted nodes.
   - apiGroups: ['']
     resources: [nodes]
     verbs: [get, list, watch]
-  # To determine whether a volume was local to a deleted node.
+  # To determine which nodes can attach a volume.
   - apiGroups: ['']
     resources: [persistentvolumes]
     verbs: [get]
@@ -2330,7 +2342,7 @@ rules:
     verbs: [get, create, delete]
   - apiGroups: ['']
     resources: [pods]
-    verbs: [get, list, watch, delete]
+    verbs: [get, list, watch, patch, delete]
   # Only for dry runs, which reveal why a quota or an admission policy rejects a pod or a PVC.
   - apiGroups: ['']
     resources: [pods, persistentvolumeclaims]
@@ -2370,7 +2382,7 @@ rules:
     verbs: [get, list, watch, patch, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
-    verbs: [get, list, watch, create, patch]
+    verbs: [get, list, watch, create, patch, delete]
   # Leader election.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

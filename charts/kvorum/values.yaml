@@ -63,6 +63,11 @@ cluster:
     maxBytesPerSecond: 67108864
   # If true, the operator changes no objects and restarts no workers, so scaling and upgrades wait. Failover and repair continue.
   paused: false
+  # If true, all workers are stopped and their volumes are kept. Set it to false to resume the cluster.
+  hibernate: false
+  podDisruptionBudget:
+    # Delays the eviction of a worker while a partition needs it for a quorum. If false, node drains never wait.
+    enabled: true
   # Confirms the loss of data that no remaining volume contains. Set it to the token in the message of `kubectl get kv`.
   # A token applies only to that loss. Unlike a point-in-time restore, this can leave cross-partition transactions
   # partially applied. See docs/runbooks/KvorumQuorumLost.md.

@@ -1,6 +1,6 @@
 /**
- * The commands `connect`, `restart` and `report`, which work only on Kubernetes. Their implementations in
- * `cli/kubernetes` are imported lazily, because the Kubernetes client is large.
+ * The commands `connect`, `restart`, `replace` and `report`, which work only on Kubernetes. Their
+ * implementations in `cli/kubernetes` are imported lazily, because the Kubernetes client is large.
  */
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { namespacePlaceholder, validateKeyPattern } from '../../platform/access/key-pattern.js';
@@ -47,13 +47,19 @@ async function restart(options: KubeOptions & WaitOptions): Promise<CommandOutco
   return restartWorkers(cluster, options);
 }
 
+async function replace(worker: string, options: KubeOptions & WaitOptions): Promise<CommandOutcome> {
+  const cluster = await selectKubeCluster('replace', options);
+  const { replaceWorker } = await import('../kubernetes/operations.js');
+  return replaceWorker(cluster, worker, options);
+}
+
 async function report(options: KubeOptions & ReportOptions): Promise<CommandOutcome> {
   const cluster = await selectKubeCluster('report', options);
   const { printReport } = await import('../kubernetes/report.js');
   return printReport(cluster, options);
 }
 
-/** Registers `connect`, `restart` and `report`. */
+/** Registers `connect`, `restart`, `replace` and `report`. */
 export function addKubernetesCommands(program: Command, action: CommandActionFactory): void {
   const prefixHelp = "key prefix to grant, such as carts/, or '' for all keys; can be repeated";
   program
@@ -73,6 +79,13 @@ export function addKubernetesCommands(program: Command, action: CommandActionFac
     .option('--wait', 'wait until all workers have restarted and are in sync')
     .addOption(createWaitTimeoutOption())
     .action(action('write', restart));
+  program
+    .command('replace')
+    .description("copy a worker's replicas to other workers, then give it a new pod and an empty volume")
+    .argument('<WORKER>', 'name of the worker, such as kv-worker-2')
+    .option('--wait', 'wait until the worker has been replaced and the cluster is ready')
+    .addOption(createWaitTimeoutOption())
+    .action(action('write', replace));
   program
     .command('report')
     .description('print the resources, events and logs of a cluster, without Secrets and credentials')

@@ -18,7 +18,7 @@ const selectionOptions = ['context', 'namespace', 'cluster'] as const;
 /** Commands that do not connect to worker pods, so that they also work while there are none. */
 const commandsWithoutWorkers = new Set([
   ...['start', 'unquarantine', 'token', 'backup-keygen', 'completion', completionCommandName],
-  ...['connect', 'backup', 'restore', 'restore-cluster', 'restart', 'report'],
+  ...['connect', 'backup', 'restore', 'restore-cluster', 'restart', 'replace', 'report'],
 ]);
 
 export function addKubeOptions(program: Command): void {

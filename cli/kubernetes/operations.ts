@@ -1,4 +1,4 @@
-/** Implements `backup`, `restore` and `restart` on Kubernetes, where the operator performs them on request. */
+/** Implements `backup`, `restore`, `restart` and `replace` on Kubernetes, where the operator performs them. */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { KvorumError, UnavailableError, UnknownOutcomeError } from '../../client/src/index.js';
@@ -29,6 +29,8 @@ type Progress<Result> = { result: Result } | { waitingFor: string };
 const pollMs = 1_000;
 /** Pod annotation whose change makes the operator restart the workers. */
 const restartAnnotation = 'kvorum.dev/restarted-at';
+/** PVC annotation that makes the operator replace the worker. */
+const replaceAnnotation = 'kvorum.dev/replace';
 const successPhases = ['Completed', 'Done'];
 const finalPhases = [...successPhases, 'Partial', 'Failed'];
 const operations = {
@@ -113,8 +115,7 @@ export async function restartWorkers(
   cluster: SelectedCluster,
   options: OperationOptions,
 ): Promise<CommandOutcome> {
-  if ((await cluster.read()).spec?.paused === true)
-    throw new UsageError(`${cluster.description} is paused: set the Helm value cluster.paused=false first`);
+  await readActiveSpec(cluster);
   const restartedAt = new Date().toISOString();
   const patch = { spec: { pod: { annotations: { [restartAnnotation]: restartedAt } } } };
   await cluster.api.write('PATCH', resourcePath('kvorumclusters', cluster.namespace, cluster.name), patch);
@@ -140,6 +141,50 @@ export async function restartWorkers(
   if (isComplete) printNotice('all workers have restarted, and all partitions are fully replicated');
   await writeResult(options, { restartedAt, completed: isComplete }, '');
   return 'done';
+}
+
+/** Requests a new pod and volume for a worker. With `wait`, succeeds once they exist and the cluster is ready. */
+export async function replaceWorker(
+  cluster: SelectedCluster,
+  worker: string,
+  options: OperationOptions,
+): Promise<CommandOutcome> {
+  const { workers = 0 } = await readActiveSpec(cluster);
+  if (workers < 3)
+    throw new UsageError(`nothing was replaced: scale ${cluster.description} to at least 3 workers first`);
+  const names = Array.from({ length: workers }, (_, ordinal) => `${cluster.name}-worker-${ordinal}`);
+  if (!names.includes(worker))
+    throw new UsageError(`nothing was replaced: the worker must be one of ${names.join(', ')}`);
+  const path = resourcePath('persistentvolumeclaims', cluster.namespace, `data-${worker}`);
+  const claim = await cluster.api.find<NamedObject>(path);
+  if (claim === null) throw new UsageError(`nothing was replaced: ${worker} has no PVC yet`);
+  await cluster.api.write('PATCH', path, { metadata: { annotations: { [replaceAnnotation]: 'true' } } });
+  printNotice(`requested the replacement of ${worker}`);
+  const poll = async (): Promise<Progress<true>> => {
+    const { metadata } = (await cluster.api.find<NamedObject>(path)) ?? {};
+    const isOld = metadata?.uid === claim.metadata.uid;
+    if (isOld && metadata?.annotations?.[replaceAnnotation] !== 'true')
+      throw new Error('the request was canceled');
+    const object = await cluster.read();
+    const isDone = metadata !== undefined && !isOld && hasCondition(object, 'Ready');
+    return isDone ? { result: true } : { waitingFor: object.status?.message ?? '' };
+  };
+  const isComplete = options.wait === true && (await waitFor(`the replacement of ${worker}`, options, poll));
+  if (isComplete) printNotice(`${worker} has been replaced, and all partitions are fully replicated`);
+  await writeResult(options, { worker, completed: isComplete }, '');
+  return 'done';
+}
+
+/** Returns the spec of a cluster. Throws a `UsageError` if the operator would not act on a request. */
+async function readActiveSpec(cluster: SelectedCluster) {
+  const { spec = {} } = await cluster.read();
+  if (spec.paused === true)
+    throw new UsageError(`${cluster.description} is paused: set the Helm value cluster.paused=false first`);
+  if (spec.hibernate === true)
+    throw new UsageError(
+      `${cluster.description} is hibernated: set the Helm value cluster.hibernate=false first`,
+    );
+  return spec;
 }
 
 /**

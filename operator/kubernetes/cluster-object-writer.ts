@@ -3,8 +3,17 @@
  * that may be stale, so each destructive action first rechecks its preconditions against the API server, and
  * is conditional on the resource version or UID that it checked.
  */
+import { replicaHostingWorkers } from '../../core/control/ring/membership.js';
 import type { RingLoadOutcome } from '../ports.js';
-import type { ApiObject, StatefulSet, Volume, VolumeClaim } from './api/api-objects.js';
+import {
+  apiListItems,
+  isTerminating,
+  nameOf,
+  uidOf,
+  type ApiList,
+  type ApiObject,
+  type StatefulSet,
+} from './api/api-objects.js';
 import {
   describeApiFailure,
   isNotFound,
@@ -18,27 +27,21 @@ import {
 } from './api/api-transport.js';
 import { parseKvorumCluster } from './objects/cluster-spec.js';
 import type { DesiredObject } from './objects/desired-objects.js';
-import { clusterObjectNames } from './objects/object-names.js';
 import {
-  replicaHostOrdinals,
-  restartAnnotation,
-  type ObservedState,
-  type PodRestartTarget,
-} from './objects/observed-state.js';
+  clusterObjectNames,
+  formatLabelSelector,
+  leavingLabel,
+  workerSelector,
+} from './objects/object-names.js';
+import { replicaHostOrdinals, restartAnnotation, type ObservedState } from './objects/observed-state.js';
 import type { PvcMetadataPatch } from './plans/plan-pvc-metadata.js';
 import type { RolloutStep } from './plans/plan-rollout.js';
 import type { UnusedPvc } from './plans/plan-unused-pvcs.js';
 import type { ScalePlan } from './plans/plan-scale.js';
 import type { VolumeExpansion } from './plans/plan-volume-expansion.js';
-import { isVolumeBoundToNode, type LostVolume } from './plans/plan-lost-volumes.js';
+import type { Replacement } from './plans/plan-replacement.js';
 import type { PodNotReadyUpdate } from './plans/plan-pod-readiness.js';
-import {
-  collectionPath,
-  nodePath,
-  objectPath,
-  persistentVolumePath,
-  type Resource,
-} from './api/resource-paths.js';
+import { collectionPath, nodePath, objectPath, type Resource } from './api/resource-paths.js';
 import { getObject } from './object-requests.js';
 
 /**
@@ -149,7 +152,11 @@ export class ClusterObjectWriter {
 
   async applyRolloutStep(step: RolloutStep, observation: ObservedState): Promise<ApiWriteOutcome> {
     if (step.type !== 'deletePod')
-      return this.writeRestartTarget(observation, step.type === 'select' ? step.target : null);
+      return this.annotateStatefulSet(
+        observation,
+        restartAnnotation,
+        step.type === 'select' ? `${step.target.pod}/${step.target.uid}` : null,
+      );
     const problem =
       (await this.recheckCluster(observation)) || (await this.recheckRestartTarget(observation));
     if (problem !== '') return retry(problem);
@@ -169,35 +176,52 @@ export class ClusterObjectWriter {
   }
 
   /**
-   * Replaces a worker's volume that was lost together with its node. After confirming the loss with the API
-   * server, deletes the PVC and then the pod. This order ensures that the replacement pod gets a new PVC.
+   * Deletes a worker's PVC, unless it is kept, and then its pod. This order ensures that the next pod gets a new
+   * PVC. The API server must first confirm that the volume is lost or stores no replicas.
    */
-  async replaceVolume(lost: LostVolume, observation: ObservedState): Promise<ApiWriteOutcome> {
-    const problem = (await this.recheckCluster(observation)) || (await this.recheckNodeDeleted(lost.node));
-    if (problem !== '') return retry(problem);
-    const kept = await this.recheckVolumeLost(lost);
-    if (kept !== null) return kept;
-    const { claim, claimUid, worker, podUid } = lost;
-    const gone = await this.deleteIf('persistentvolumeclaims', claim, { uid: claimUid });
-    return gone.type === 'done' ? this.deleteIf('pods', worker, { uid: podUid }) : gone;
+  async replaceWorker(
+    { worker, keepsVolume, lostNode }: Replacement,
+    observation: ObservedState,
+  ): Promise<ApiWriteOutcome> {
+    const { id, uid, claim, pod } = worker;
+    const outdated = await this.recheckCluster(observation);
+    if (outdated !== '') return retry(outdated);
+    if (!keepsVolume && claim !== null) {
+      const problem = await (lostNode === undefined
+        ? this.recheckVacated(worker)
+        : this.recheckNodeDeleted(lostNode));
+      if (problem !== '') return retry(problem);
+      const preconditions = { uid: uidOf(claim), resourceVersion: claim.metadata?.resourceVersion ?? '' };
+      const outcome = await this.deleteIf('persistentvolumeclaims', nameOf(claim), preconditions);
+      if (outcome.type !== 'done' || pod === null) return outcome;
+    }
+    return this.deletePod({ name: id, uid });
+  }
+
+  labelPod(name: string, isLeaving: boolean): Promise<ApiWriteOutcome> {
+    const labels = { [leavingLabel]: isLeaving ? 'true' : null };
+    return this.write(mergePatchRequest(this.path('pods', name), { metadata: { labels } }));
   }
 
   /**
-   * Confirms with the API server that a worker's volume is lost, before its PVC is deleted. A volume is lost
-   * if it no longer exists or is tied to the deleted `node`.
-   *
-   * @returns Null if the volume is lost, an `unneeded` outcome if other nodes can attach it, or a failure
-   *   outcome if a read fails.
+   * Applies a PodDisruptionBudget that allows more evictions, unless a pod was evicted since the observation. An
+   * eviction either changes the budget's resource version or is visible in the pods that are read here.
    */
-  private async recheckVolumeLost({ claim, node }: LostVolume): Promise<ApiWriteOutcome | null> {
-    const found = await getObject(this.options, 'persistentvolumeclaims', claim);
-    if (found.type !== 'done') return toApiWriteOutcome(found);
-    const { volumeName = '' } = (found.body as VolumeClaim).spec ?? {};
-    if (volumeName === '') return null;
-    const volume = await this.send({ method: 'GET', path: persistentVolumePath(volumeName) });
-    if (isNotFound(volume, volumeName)) return null;
-    if (volume.type !== 'done') return toApiWriteOutcome(volume);
-    return isVolumeBoundToNode(node, volume.body as Volume) ? null : { type: 'unneeded', reason: '' };
+  async grantEvictions(budget: DesiredObject, { cluster, pods, budgets }: ObservedState) {
+    const path = collectionPath('pods', cluster.namespace);
+    const query = { labelSelector: formatLabelSelector(workerSelector(cluster.name)) };
+    const response = await this.send({ method: 'GET', path, query, metadataOnly: true });
+    if (response.type !== 'done') return { outcome: toApiWriteOutcome(response), applied: null };
+    const running = (all: readonly ApiObject[]) => all.filter((pod) => !isTerminating(pod)).map(uidOf);
+    const actual = new Set(running(apiListItems(response.body as ApiList)));
+    if (!running(pods).every((uid) => actual.has(uid)))
+      return { outcome: retry('a worker pod was deleted concurrently'), applied: null };
+    const metadata = { ...budget.body.metadata, resourceVersion: budgets?.[0]?.metadata?.resourceVersion };
+    return this.apply({ ...budget, body: { ...budget.body, metadata } });
+  }
+
+  deleteBudget(budget: ApiObject): Promise<ApiWriteOutcome> {
+    return this.deleteIf('poddisruptionbudgets', nameOf(budget), { uid: uidOf(budget) });
   }
 
   /**
@@ -227,9 +251,10 @@ export class ClusterObjectWriter {
     return isNotFound(response, node) ? '' : `cannot confirm that node ${node} was deleted`;
   }
 
-  private writeRestartTarget({ statefulSet }: ObservedState, target: PodRestartTarget | null) {
+  /** Sets or removes an annotation, unless the StatefulSet has changed since it was observed. */
+  annotateStatefulSet({ statefulSet }: ObservedState, key: string, value: string | null) {
     const { name = '', resourceVersion = '' } = statefulSet?.metadata ?? {};
-    const annotations = { [restartAnnotation]: target === null ? null : `${target.pod}/${target.uid}` };
+    const annotations = { [key]: value };
     const path = this.path('statefulsets', name);
     return this.write(mergePatchRequest(path, { metadata: { resourceVersion, annotations } }));
   }
@@ -266,6 +291,15 @@ export class ClusterObjectWriter {
     const names = clusterObjectNames(this.options.cluster);
     const remaining = [...replicaHostOrdinals(names, result.record)].filter((ordinal) => ordinal >= replicas);
     return remaining.length === 0 ? '' : `${names.workers}-${Math.max(...remaining)} still has replicas`;
+  }
+
+  /** Returns '' if the persisted ring confirms that a worker stores no replicas and will receive none. */
+  private async recheckVacated({ id }: Replacement['worker']): Promise<string> {
+    const result = await new Promise<RingLoadOutcome>((resolve) => this.options.loadRing(resolve));
+    if (result.status !== 'loaded') return 'the ring cannot be read';
+    const isInUse =
+      result.record.members[id]?.state === 'active' || replicaHostingWorkers(result.record).has(id);
+    return isInUse ? `${id} is still in use` : '';
   }
 
   private path(resource: Resource, name: string): string {

@@ -3,10 +3,11 @@
  * change and at least once per second. A failed write is not retried directly: the next reconciliation starts
  * from a fresh observation.
  */
-import { isTerminating } from './api/api-objects.js';
+import { isTerminating, nameOf } from './api/api-objects.js';
 import { backupHealth } from '../backup/backup-health.js';
 import type { ServingCertificate } from './serving-certificate.js';
 import { PlanExecutor } from './plan-executor.js';
+import { VolumeCache } from './volume-cache.js';
 import { WorkloadInspector } from './workload-inspector.js';
 import type { ClusterKeySecret } from './cluster-key-secret.js';
 import { ClusterObjectWriter, toApiWriteOutcome } from './cluster-object-writer.js';
@@ -57,6 +58,7 @@ export class ClusterReconciler {
   private dueAt = Infinity;
   private readonly executor: PlanExecutor;
   private readonly inspector: WorkloadInspector;
+  private readonly volumeCache: VolumeCache;
   private readonly deploymentId: DeploymentIdResolver;
   private observed: KvorumCluster | null = null;
   private wasSuspended = false;
@@ -72,6 +74,7 @@ export class ClusterReconciler {
     });
     this.executor = new PlanExecutor({ ...options, isActive: () => this.active }, actions);
     this.inspector = new WorkloadInspector(options);
+    this.volumeCache = new VolumeCache(options);
   }
 
   start(): void {
@@ -156,7 +159,8 @@ export class ClusterReconciler {
       services: watches.services.synced ? watches.services.all() : null,
       budgets: watches.budgets.synced ? watches.budgets.all() : null,
       findings: this.inspector.findings,
-      zones: watches.zones,
+      nodes: watches.nodes.synced ? new Map(watches.nodes.all().map((node) => [nameOf(node), node])) : null,
+      volumes: this.volumeCache.volumes,
       controller,
       keyProblem: clusterKey.problem,
       backup: backupHealth(this.options.stats, timers.wall()),
@@ -175,8 +179,7 @@ export class ClusterReconciler {
     if (!this.isStillActive()) return true;
     if (resource === null || isTerminating(resource.object)) {
       // Garbage collection removes the objects of a deleted cluster, and nothing may delay it.
-      await host.writeFinalRestorePoint();
-      if (this.isStillActive()) host.stop();
+      await this.stopController();
       this.wasSuspended = false;
       return true;
     }
@@ -192,11 +195,14 @@ export class ClusterReconciler {
     this.reportSuspension();
     const problems = { keyProblem: clusterKey.problem, certificateProblem: certificate.problem };
     const plan = planCluster({ ...observation, ...problems });
-    const runnable = clusterKey.canConnect ? await this.controllerSettings(cluster) : null;
+    if (plan.isHibernating) await this.stopController();
+    const runnable =
+      clusterKey.canConnect && !plan.isHibernating ? await this.controllerSettings(cluster) : null;
     if (!this.isStillActive()) return true;
     if (runnable === null) host.setExpectedWorkers(plan.expected);
     else host.ensure(runnable, plan.expected);
     this.inspector.update(plan.inspections);
+    if (observation.nodes !== null) this.volumeCache.update(observation.claims);
     const succeeded = await this.executor.execute(plan, observation);
     if (!this.isStillActive()) return succeeded;
     await this.updateStatus(plan, observation, deploymentId);
@@ -213,6 +219,12 @@ export class ClusterReconciler {
     if (host.controller !== undefined) return null;
     const ring = await new Promise<RingLoadOutcome>((resolve) => host.loadRing(cluster, resolve));
     return ring.status === 'loaded' ? { ...cluster, spec: fallbackSpec(cluster.spec, ring.record) } : null;
+  }
+
+  /** Stops the controller while the workers shut down, so that it does not treat them as failed. */
+  private async stopController(): Promise<void> {
+    await this.options.host.writeFinalRestorePoint();
+    if (this.isStillActive()) this.options.host.stop();
   }
 
   private reportSuspension(): void {

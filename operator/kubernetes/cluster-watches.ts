@@ -3,16 +3,16 @@
  * take over without delay.
  */
 import {
-  apiListItems,
-  nameOf,
-  type ApiList,
   type ApiObject,
+  type DisruptionBudget,
+  type Node,
   type Pod,
   type StatefulSet,
   type VolumeClaim,
 } from './api/api-objects.js';
-import { describeApiFailure, type ClusterContext } from './api/api-transport.js';
+import type { ClusterContext } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
+import { trimNode } from './objects/nodes.js';
 import {
   commonLabels,
   clusterObjectNames,
@@ -26,9 +26,6 @@ export interface ClusterWatchesOptions extends ClusterContext {
   changed: () => void;
 }
 
-const zonePollMs = 60_000;
-const zoneLabel = 'topology.kubernetes.io/zone';
-
 export class ClusterWatches {
   readonly clusters: ListWatch<ApiObject>;
   readonly statefulSets: ListWatch<StatefulSet>;
@@ -39,15 +36,11 @@ export class ClusterWatches {
   /** Watch caches of the remaining objects that the operator applies. `synced` does not wait for them. */
   readonly pvcServerPods: ListWatch<Pod>;
   readonly services: ListWatch<ApiObject>;
-  readonly budgets: ListWatch<ApiObject>;
+  readonly budgets: ListWatch<DisruptionBudget>;
   /** Watch cache of the KvorumAccess objects. `synced` does not wait for this cache. */
   readonly accesses: ListWatch<ApiObject>;
-  /** The zone of each node, by node name; null until the nodes have been listed successfully. */
-  zones: ReadonlyMap<string, string> | null = null;
-  private areZonesFetched = false;
-  private hasWarnedAboutNodes = false;
-  private cancelZones: (() => void) | null = null;
-  private stopped = true;
+  /** Watch cache of the nodes. The permission to read them is optional. */
+  readonly nodes: ListWatch<Node>;
 
   constructor(private readonly options: ClusterWatchesOptions) {
     const { cluster } = options;
@@ -63,27 +56,26 @@ export class ClusterWatches {
     this.services = this.watch('services', { labelSelector: formatLabelSelector(managedLabels(cluster)) });
     this.budgets = this.watch('poddisruptionbudgets', named(clusterObjectNames(cluster).workers));
     this.accesses = this.watch('kvorumaccesses', {});
+    const failed = (reason: string) =>
+      options.warn('cannot list nodes; zones are unknown, and workers are not moved', { reason });
+    this.nodes = new ListWatch({ ...options, path: nodesPath, failed }, trimNode);
   }
 
   get synced(): boolean {
     const all = [this.clusters, this.statefulSets, this.pods, this.claims];
-    return this.areZonesFetched && all.every((watch) => watch.synced);
+    return (this.nodes.synced || this.nodes.problem !== '') && all.every((watch) => watch.synced);
   }
 
   private get all() {
-    const supporting = [this.pvcServers, this.pvcServerPods, this.services, this.budgets];
+    const supporting = [this.pvcServers, this.pvcServerPods, this.services, this.budgets, this.nodes];
     return [this.clusters, this.statefulSets, this.pods, this.claims, this.accesses, ...supporting];
   }
 
   start(): void {
-    this.stopped = false;
     for (const watch of this.all) watch.start();
-    void this.readZones();
   }
 
   stop(): void {
-    this.stopped = true;
-    this.cancelZones?.();
     for (const watch of this.all) watch.stop();
   }
 
@@ -92,26 +84,5 @@ export class ClusterWatches {
     const path = collectionPath(resource, namespace);
     const failed = (reason: string) => warn('cannot list objects', { path, reason });
     return new ListWatch<T>({ ...this.options, path, query, failed });
-  }
-
-  /**
-   * Reads the zone label of every Kubernetes node into `zones`, and schedules the next read. Nodes are polled
-   * instead of watched, because their labels rarely change.
-   */
-  private async readZones(): Promise<void> {
-    const { transport, timers, changed, warn } = this.options;
-    const response = await transport.request({ method: 'GET', path: nodesPath, metadataOnly: true });
-    if (this.stopped) return;
-    if (response.type === 'done') {
-      const nodes = apiListItems(response.body as ApiList);
-      this.zones = new Map(nodes.map((node) => [nameOf(node), node.metadata?.labels?.[zoneLabel] ?? '']));
-    } else if (!this.hasWarnedAboutNodes) {
-      this.hasWarnedAboutNodes = true;
-      const reason = describeApiFailure(response);
-      warn('cannot list nodes; the zones of new workers are unknown', { reason });
-    }
-    this.areZonesFetched = true;
-    changed();
-    this.cancelZones = timers.after(zonePollMs, () => void this.readZones());
   }
 }

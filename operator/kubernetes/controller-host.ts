@@ -3,6 +3,8 @@
  * limits, the replication factor or the restore source change, or when the KvorumCluster is recreated. The
  * new controller continues from the observed state.
  */
+import { servingPrimaryReport } from '../../core/control/planning/planner-input.js';
+import { inSyncVoters } from '../../core/control/status/out-of-sync-partitions.js';
 import { assessRestartSafety } from '../../core/control/status/restart-safety.js';
 import type { Limits } from '../../core/limits.js';
 import type { SerializedPolicy } from '../../core/protocol/messages/access-policy-message.js';
@@ -162,10 +164,23 @@ export class ControllerHost {
       status.workers.length > 0 && status.workers.every(({ state }) => state !== 'starting');
     const settled =
       (ring !== null && haveAllReported) || this.options.timers.now() - running.startedAt >= settleMs;
-    const { halted, isAbsent } = running.controller.controllerView();
+    const { halted, isAbsent, view } = running.controller.controllerView();
     const isSafeToRestart = (worker: string) =>
       assessRestartSafety(running.controller.controllerView()).some(({ id, safe }) => id === worker && safe);
-    return { status, ring, isRingAbsent: isAbsent, settled, haltReason: halted, isSafeToRestart };
+    // During a failover, no primary reports which followers are in sync.
+    const confirmedVoters = (partition: number) =>
+      view !== null && (view.isSettling(partition) || servingPrimaryReport(view, partition) !== null)
+        ? inSyncVoters(view, partition).map(({ id }) => id)
+        : [];
+    return {
+      status,
+      ring,
+      isRingAbsent: isAbsent,
+      settled,
+      haltReason: halted,
+      isSafeToRestart,
+      inSyncVoters: confirmedVoters,
+    };
   }
 
   /** The running controller; undefined if there is none. */

@@ -8,8 +8,9 @@ import { digestOf } from './objects/object-digest.js';
 import { findObserved, type ObservedState } from './objects/observed-state.js';
 import { toStatusLine } from './objects/pod-failure-reason.js';
 import type { ClusterPlan } from './plans/plan-cluster.js';
+import { moveAnnotation } from './plans/plan-move.js';
 import { PvcLabeler } from './pvc-labels.js';
-import { reportRolloutStep, reportStatefulSetApplied } from './reconcile-events.js';
+import { reportReplacement, reportRolloutStep, reportStatefulSetApplied } from './reconcile-events.js';
 
 interface PlanExecutorOptions extends ClusterContext {
   events: EventRecorder;
@@ -73,6 +74,8 @@ export class PlanExecutor {
       this.check(await this.actions.markNotReady(update), 'status of pods');
     // These stages are independent, so that a rejected Service, for example, does not block a rollout.
     const stages = [
+      () => this.applyBudget(plan, observation),
+      () => this.prepareReplacement(plan, observation),
       () => this.applySupportingObjects(plan, observation),
       async () => (await this.applyStatefulSet(plan, observation)) && this.replacePods(plan, observation),
       () => this.updateVolumes(plan),
@@ -80,6 +83,34 @@ export class PlanExecutor {
     let succeeded = true;
     for (const stage of stages) succeeded = this.options.isActive() && (await stage()) && succeeded;
     return succeeded;
+  }
+
+  private async applyBudget(
+    { disruptions, view }: ClusterPlan,
+    observation: ObservedState,
+  ): Promise<boolean> {
+    const { budget, isGranting } = disruptions;
+    const subject = `PodDisruptionBudget ${view.names.workers}`;
+    const current = observation.budgets?.[0];
+    if (budget === 'absent')
+      return current === undefined || this.check(await this.actions.deleteBudget(current), subject);
+    if (budget === null || this.isApplied(budget, observation)) return true;
+    const { outcome, applied } = await (isGranting
+      ? this.actions.grantEvictions(budget, observation)
+      : this.actions.apply(budget));
+    if (applied !== null) this.recordApplied(budget, applied);
+    return this.check(outcome, subject);
+  }
+
+  private async prepareReplacement(
+    { replacement, view }: ClusterPlan,
+    observation: ObservedState,
+  ): Promise<boolean> {
+    for (const { pod, isLeaving } of replacement.labels)
+      if (!this.check(await this.actions.labelPod(pod, isLeaving), `Pod ${pod}`)) return false;
+    if (replacement.record === undefined) return true;
+    const outcome = await this.actions.annotateStatefulSet(observation, moveAnnotation, replacement.record);
+    return this.check(outcome, `StatefulSet ${view.names.workers}`);
   }
 
   private async applySupportingObjects(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {
@@ -126,13 +157,11 @@ export class PlanExecutor {
       if (!this.check(outcome, step.type === 'deletePod' ? `Pod ${step.id}` : 'rolling restart'))
         return false;
     }
-    for (const lost of plan.lostVolumes) {
+    for (const replacement of plan.replacements) {
       if (!isActive()) return false;
-      const outcome = await this.actions.replaceVolume(lost, observation);
-      const { claim, node, worker } = lost;
-      const note = `Replacing PVC ${claim} of ${worker}: its node ${node} no longer exists`;
-      if (outcome.type === 'done') events.emit('Warning', 'VolumeReplaced', note);
-      if (!this.check(outcome, `PVC ${claim}`)) return false;
+      const outcome = await this.actions.replaceWorker(replacement, observation);
+      if (outcome.type === 'done') reportReplacement(events, replacement);
+      if (!this.check(outcome, `replacement of ${replacement.worker.id}`)) return false;
     }
     for (const unused of plan.unusedPvcs) {
       if (!isActive()) return false;

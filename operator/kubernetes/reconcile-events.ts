@@ -1,6 +1,7 @@
 /** The Kubernetes Events that report changes to the workers. */
 import type { EventRecorder } from './event-recorder.js';
 import type { StatefulSet } from './api/api-objects.js';
+import type { Replacement } from './plans/plan-replacement.js';
 import type { RolloutStep } from './plans/plan-rollout.js';
 
 /**
@@ -33,4 +34,14 @@ export function reportRolloutStep(events: EventRecorder, step: RolloutStep): voi
   if (step.type === 'deselect')
     events.emit('Normal', 'WorkerRestarted', `${pod} has restarted and is in sync`);
   else events.emit('Normal', 'RestartPlanned', `${pod} is handing over its primaries before restarting`);
+}
+
+/** Reports that a worker's pod was deleted in order to move or replace it. */
+export function reportReplacement(
+  events: EventRecorder,
+  { worker, keepsVolume, lostNode, reason }: Replacement,
+): void {
+  if (keepsVolume) return events.emit('Normal', 'WorkerMoved', `Rescheduling ${worker.id}: ${reason}`);
+  const type = lostNode === undefined ? 'Normal' : 'Warning';
+  events.emit(type, 'VolumeReplaced', `Replacing the volume of ${worker.id}: ${reason}`);
 }

@@ -19,12 +19,12 @@
  *   kvorum.dev                kvorumaccesses                      get list watch
  *   kvorum.dev                kvorumaccesses/status               patch
  *   apps                      statefulsets                        get list watch create patch
- *   ''                        pods                                get list watch delete
+ *   ''                        pods                                get list watch patch delete
  *   ''                        pods/status                         patch (optional)
  *   ''                        services                            get create patch
  *   ''                        configmaps                          get create update
  *   ''                        persistentvolumeclaims              get list watch patch delete
- *   policy                    poddisruptionbudgets                get create patch
+ *   policy                    poddisruptionbudgets                get list watch create patch delete
  *   coordination.k8s.io       leases                              get create update
  *   events.k8s.io             events                              list create
  *   ''                        secrets                             create; get on <name>-cluster-key

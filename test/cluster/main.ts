@@ -10,6 +10,7 @@ import { Kubernetes } from './kubernetes.js';
 import { scenarios, type Scenario } from './scenarios/catalog.js';
 import { recordScenario } from './scenarios/installation.js';
 import { withOperatorsKilled } from './scenarios/operator-loss.js';
+import { checkPlacement } from './placement-check.js';
 import { formatResultsTable } from './results-table.js';
 import { Trial } from './trial.js';
 
@@ -105,14 +106,15 @@ async function main(): Promise<number> {
   return failed === 0 && trial.rows.length > 0 ? 0 : 1;
 }
 
-/** Runs a scenario. An error in its setup is recorded as a failure, so that the remaining scenarios still run. */
+/** Runs a scenario and checks the placement. An error is recorded, so that the remaining scenarios still run. */
 async function runScenario(trial: Trial, scenario: Scenario): Promise<void> {
   try {
     if (options['kill-operator'] && scenario.isRepeated === true)
       await withOperatorsKilled(trial, scenario.run);
     else await scenario.run(trial);
+    await checkPlacement(trial.kubernetes);
   } catch (error) {
-    await recordScenario(trial, `${scenario.name} (setup)`, '', () => {
+    await recordScenario(trial, `${scenario.name} (setup or placement)`, '', () => {
       throw error;
     });
   }

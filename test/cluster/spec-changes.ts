@@ -108,6 +108,12 @@ function clusterChanges({ release }: Fixtures): SpecChange[] {
       effect: [worker, '"12345678"'],
     },
     { name: 'readMode', valid: { readMode: 'quorum' }, effect: [worker, 'KVORUM_READ_MODE'] },
+    { name: 'podDisruptionBudget', valid: { 'podDisruptionBudget.enabled': false } },
+    {
+      name: 'hibernate',
+      valid: { hibernate: false },
+      unusable: [fails({ hibernate: true }, /All workers are stopped/)],
+    },
     { name: 'acceptDataLoss', valid: { acceptDataLoss: '0000-0000' }, isExclusive: true },
     {
       name: 'paused',

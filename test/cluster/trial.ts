@@ -142,11 +142,11 @@ export class Trial {
     return (await this.loadOnSomeNode()).nodeName;
   }
 
-  async loadOnSomeNode(): Promise<Load> {
+  async loadOnSomeNode(preferred?: string): Promise<Load> {
     if (this.load !== null) return this.load;
     const nodes = await this.kubernetes.nodeNames();
     const ofNames = await this.kubernetes.nodesOfNames();
-    const node = nodes.find((name) => ofNames.includes(name)) ?? nodes[0];
+    const node = preferred ?? nodes.find((name) => ofNames.includes(name)) ?? nodes[0];
     if (node === undefined) throw new Error('there is no node');
     this.load = await Load.deploy(this.kubernetes, loadPod, node, this.installation.image);
     return this.load;

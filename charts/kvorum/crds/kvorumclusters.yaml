@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '14'
-    kvorum.dev/schema-digest: a4ef8a7a4cf53ec6
+    kvorum.dev/schema-revision: '15'
+    kvorum.dev/schema-digest: 5601c07bd31758b0
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -64,7 +64,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 14
+          title: KvorumCluster, schema revision 15
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -252,6 +252,16 @@ spec:
                   type: boolean
                   description: If true, no objects are changed and no workers restarted. Failover and repair continue.
                   default: false
+                hibernate:
+                  type: boolean
+                  description: If true, all workers are stopped and their volumes are kept. Clear it to resume the cluster.
+                podDisruptionBudget:
+                  type: object
+                  description: The PodDisruptionBudget of the workers.
+                  properties:
+                    enabled:
+                      type: boolean
+                      description: If false, node drains evict workers even if partitions become unavailable. Defaults to true.
                 acceptDataLoss:
                   type: string
                   description: Confirms the loss of data that no remaining volume contains. Set it to the token shown in status.message. A
@@ -1118,6 +1128,8 @@ spec:
                     revision13:
                       type: boolean
                     revision14:
+                      type: boolean
+                    revision15:
                       type: boolean
                 observedGeneration:
                   type: integer

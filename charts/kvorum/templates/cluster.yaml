@@ -51,6 +51,13 @@ spec:
     {{- end }}
     maxBytesPerSecond: {{ $cluster.rebalance.maxBytesPerSecond | int64 }}
   paused: {{ $cluster.paused }}
+  {{- if $cluster.hibernate }}
+  hibernate: true
+  {{- end }}
+  {{- if eq (get ($cluster.podDisruptionBudget | default dict) "enabled" | toString) "false" }}
+  podDisruptionBudget:
+    enabled: false
+  {{- end }}
   {{- with $cluster.acceptDataLoss }}
   acceptDataLoss: {{ . | quote }}
   {{- end }}

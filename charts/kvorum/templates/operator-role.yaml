@@ -39,7 +39,7 @@ rules:
     verbs: [get, create, delete]
   - apiGroups: ['']
     resources: [pods]
-    verbs: [get, list, watch, delete]
+    verbs: [get, list, watch, patch, delete]
   # Only for dry runs, which reveal why a quota or an admission policy rejects a pod or a PVC.
   - apiGroups: ['']
     resources: [pods, persistentvolumeclaims]
@@ -94,7 +94,7 @@ rules:
     verbs: [get, list, watch, patch, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
-    verbs: [get, list, watch, create, patch]
+    verbs: [get, list, watch, create, patch, delete]
   # Leader election.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -130,11 +130,11 @@ metadata:
     {{- include "kvorum.labels" . | nindent 4 }}
     app.kubernetes.io/component: operator
 rules:
-  # To spread replicas across zones, and to detect deleted nodes.
+  # To spread replicas across zones, and to detect new, cordoned and deleted nodes.
   - apiGroups: ['']
     resources: [nodes]
     verbs: [get, list, watch]
-  # To determine whether a volume was local to a deleted node.
+  # To determine which nodes can attach a volume.
   - apiGroups: ['']
     resources: [persistentvolumes]
     verbs: [get]

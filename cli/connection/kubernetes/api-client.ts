@@ -12,6 +12,7 @@ import { UsageError } from '../../exit-codes.js';
 export interface NamedObject {
   metadata: {
     name: string;
+    uid?: string;
     deletionTimestamp?: string;
     labels?: Record<string, string>;
     annotations?: Record<string, string>;

@@ -21,6 +21,7 @@ interface ClusterObject extends NamedObject {
     imagePullPolicy?: string;
     imagePullSecrets?: { name: string }[];
     paused?: boolean;
+    hibernate?: boolean;
     clients?: { tls?: string };
     backup?: { target?: object };
   };

@@ -16,7 +16,9 @@ export type ApiObject = Json<k8s.KubernetesObject>;
 export type Condition = Json<k8s.V1Condition>;
 export type ConfigMap = Json<k8s.V1ConfigMap>;
 export type ContainerStatus = Json<k8s.V1ContainerStatus>;
+export type DisruptionBudget = Json<k8s.V1PodDisruptionBudget>;
 export type Lease = Json<k8s.V1Lease>;
+export type Node = Json<k8s.V1Node>;
 export type NodeSelectorTerm = Json<k8s.V1NodeSelectorTerm>;
 export type OwnerReference = Pick<
   k8s.V1OwnerReference,

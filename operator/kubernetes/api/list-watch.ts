@@ -46,7 +46,11 @@ export class ListWatch<T extends ApiObject> {
   private endWatch: (() => void) | null = null;
   private cancelTimer: (() => void) | null = null;
 
-  constructor(private readonly options: ListWatchOptions) {}
+  /** @param trim - Removes the fields of an object that need not be cached. */
+  constructor(
+    private readonly options: ListWatchOptions,
+    private readonly trim = (object: T) => object,
+  ) {}
 
   /**
    * Whether the cache is filled: a list response has arrived since the start or since the last `invalidate`
@@ -132,7 +136,7 @@ export class ListWatch<T extends ApiObject> {
     }
     this.problem = '';
     const list = response.body as ApiList;
-    this.objects = new Map(apiListItems(list).map((item) => [nameOf(item), item as T]));
+    this.objects = new Map(apiListItems(list).map((item) => [nameOf(item), this.trim(item as T)]));
     this.version = list.metadata?.resourceVersion ?? '';
     this.synced = true;
     this.isListing = false;
@@ -170,7 +174,7 @@ export class ListWatch<T extends ApiObject> {
     if (type === 'BOOKMARK') return;
     const name = nameOf(object);
     if (type === 'DELETED') this.objects.delete(name);
-    else this.objects.set(name, object as T);
+    else this.objects.set(name, this.trim(object as T));
     this.options.changed();
   }
 

@@ -107,6 +107,8 @@ function resolveSpec(parsed: ParsedFields<ClusterSpecFields>, defaultImage: stri
     maxConcurrentTransfers: rebalance.maxConcurrentTransfers ?? defaultLimits.maxConcurrentTransfers,
     maxTransferRate: rebalance.maxBytesPerSecond,
     paused: fields.paused,
+    hibernate: fields.hibernate ?? false,
+    hasDisruptionBudget: fields.podDisruptionBudget?.enabled ?? true,
     acceptDataLoss: fields.acceptDataLoss ?? '',
     allowedHosts: fields.allowedHosts ?? [],
     allowedOrigins: fields.allowedOrigins ?? [],

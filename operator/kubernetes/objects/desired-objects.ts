@@ -88,16 +88,26 @@ function clientService(cluster: KvorumCluster): DesiredObject {
 /**
  * Returns the PodDisruptionBudget of the workers.
  *
- * @param maxUnavailable - The number of pods that may be evicted. Pass 0 while any partition is
- *   under-replicated: all pods may be ready even then, so Kubernetes cannot tell that an eviction is unsafe.
+ * @param pods - The names of the pods that the budget applies to. All other workers can be evicted.
+ * @param evictions - The number of these pods that may be evicted while all of them are ready.
  */
-export function desiredPodDisruptionBudget(cluster: KvorumCluster, maxUnavailable: 0 | 1): DesiredObject {
+export function desiredPodDisruptionBudget(
+  cluster: KvorumCluster,
+  pods: string[],
+  evictions: 0 | 1,
+): DesiredObject {
   const { workers: name } = clusterObjectNames(cluster.name);
+  // The API server rejects an empty list.
+  const values = pods.length === 0 ? ['none'] : pods;
   return buildDesiredObject('poddisruptionbudgets', workerMetadata(cluster, name), {
-    maxUnavailable,
-    selector: { matchLabels: workerSelector(cluster.name) },
-    // An unready pod provides no redundancy, so it may always be evicted.
-    unhealthyPodEvictionPolicy: 'AlwaysAllow',
+    // `maxUnavailable` would be relative to the size of the StatefulSet, regardless of the selector.
+    minAvailable: values.length - evictions,
+    selector: {
+      matchLabels: workerSelector(cluster.name),
+      matchExpressions: [{ key: 'statefulset.kubernetes.io/pod-name', operator: 'In', values }],
+    },
+    // The pod of a degraded worker is not ready, but a partition may need its vote.
+    unhealthyPodEvictionPolicy: 'IfHealthyBudget',
   });
 }
 

@@ -17,6 +17,7 @@ import {
   clientPort,
   dataVolumeName,
   clusterObjectNames,
+  leavingLabel,
   opsPort,
   peerPort,
   workerSelector,
@@ -93,7 +94,10 @@ function workerDecryptionMounts({ name, spec }: KvorumCluster, restore: RestoreS
  * ignore both constraints.
  */
 function placement(name: string, { pod }: ClusterSpec): Json<V1PodSpec> {
-  const labelSelector = { matchLabels: workerSelector(name) };
+  const labelSelector = {
+    matchLabels: workerSelector(name),
+    matchExpressions: [{ key: leavingLabel, operator: 'DoesNotExist' }],
+  };
   const overNodes = {
     maxSkew: 1,
     topologyKey: 'kubernetes.io/hostname',

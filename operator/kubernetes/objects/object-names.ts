@@ -11,6 +11,12 @@ export const maxWorkerCount = 1_000;
 export const dataVolumeName = 'data';
 /** The field of the cluster key Secret that contains the keys. */
 export const clusterKeySecretField = 'keys';
+/** PVC annotation that, with the value `true`, requests the replacement of the worker and its volume. */
+export const replaceAnnotation = 'kvorum.dev/replace';
+/** PVC annotation of a temporary worker. The PVC is deleted after the worker has been removed. */
+export const temporaryAnnotation = 'kvorum.dev/temporary';
+/** Label of worker pods that will be removed. The scheduler ignores them when it spreads the workers. */
+export const leavingLabel = 'kvorum.dev/leaving';
 export const peerPort = 7_400;
 export const clientPort = 8_080;
 /** Port for probes and metrics. */

@@ -9,7 +9,7 @@ import {
   type WorkerStatus,
 } from '../../../core/control/status/cluster-status.js';
 import type { BackupSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
-import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
+import type { RingRecord, WorkerId, WorkerLocation } from '../../../core/ring/ring-record.js';
 import {
   isPodReady,
   isTerminating,
@@ -17,12 +17,16 @@ import {
   uidOf,
   findPodCondition,
   type ApiObject,
+  type DisruptionBudget,
+  type Node,
   type Pod,
   type StatefulSet,
+  type Volume,
   type VolumeClaim,
 } from '../api/api-objects.js';
 import type { KvorumCluster } from './cluster-spec.js';
 import type { DesiredObject } from './desired-objects.js';
+import { locateNode } from './nodes.js';
 import { creationKey, podFailureReason, type Findings } from './pod-failure-reason.js';
 import {
   clusterObjectNames,
@@ -48,6 +52,8 @@ export interface ObservedController {
   haltReason: string;
   /** Returns whether the worker can be restarted now without making a partition unavailable. */
   isSafeToRestart: (id: WorkerId) => boolean;
+  /** Returns the voters of a partition that are known to be healthy and in sync. */
+  inSyncVoters: (partition: number) => WorkerId[];
 }
 
 export interface ObservedState {
@@ -63,10 +69,12 @@ export interface ObservedState {
   /** The Services that the operator has created; null if they cannot be listed. */
   services: readonly ApiObject[] | null;
   /** The PodDisruptionBudgets that the operator has created; null if they cannot be listed. */
-  budgets: readonly ApiObject[] | null;
+  budgets: readonly DisruptionBudget[] | null;
   findings: Findings;
-  /** Zone label of each node; null if nodes cannot be read. */
-  zones: ReadonlyMap<string, string> | null;
+  /** The nodes by name; null if they cannot be read. */
+  nodes: ReadonlyMap<string, Node> | null;
+  /** The PersistentVolumes that have been read, by name. Null means that the volume does not exist. */
+  volumes: ReadonlyMap<string, Volume | null>;
   /** The state of the cluster's controller; null if this operator is not running it. */
   controller: ObservedController | null;
   /** Why the cluster key cannot be used; '' if it can. */
@@ -115,6 +123,11 @@ export interface ObservedWorker {
   pod: Pod | null;
   uid: string;
   claim: VolumeClaim | null;
+  /** The PersistentVolume of the PVC; null if there is none, or undefined if it has not been read. */
+  volume: Volume | null | undefined;
+  location: WorkerLocation;
+  /** Time for which the pod has been waiting for a node, in milliseconds; 0 if it is not waiting. */
+  unscheduledMs: number;
   /** Why the pod is broken or cannot be created; '' if it is ready or may still become ready. */
   failure: string;
   /** Whether the pod exists, is ready and is not terminating. */
@@ -170,12 +183,17 @@ export function observeCluster(observation: ObservedState): ObservedCluster {
     const pod = podOf.get(id) ?? null;
     const terminating = pod !== null && isTerminating(pod);
     const finding = findings.get(pod === null ? creationKey(statefulSet ?? {}, id) : uidOf(pod)) ?? '';
+    const claim = claimOf.get(workerPvcName(names, ordinal)) ?? null;
+    const volumeName = claim?.spec?.volumeName ?? '';
     return {
       ordinal,
       id,
       pod,
       uid: pod === null ? '' : uidOf(pod),
-      claim: claimOf.get(workerPvcName(names, ordinal)) ?? null,
+      claim,
+      volume: volumeName === '' ? null : observation.volumes.get(volumeName),
+      location: locateWorker(observation, id, pod),
+      unscheduledMs: unscheduledMs(pod, wallMs),
       failure: pod === null ? finding : podFailureReason(pod, wallMs, finding),
       podReady: pod !== null && !terminating && isPodReady(pod),
       markedNotReady: pod !== null && findPodCondition(pod, 'Ready')?.reason === markedNotReadyReason,
@@ -189,6 +207,27 @@ export function observeCluster(observation: ObservedState): ObservedCluster {
   const counts = controller?.status.partitions;
   const fullyReplicated = counts !== undefined && counts.total > 0 && counts.fullyReplicated === counts.total;
   return { names, workers, currentReplicas, revisionKnown: revision !== null, fullyReplicated };
+}
+
+function unscheduledMs(pod: Pod | null, wallMs: number): number {
+  if (pod === null || isTerminating(pod) || (pod.spec?.nodeName ?? '') !== '') return 0;
+  return wallMs - Date.parse(pod.metadata?.creationTimestamp ?? '') || 0;
+}
+
+/**
+ * Returns the zone and the node of a worker. Without a scheduled pod, the worker keeps the location in the
+ * ring, so that a restart moves no replicas. It also keeps its zone while its node cannot be read.
+ */
+export function locateWorker(
+  { nodes, controller }: ObservedState,
+  id: WorkerId,
+  pod: Pod | null,
+): WorkerLocation {
+  const known = controller?.ring?.members[id];
+  const scheduled = pod?.spec?.nodeName ?? '';
+  const name = scheduled === '' ? (known?.node ?? '') : scheduled;
+  const node = nodes?.get(name);
+  return node === undefined ? { zone: known?.zone ?? '', node: name } : locateNode(node);
 }
 
 /**

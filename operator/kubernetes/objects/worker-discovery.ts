@@ -2,11 +2,10 @@
  * Builds the controller's list of expected workers and their addresses. It uses pod IPs instead of DNS names:
  * Kubernetes reports the IP of a recreated pod within a second, while DNS caches keep returning the old one.
  */
-import type { RingMember, WorkerId, WorkerLocation } from '../../../core/ring/ring-record.js';
+import type { RingMember, WorkerId } from '../../../core/ring/ring-record.js';
 import type { ExpectedWorker } from '../../ports.js';
-import type { Pod } from '../api/api-objects.js';
 import { clientPort, peerPort, workerName } from './object-names.js';
-import type { ObservedCluster, ObservedState } from './observed-state.js';
+import { locateWorker, type ObservedCluster, type ObservedState } from './observed-state.js';
 
 /**
  * Tells the controller whether a worker should keep running, is about to be restarted, or is to be removed
@@ -31,7 +30,7 @@ export function listExpectedWorkers(
     // A host name that ends in a numeric namespace would be invalid in a URL.
     const host =
       pod?.status?.podIP ?? known?.host ?? `${id}.${view.names.workers}.${observation.cluster.namespace}.svc`;
-    const location = locateWorker(observation, pod, known);
+    const location = locateWorker(observation, id, pod);
     const desiredState = desiredStates.get(id) ?? 'stay';
     return {
       id,
@@ -44,18 +43,4 @@ export function listExpectedWorkers(
       desiredState,
     };
   });
-}
-
-/**
- * Returns the zone and the node of a worker. Without a scheduled pod, the worker keeps the location in the
- * ring, so that a restart moves no replicas. It also keeps its zone while its node cannot be read.
- */
-function locateWorker(
-  { zones }: ObservedState,
-  pod: Pod | null,
-  known: RingMember | undefined,
-): WorkerLocation {
-  const scheduled = pod?.spec?.nodeName ?? '';
-  const node = scheduled === '' ? (known?.node ?? '') : scheduled;
-  return { zone: zones?.get(node) ?? known?.zone ?? '', node };
 }

@@ -6,28 +6,25 @@
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { ExpectedWorker } from '../../ports.js';
 import { isTerminating, nameOf } from '../api/api-objects.js';
-import {
-  desiredPodDisruptionBudget,
-  desiredServices,
-  desiredStatefulSet,
-  type DesiredObject,
-} from '../objects/desired-objects.js';
+import { desiredServices, desiredStatefulSet, type DesiredObject } from '../objects/desired-objects.js';
 import { parsePodOrdinal, workerName } from '../objects/object-names.js';
-import {
-  reportedPartitionCounts,
-  observeCluster,
-  type ObservedCluster,
-  type ObservedState,
-} from '../objects/observed-state.js';
+import { observeCluster, type ObservedCluster, type ObservedState } from '../objects/observed-state.js';
 import { withDigest } from '../objects/object-digest.js';
 import { planBackupPvcServers, planStuckServerPods } from './plan-backup-pvcs.js';
 import { planInspections, type Inspection } from './plan-inspections.js';
 import { isClaimTemplateOutdated, planUnusedPvcs, type UnusedPvc } from './plan-unused-pvcs.js';
 import { unappliedObjects } from './status-causes.js';
 import { planPvcMetadata, type PvcMetadataPatch } from './plan-pvc-metadata.js';
+import { planDisruptions, type DisruptionPlan } from './plan-disruptions.js';
+import {
+  noReplacement,
+  planReplacement,
+  type Replacement,
+  type ReplacementPlan,
+} from './plan-replacement.js';
 import { planRollout, type RolloutPlan } from './plan-rollout.js';
 import { planScale, type ScalePlan } from './plan-scale.js';
-import { planLostVolumes, type LostVolume } from './plan-lost-volumes.js';
+import { planLostVolumes } from './plan-lost-volumes.js';
 import { planNotReadyPods, type PodNotReadyUpdate } from './plan-pod-readiness.js';
 import { planVolumeExpansion, type VolumeExpansion } from './plan-volume-expansion.js';
 import { listExpectedWorkers, type DesiredWorkerState } from '../objects/worker-discovery.js';
@@ -40,7 +37,12 @@ export interface ClusterPlan {
   rollout: RolloutPlan;
   expansions: VolumeExpansion[];
   pvcMetadata: PvcMetadataPatch[];
-  lostVolumes: LostVolume[];
+  replacement: ReplacementPlan;
+  /** The workers to replace now. */
+  replacements: Replacement[];
+  disruptions: DisruptionPlan;
+  /** Whether `spec.hibernate` has been applied to the StatefulSet. No controller runs in that state. */
+  isHibernating: boolean;
   unusedPvcs: UnusedPvc[];
   stuckServerPods: { name: string; uid: string }[];
   inspections: Inspection[];
@@ -57,26 +59,30 @@ export interface ClusterPlan {
 
 export function planCluster(observation: ObservedState): ClusterPlan {
   const view = observeCluster(observation);
-  const scale = planScale(observation, view);
   const { cluster, controller, statefulSet } = observation;
-  const { paused } = cluster.spec;
+  const { paused, hibernate } = cluster.spec;
   // Without a usable cluster key, a new or restarted worker could not start.
   const isBlocked = observation.isSuspended || observation.keyProblem !== '';
   const frozen = paused || cluster.deleted || cluster.problems.length > 0 || isBlocked;
-  const rollout = planRollout(observation, view, scale.leaving);
+  const replacement = frozen || hibernate ? noReplacement : planReplacement(observation, view);
+  const scale = planScale(observation, view, replacement.minWorkers);
+  const vacating = view.workers.filter(({ id, podReady }) => podReady && replacement.vacating.includes(id));
+  const rollout = planRollout(observation, view, [...scale.leaving, ...vacating.map(({ id }) => id)]);
   const isTemplateOutdated = isClaimTemplateOutdated(observation, view, scale);
   const isSetReplaced = isTemplateOutdated || (statefulSet !== null && isTerminating(statefulSet));
+  const keepsPods = frozen || isSetReplaced || hibernate;
   // Until the controller has settled, a missing heartbeat does not mean that a worker is down.
-  if (frozen || isSetReplaced || controller?.settled !== true) rollout.steps = [];
+  if (keepsPods || controller?.settled !== true) rollout.steps = [];
+  const { due } = replacement;
+  const moving = due?.keepsVolume === true ? due.worker.id : null;
+  // The budget is updated even while frozen. Otherwise it could keep blocking evictions after a recovery.
+  const disruptions = planDisruptions(observation, view, frozen ? null : rollout.restarting, moving);
+  const permitted = due !== null && (moving === null || disruptions.stoppable.includes(moving)) ? [due] : [];
   const count = Math.max(view.currentReplicas, scale.replicas, podCount(observation, view));
-  const desiredStates = new Map<WorkerId, DesiredWorkerState>();
-  if (!frozen) {
-    if (rollout.restarting !== null && rollout.shouldHandOver)
-      desiredStates.set(rollout.restarting, 'restart');
-    for (let ordinal = scale.wanted; ordinal < count; ordinal += 1) {
-      desiredStates.set(workerName(view.names, ordinal), 'remove');
-    }
-  }
+  const desiredStates =
+    frozen || hibernate
+      ? new Map<WorkerId, DesiredWorkerState>()
+      : planWorkerStates({ view, scale, rollout, replacement }, count);
   const workers = cluster.problems.length > 0 ? null : annotated(planStatefulSet(observation, scale));
   const supporting =
     workers === null
@@ -88,18 +94,18 @@ export function planCluster(observation: ObservedState): ClusterPlan {
     scale,
     rollout,
     expansions: frozen ? [] : planVolumeExpansion(observation),
-    pvcMetadata: frozen ? [] : planPvcMetadata(observation),
-    lostVolumes: frozen || isSetReplaced ? [] : planLostVolumes(observation, view),
-    unusedPvcs: frozen || isSetReplaced ? [] : planUnusedPvcs(observation, view),
+    pvcMetadata: frozen ? [] : planPvcMetadata(observation, view, replacement.temporary),
+    replacement,
+    replacements: keepsPods ? [] : [...planLostVolumes(observation, view), ...permitted],
+    disruptions,
+    isHibernating: hibernate && statefulSet?.spec?.replicas === 0,
+    unusedPvcs: keepsPods ? [] : planUnusedPvcs(observation, view),
     stuckServerPods: frozen ? [] : planStuckServerPods(observation),
     inspections: planInspections(observation, view),
     // This is part of failover, so it continues while other changes are frozen.
     notReadyMarks: planNotReadyPods(observation, view),
     expected: listExpectedWorkers(observation, view, count, desiredStates),
-    supportingObjects: [
-      ...(frozen ? [] : supporting),
-      ...planDisruptionBudget(observation, frozen).map(annotated),
-    ],
+    supportingObjects: frozen ? [] : supporting,
     statefulSet: frozen ? null : workers,
     replacementStatefulSet:
       !frozen && isTemplateOutdated ? planStatefulSet({ ...observation, statefulSet: null }, scale) : null,
@@ -111,23 +117,17 @@ function annotated(object: DesiredObject): DesiredObject {
   return { ...object, body: withDigest(object.body) };
 }
 
-/**
- * Returns the workers' PodDisruptionBudget to apply, or an empty list to leave it unchanged. The budget
- * allows one eviction while all partitions are fully replicated. Otherwise it allows none, so that node
- * drains wait for the cluster to recover.
- *
- * @param frozen - True if the operator is not applying the spec, for example because of `spec.paused`. The
- *   budget of an existing cluster is updated even then; otherwise it could keep blocking evictions after a
- *   recovery.
- */
-function planDisruptionBudget(observation: ObservedState, frozen: boolean): DesiredObject[] {
-  const { cluster, controller, statefulSet } = observation;
-  if (statefulSet === null && !controller?.ring)
-    return frozen ? [] : [desiredPodDisruptionBudget(cluster, 1)];
-  const counts = reportedPartitionCounts(controller);
-  // Leave the budget unchanged while the replication state is unknown.
-  if (controller?.settled !== true || counts.total === 0) return [];
-  return [desiredPodDisruptionBudget(cluster, counts.fullyReplicated === counts.total ? 1 : 0)];
+/** Returns the workers that must hand over their primaries or their replicas, among the first `count`. */
+function planWorkerStates(
+  { view, scale, rollout, replacement }: Pick<ClusterPlan, 'view' | 'scale' | 'rollout' | 'replacement'>,
+  count: number,
+): Map<WorkerId, DesiredWorkerState> {
+  const states = new Map<WorkerId, DesiredWorkerState>();
+  if (rollout.restarting !== null && rollout.shouldHandOver) states.set(rollout.restarting, 'restart');
+  for (const id of replacement.vacating) states.set(id, 'remove');
+  for (let ordinal = Math.max(scale.wanted, replacement.minWorkers); ordinal < count; ordinal += 1)
+    states.set(workerName(view.names, ordinal), 'remove');
+  return states;
 }
 
 /**

@@ -1,61 +1,48 @@
 /**
  * Plans the replacement of node-local volumes whose node has been deleted from Kubernetes. A worker pod that
- * is bound to such a volume can never be scheduled again. The operator gives the pod a new, empty volume, and
- * the worker's data is copied from the other workers. A volume is replaced only if every partition still has
- * a quorum without it.
+ * is bound to such a volume can never be scheduled again. Its replicas cannot be copied first, so a volume is
+ * replaced only if every partition still has a quorum without it.
  */
-import { nameOf, uidOf, type NodeSelectorTerm, type Volume, type VolumeClaim } from '../api/api-objects.js';
+import type { NodeSelectorTerm } from '../api/api-objects.js';
+import { canAttach } from '../objects/nodes.js';
 import type { ObservedCluster, ObservedState, ObservedWorker } from '../objects/observed-state.js';
+import type { Replacement } from './plan-replacement.js';
 
-export interface LostVolume {
-  worker: string;
-  podUid: string;
-  claim: string;
-  claimUid: string;
-  node: string;
-}
-
-/**
- * The PVC annotation that names the node for which the scheduler provisioned the volume. It does not prove
- * that the volume is local to that node, because network volumes have it too. The operator therefore also
- * checks the PersistentVolume's node affinity before it deletes a PVC.
- */
+/** The PVC annotation that names the node for which a volume was provisioned, even if it is a network volume. */
 const nodeAnnotation = 'volume.kubernetes.io/selected-node';
 const graceMs = 15_000;
 
-export function planLostVolumes(observation: ObservedState, view: ObservedCluster): LostVolume[] {
-  const { controller, zones, wallMs } = observation;
-  const counts = controller?.status.partitions;
-  if (zones === null || controller?.settled !== true || controller.ring === null) return [];
-  if (counts === undefined || counts.total === 0 || counts.withoutQuorum > 0) return [];
+export function planLostVolumes({ controller, nodes }: ObservedState, view: ObservedCluster): Replacement[] {
+  if (nodes === null || controller?.settled !== true || controller.ring === null) return [];
+  const { total, withoutQuorum } = controller.status.partitions;
+  if (total === 0 || withoutQuorum > 0) return [];
   return view.workers.flatMap((worker) => {
-    const { claim } = worker;
-    const node = claim === null ? '' : nodeOf(claim);
-    if (claim === null || node === '' || zones.has(node) || !isStranded(worker, wallMs)) return [];
-    return [{ worker: worker.id, podUid: worker.uid, claim: nameOf(claim), claimUid: uidOf(claim), node }];
+    const { volume, unscheduledMs } = worker;
+    const state = worker.worker?.state ?? 'starting';
+    if (unscheduledMs < graceMs || (state !== 'unreachable' && state !== 'starting')) return [];
+    const lostNode = findVolumeNode(worker);
+    if (lostNode === '' || nodes.has(lostNode)) return [];
+    if (volume && [...nodes.values()].some((node) => canAttach(node, volume))) return [];
+    return [{ worker, keepsVolume: false, lostNode, reason: `its node ${lostNode} no longer exists` }];
   });
 }
 
-/** Whether the volume's node affinity restricts it to `node`. Network disks specify a zone or no affinity. */
-export function isVolumeBoundToNode(node: string, { spec }: Volume): boolean {
-  const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
+/** Returns the only node that can use the worker's PVC, or '' for a network volume or an unknown volume. */
+function findVolumeNode({ claim, volume, location }: ObservedWorker): string {
+  const selected = claim?.metadata?.annotations?.[nodeAnnotation] ?? '';
+  if (volume === null) return selected;
+  const terms = volume?.spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
+  const [host = ''] =
+    terms[0]?.matchExpressions?.find(({ key }) => key === 'kubernetes.io/hostname')?.values ?? [];
+  const isOnlyNode = (node: string) => terms.length > 0 && terms.every((term) => namesOnly(term, node));
+  return [selected, location.node, host].find(isOnlyNode) ?? '';
+}
+
+/** Storage drivers use their own label keys, so only the values are compared. They may omit the domain. */
+function namesOnly({ matchExpressions = [], matchFields = [] }: NodeSelectorTerm, node: string): boolean {
   const names = (value: string) =>
     value === node || node.startsWith(`${value}.`) || value.startsWith(`${node}.`);
-  const isBound = ({ matchExpressions = [] }: NodeSelectorTerm) =>
-    matchExpressions.some(
-      ({ operator, values = [] }) => operator === 'In' && values.length > 0 && values.every(names),
-    );
-  return terms.length > 0 && terms.every(isBound);
-}
-
-function nodeOf(claim: VolumeClaim): string {
-  return claim.metadata?.annotations?.[nodeAnnotation] ?? '';
-}
-
-/** Whether the pod has been unscheduled for at least `graceMs` and its worker is unreachable. */
-function isStranded({ pod, terminating, worker }: ObservedWorker, wallMs: number): boolean {
-  if (pod === null || terminating || (pod.spec?.nodeName ?? '') !== '') return false;
-  if (worker !== null && worker.state !== 'unreachable' && worker.state !== 'starting') return false;
-  const created = Date.parse(pod.metadata?.creationTimestamp ?? '');
-  return !Number.isNaN(created) && wallMs - created >= graceMs;
+  return [...matchExpressions, ...matchFields].some(
+    ({ operator, values = [] }) => operator === 'In' && values.length > 0 && values.every(names),
+  );
 }

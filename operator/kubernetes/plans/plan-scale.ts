@@ -20,12 +20,20 @@ export interface ScalePlan {
   leaving: WorkerId[];
 }
 
-export function planScale(observation: ObservedState, view: ObservedCluster): ScalePlan {
+/** Returns the desired number of workers; never less than the replication factor. */
+export function wantedWorkers({ cluster, controller }: ObservedState): number {
+  return Math.max(cluster.spec.workers, controller?.ring?.replicationFactor ?? 1);
+}
+
+/** @param minWorkers - The number of workers to keep in service even if the spec requests fewer. */
+export function planScale(observation: ObservedState, view: ObservedCluster, minWorkers: number): ScalePlan {
   const { cluster, controller, statefulSet } = observation;
   const { names, currentReplicas } = view;
-  const wanted = Math.max(cluster.spec.workers, controller?.ring?.replicationFactor ?? 1);
+  const wanted = wantedWorkers(observation);
+  if (cluster.spec.hibernate) return { wanted, replicas: 0, shrinks: false, leaving: [] };
+  const kept = Math.max(wanted, minWorkers);
   const ring = controller?.ring ?? null;
-  let needed = wanted;
+  let needed = kept;
   if (ring !== null)
     for (const ordinal of replicaHostOrdinals(names, ring)) needed = Math.max(needed, ordinal + 1);
   // Without a ring, any worker may have replicas: keep all existing ones, and start one for every existing
@@ -33,7 +41,7 @@ export function planScale(observation: ObservedState, view: ObservedCluster): Sc
   else needed = Math.max(needed, currentReplicas, statefulSet === null ? volumeCount(observation, view) : 0);
   // Include drained workers for as long as they exist, so that they are not assigned new replicas.
   const existing = Math.max(needed, currentReplicas);
-  const leaving = Array.from({ length: existing - wanted }, (_, index) => workerName(names, wanted + index));
+  const leaving = Array.from({ length: existing - kept }, (_, index) => workerName(names, kept + index));
   return { wanted, replicas: needed, shrinks: needed < currentReplicas, leaving };
 }
 

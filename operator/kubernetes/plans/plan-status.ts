@@ -34,7 +34,7 @@ export function planStatus(input: StatusSummaryInput): KvorumClusterStatus | nul
     controller === null
       ? cluster.problems.length === 0 && observation.keyProblem === ''
       : !controller.settled;
-  if (isUnsettled && cluster.status.phase !== undefined) return null;
+  if (isUnsettled && !input.isHibernating && cluster.status.phase !== undefined) return null;
   const summary = summarizeStatus(input);
   const ready = view.workers.filter(({ podReady, ordinal }) => podReady && ordinal < scale.wanted);
   const { total, fullyReplicated, underReplicated, withoutQuorum, moving } =

@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isTerminating, nameOf, uidOf, type VolumeClaim } from '../api/api-objects.js';
 import { parseVolumeBytes } from '../objects/cluster-spec.js';
-import { parsePvcOrdinal, workerName } from '../objects/object-names.js';
+import { parsePvcOrdinal, temporaryAnnotation, workerName } from '../objects/object-names.js';
 import type { ObservedCluster, ObservedState } from '../objects/observed-state.js';
 import { desiredPvcAnnotations } from '../objects/pvc-annotations.js';
 import { isCreatedFromCurrentStorage } from '../objects/storage-request.js';
@@ -78,17 +78,19 @@ function isBlank(claim: VolumeClaim): boolean {
 }
 
 /**
- * Selects the PVCs of removed workers if `spec.storage.whenScaled` is `Delete`. Their data is redundant once
- * all partitions are fully replicated on other workers, unless a data loss was accepted: such a volume may
- * then contain the only copy of the lost data.
+ * Selects the PVCs of removed workers if they were temporary or `spec.storage.whenScaled` is `Delete`.
+ * Their data is redundant once all partitions are fully replicated on other workers, unless a data loss was
+ * accepted: such a volume may then contain the only copy of the lost data.
  */
 function planDrainedPvcs(observation: ObservedState, view: ObservedCluster): UnusedPvc[] {
   const { cluster, statefulSet, controller, claims, pods } = observation;
   const { storage, acceptDataLoss, workers } = cluster.spec;
   const ring = controller?.settled === true && controller.haltReason === '' ? controller.ring : null;
-  if (storage.whenScaled !== 'Delete' || acceptDataLoss !== '') return [];
+  if (acceptDataLoss !== '') return [];
   if (statefulSet === null || ring === null || !view.fullyReplicated) return [];
   return claims.flatMap((claim): UnusedPvc[] => {
+    if (storage.whenScaled !== 'Delete' && claim.metadata?.annotations?.[temporaryAnnotation] !== 'true')
+      return [];
     const ordinal = parsePvcOrdinal(view.names, nameOf(claim));
     if (ordinal === null || ordinal < Math.max(workers, view.workers.length)) return [];
     const id = workerName(view.names, ordinal);

@@ -11,13 +11,17 @@ import {
   type ObservedState,
   type ObservedWorker,
 } from '../objects/observed-state.js';
+import type { ClusterPlan } from './plan-cluster.js';
 import type { RolloutPlan } from './plan-rollout.js';
 import type { ScalePlan } from './plan-scale.js';
 import { parseAccessStatus } from '../access/access-status.js';
 import { pendingExpansions, volumeWarnings } from './plan-volume-expansion.js';
 import { backupDependencyFailures, joinCauses, workerFailures } from './status-causes.js';
 
-export interface StatusSummaryInput {
+export interface StatusSummaryInput extends Pick<
+  ClusterPlan,
+  'replacement' | 'disruptions' | 'isHibernating'
+> {
   observation: ObservedState;
   view: ObservedCluster;
   scale: ScalePlan;
@@ -89,15 +93,22 @@ export function summarizeStatus(input: StatusSummaryInput): StatusSummary {
     Secured: securedCondition(observation),
     BackupHealthy: backupCondition(observation),
   };
+  if (input.isHibernating)
+    for (const type of ['Available', 'FullyReplicated', 'FaultTolerant'])
+      states[type] = condition(false, 'Hibernated', 'spec.hibernate is set');
   return { phase, message, conditions: Object.entries(states).map(([type, state]) => ({ type, ...state })) };
 }
 
 /** Appends the most important cause of failure to the message, because `kubectl get` shows no conditions. */
-function withCause(message: string, { observation, view, rejections }: StatusSummaryInput): string {
+function withCause(
+  message: string,
+  { observation, view, rejections, disruptions }: StatusSummaryInput,
+): string {
   const { cluster, backup, certificateProblem } = observation;
   const hasBackupFailed = cluster.spec.backup.target !== null && backup.state === 'failed';
   const [cause = ''] = [
     ...rejections,
+    disruptions.blocked,
     ...degradedWorkers(observation),
     ...workerFailures(view),
     certificateProblem,
@@ -120,6 +131,13 @@ function determinePhase(input: StatusSummaryInput): PhaseText {
   if (problem !== undefined) return steadyPhase('InvalidSpec', problem);
   if (observation.keyProblem !== '' && (observation.statefulSet === null || controller === null))
     return steadyPhase('Blocked', describeMissingKey(observation), 'NoClusterKey');
+  if (input.isHibernating)
+    return observation.pods.length > 0
+      ? waitingPhase('Hibernating', 'the workers to stop')
+      : steadyPhase(
+          'Hibernated',
+          'All workers are stopped, and their volumes are kept: spec.hibernate is set',
+        );
   if (controller === null) return waitingPhase('Starting', 'the controller to start');
   if (controller.haltReason !== '') return steadyPhase('ControllerHalted', controller.haltReason);
   const failure = restoreFailure(observation);
@@ -133,6 +151,7 @@ function determinePhase(input: StatusSummaryInput): PhaseText {
   }
   if (rollout.stuck) return steadyPhase('UpgradeStalled', rollout.waitingFor);
   if (isUpgrading(rollout)) return progressingPhase('Upgrading', describeUpgrade(input));
+  if (input.replacement.message !== '') return progressingPhase('Replacing', input.replacement.message);
   if (scale.leaving.length > 0 || scale.shrinks) return drainingPhase(input);
   const degraded = degradedWorkers(observation);
   if (degraded.length > 0) return steadyPhase('Degraded', joinCauses(degraded), 'WorkersDegraded');

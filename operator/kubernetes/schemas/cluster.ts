@@ -261,6 +261,23 @@ export const clusterSpec = z
       .boolean()
       .default(false)
       .describe('If true, no objects are changed and no workers restarted. Failover and repair continue.'),
+    hibernate: z
+      .boolean()
+      .optional()
+      .describe(
+        'If true, all workers are stopped and their volumes are kept. Clear it to resume the cluster.',
+      ),
+    podDisruptionBudget: z
+      .object({
+        enabled: z
+          .boolean()
+          .optional()
+          .describe(
+            'If false, node drains evict workers even if partitions become unavailable. Defaults to true.',
+          ),
+      })
+      .optional()
+      .describe('The PodDisruptionBudget of the workers.'),
     acceptDataLoss: z
       .string()
       .max(9)

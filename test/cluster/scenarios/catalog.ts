@@ -28,6 +28,17 @@ import { readmeInstall } from './readme-install.js';
 import { helmTemplate, namespaceAdministrator, subchart } from './installation-methods.js';
 import { restrictedPlatform } from './restricted-platform.js';
 import { networkPartition, permanentNodeLoss, powerLoss, powerLossWithOperator } from './node-loss.js';
+import {
+  concurrentDrains,
+  drainEach,
+  drainEachWithNetworkVolumes,
+  drainOne,
+  hibernation,
+  lateNodeReplacement,
+  nodePoolUpgrade,
+  replaceWorker,
+  unusedZones,
+} from './node-maintenance.js';
 import { misconfiguredInstall, objectsDeleted, upgradeSizes } from './convergence.js';
 import { changeEveryField } from './spec-changes.js';
 import { crdDowngrade } from './crd-downgrade.js';
@@ -57,6 +68,12 @@ export const scenarios: Scenario[] = [
   { name: 'unauthenticated-peers', needs: [], run: unauthenticatedPeers },
   { name: 'access-control', needs: [], run: accessControl },
   { name: 'pod-deleted', needs: [], run: podDeleted, isRepeated: true },
+  { name: 'drain', needs: [], run: drainOne },
+  { name: 'drain-each', needs: [], run: drainEach },
+  { name: 'concurrent-drains', needs: [], run: concurrentDrains },
+  { name: 'drain-network-volumes', needs: [], run: drainEachWithNetworkVolumes },
+  { name: 'replace-worker', needs: [], run: replaceWorker },
+  { name: 'hibernation', needs: [], run: hibernation },
   { name: 'transactions', needs: [], run: transactions },
   { name: 'process-killed', needs: ['NODE_EXEC'], run: processKilled, isRepeated: true },
   { name: 'volume-deleted', needs: [], run: volumeDeleted, isRepeated: true },
@@ -84,6 +101,13 @@ export const scenarios: Scenario[] = [
     run: permanentNodeLoss,
     isRepeated: true,
   },
+  { name: 'node-pool-upgrade', needs: ['NODE_KILL', 'NODE_DELETE', 'NODE_START'], run: nodePoolUpgrade },
+  {
+    name: 'late-node-replacement',
+    needs: ['NODE_KILL', 'NODE_DELETE', 'NODE_START'],
+    run: lateNodeReplacement,
+  },
+  { name: 'unused-zones', needs: ['NODE_KILL', 'NODE_START'], run: unusedZones },
   { name: 'key-rotation', needs: [], run: keyRotation },
   { name: 'enable-security', needs: [], run: enableSecurity },
   { name: 'reinstall', needs: [], run: reinstall },

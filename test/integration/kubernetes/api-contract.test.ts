@@ -164,7 +164,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
     };
     for (const { resource, name, body } of [
       ...desiredServices(cluster),
-      desiredPodDisruptionBudget(cluster, 1),
+      desiredPodDisruptionBudget(cluster, ['kv-worker-0'], 1),
       desiredStatefulSet(cluster, input),
     ].map(withoutOwner)) {
       const path = objectPath(resource, target.namespace, name);

@@ -53,14 +53,19 @@ export class ModelCluster implements WorkerDependencies {
   private names = 0;
   private readonly versions: { at: number; version: number }[] = [];
 
-  constructor() {
+  constructor(nodes?: string[]) {
     this.api.listen(({ version }) => this.versions.push({ at: this.now, version }));
-    this.workloads = new FakeWorkloads(this.api, this.time, {
-      started: (pod, volume) => this.containerStarted(pod, volume),
-      stopping: (pod, done) => this.containerStopping(pod, done),
-      killed: (pod) => this.workers.get(pod)?.kill(),
-      isReady: (pod) => this.isReady(pod),
-    });
+    this.workloads = new FakeWorkloads(
+      this.api,
+      this.time,
+      {
+        started: (pod, volume) => this.containerStarted(pod, volume),
+        stopping: (pod, done) => this.containerStopping(pod, done),
+        killed: (pod) => this.workers.get(pod)?.kill(),
+        isReady: (pod) => this.isReady(pod),
+      },
+      nodes,
+    );
   }
 
   get now(): number {

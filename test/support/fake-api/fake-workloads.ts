@@ -3,7 +3,7 @@
  * node starts, probes and stops the pods. A dead node does nothing, so its deleted pods remain in
  * Terminating.
  */
-import type { Pod, StatefulSet, VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
+import type { Node, Pod, StatefulSet, VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
 import { canonical, type StoredObject } from './fake-objects.js';
 import type { Change, FakeApiServer } from './fake-api-server.js';
 import type { VirtualTime } from './memory-transport.js';
@@ -48,14 +48,17 @@ export class FakeWorkloads {
     private readonly server: FakeApiServer,
     private readonly time: VirtualTime,
     private readonly hooks: ContainerHooks,
-    readonly nodes: readonly string[] = ['node-1', 'node-2', 'node-3', 'node-4', 'node-5', 'node-6'],
+    nodes: readonly string[] = ['node-1', 'node-2', 'node-3', 'node-4', 'node-5', 'node-6'],
   ) {
-    for (const name of nodes) {
-      const body = { apiVersion: 'v1', kind: 'Node', metadata: { name } };
-      server.handle({ method: 'POST', path: '/api/v1/nodes', query: {}, body });
-    }
+    for (const name of nodes) this.addNode(name);
     server.listen((change) => this.changed(change));
     this.probe();
+  }
+
+  addNode(name: string): void {
+    const labels = { 'kubernetes.io/hostname': name, 'storage.example/region': 'here' };
+    const body = { apiVersion: 'v1', kind: 'Node', metadata: { name, labels } };
+    this.server.handle({ method: 'POST', path: '/api/v1/nodes', query: {}, body });
   }
 
   /**
@@ -240,8 +243,14 @@ export class FakeWorkloads {
     const claim = this.claimNamed(pod);
     const bound = claim?.metadata.annotations?.[nodeAnnotation];
     const isFit = (name: string) => !this.localVolumes || bound === undefined || bound === name;
-    const alive = this.full ? [] : this.nodes.filter((name) => !this.deadNodes.has(name) && isFit(name));
-    const [node] = alive.sort((a, b) => this.podsOn(a).length - this.podsOn(b).length || (a < b ? -1 : 1));
+    const nodes = this.server
+      .all('api/v1/nodes')
+      .flatMap((one) => ((one as Node).spec?.unschedulable === true ? [] : [one.metadata.name]));
+    const load = (name: string) =>
+      this.podsOn(name).filter(({ metadata }) => metadata.labels?.['kvorum.dev/leaving'] === undefined)
+        .length;
+    const alive = this.full ? [] : nodes.filter((name) => !this.deadNodes.has(name) && isFit(name));
+    const [node] = alive.sort((a, b) => load(a) - load(b) || (a < b ? -1 : 1));
     if (node === undefined) return this.time.after(1_000, () => this.schedule(created));
     if (claim !== undefined && bound === undefined) this.makeVolume(claim, node);
     this.server.update(pod, (copy) => {
@@ -265,7 +274,7 @@ export class FakeWorkloads {
     const volumeName = `pvc-${claim.metadata.uid}`;
     const [key, value] = this.localVolumes
       ? ['kubernetes.io/hostname', node]
-      : ['topology.kubernetes.io/zone', 'here'];
+      : ['storage.example/region', 'here'];
     const term = { matchExpressions: [{ key, operator: 'In', values: [value] }] };
     this.server.handle({
       method: 'POST',
@@ -279,7 +288,7 @@ export class FakeWorkloads {
       },
     });
     this.server.update(claim, (copy) => {
-      copy.metadata.annotations = { [nodeAnnotation]: node };
+      copy.metadata.annotations = { ...copy.metadata.annotations, [nodeAnnotation]: node };
       copy.spec = { ...(copy.spec as object), volumeName };
     });
   }

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals
 import { parse, parseAllDocuments } from 'yaml';
 import { requestedCaCopies } from '../../../operator/kubernetes/ca-copies.js';
 import { parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';
-import { commonLabels } from '../../../operator/kubernetes/objects/object-names.js';
+import { commonLabels, replaceAnnotation } from '../../../operator/kubernetes/objects/object-names.js';
 import { parseRestore } from '../../../operator/kubernetes/restores/restore-objects.js';
 import { parseGrant } from '../../../platform/access/policy-parser.js';
 import { FakeApiServer } from '../../support/fake-api/fake-api-server.js';
@@ -255,6 +255,33 @@ describe('restart', () => {
   it('refuses a paused cluster', async () => {
     changeSpec({ paused: true });
     expect(await run('restart')).toMatchObject({ code: 2, stderr: expect.stringContaining('is paused') });
+  });
+});
+
+describe('replace', () => {
+  it('--wait succeeds only after the PVC has been replaced', async () => {
+    changeSpec({ workers: 3 });
+    const [pvcs, name] = ['api/v1/persistentvolumeclaims', 'data-kv-worker-1'];
+    for (const claim of ['data-kv-worker-0', name]) create(pvcs, { metadata: { name: claim } });
+    expect((await run('replace', 'kv-worker-0', '--wait', '--wait-timeout', '1ms')).code).toBe(5);
+    api.listen(({ type, object }) => {
+      if (type !== 'MODIFIED' || object.metadata.annotations?.[replaceAnnotation] !== 'true') return;
+      api.erase(object);
+      create(pvcs, { metadata: { name } });
+    });
+    expect((await run('replace', 'kv-worker-1', '--wait', '--wait-timeout', '30s')).code).toBe(0);
+  });
+
+  it.each([
+    [{ workers: 2 }, 'at least 3 workers'],
+    [{ workers: 3 }, 'must be one of kv-worker-0'],
+    [{ workers: 4, hibernate: true }, 'is hibernated'],
+  ])('refuses kv-worker-3 of a cluster with %j', async (spec, text) => {
+    changeSpec(spec);
+    expect(await run('replace', 'kv-worker-3')).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining(text),
+    });
   });
 });
 

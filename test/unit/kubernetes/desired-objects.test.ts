@@ -51,7 +51,7 @@ describe('the Kubernetes objects that the operator generates for a cluster', () 
     };
     const objects = [
       ...desiredServices(cluster),
-      desiredPodDisruptionBudget(cluster, 1),
+      desiredPodDisruptionBudget(cluster, ['kv-worker-0'], 1),
       desiredStatefulSet(cluster, input),
     ];
     expect(objects.map(({ resource, name }) => `${resource}/${name}`)).toEqual([

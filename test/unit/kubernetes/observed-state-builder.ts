@@ -71,6 +71,8 @@ export function buildObservedState(overrides: StateDescription): ObservedState {
   const replicas = overrides.replicas === undefined ? workers.length : overrides.replicas;
   const { withoutQuorum = 0, moving = 0, haltReason = '' } = overrides;
   const total = 8;
+  const ring = noRing ? null : ringOfHolders(workers, overrides.copies);
+  const inSync = workers.map(statusOf).flatMap(({ id, state }) => (state === 'ready' ? [id] : []));
   return {
     cluster: buildCluster(overrides.spec ?? { workers: workers.length }),
     isSuspended: false,
@@ -81,9 +83,12 @@ export function buildObservedState(overrides: StateDescription): ObservedState {
     ...{ pvcServerPods: [], services: null, budgets: null, findings: new Map() },
     backup: overrides.backup ?? noBackup,
     certificateProblem: '',
-    zones: overrides.zones === undefined ? null : new Map(Object.entries(overrides.zones)),
+    nodes: overrides.zones === undefined ? null : nodesOf(overrides.zones),
+    volumes: new Map(),
     controller: {
-      ring: noRing ? null : ringOfHolders(workers, overrides.copies),
+      ring,
+      inSyncVoters: (partition) =>
+        inSync.filter((id) => ring?.partitions[partition]?.voters.some((voter) => voter.id === id)),
       isRingAbsent: noRing,
       settled,
       haltReason,
@@ -119,6 +124,15 @@ export function buildObservedState(overrides: StateDescription): ObservedState {
     keyProblem: '',
     wallMs,
   };
+}
+
+function nodesOf(zones: Record<string, string>): ObservedState['nodes'] {
+  return new Map(
+    Object.entries(zones).map(([name, zone]) => {
+      const labels = { 'topology.kubernetes.io/zone': zone, 'kubernetes.io/hostname': `host-${name}` };
+      return [name, { metadata: { name, labels } }];
+    }),
+  );
 }
 
 function statefulSet(replicas: number, mark: string | undefined): StatefulSet {

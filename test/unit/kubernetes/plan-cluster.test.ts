@@ -1,6 +1,5 @@
 /**
- * Tests cluster planning: the worker count, worker addresses and zones, volume expansion and deletion, and
- * the disruption budget.
+ * Tests cluster planning: the worker count, worker addresses and zones, and volume expansion and deletion.
  */
 import { describe, expect, it } from '@jest/globals';
 import type { VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
@@ -178,45 +177,26 @@ describe('volumes', () => {
       { node: 'n2' },
       { node: 'n2' },
     ];
-    const { lostVolumes } = planCluster(
+    const { replacements } = planCluster(
       buildObservedState({ workers, claims, zones: { n2: '' }, ...change }),
     );
-    expect(lostVolumes.map((lost) => lost.claim)).toEqual(given ? ['data-kv-worker-0'] : []);
+    expect(replacements.map(({ worker }) => worker.id)).toEqual(given ? ['kv-worker-0'] : []);
   });
-});
 
-describe('the disruption budget', () => {
-  const allowed = (overrides: StateDescription) =>
-    planCluster(buildObservedState(overrides)).supportingObjects.flatMap(({ resource, body }) => {
-      const spec: object = body.spec ?? {};
-      return resource === 'poddisruptionbudgets' && 'maxUnavailable' in spec ? [spec.maxUnavailable] : [];
+  it.each([
+    ['kubernetes.io/hostname', 'gone', 1],
+    ['storage.example/node', 'last', 1],
+    ['kubernetes.io/hostname', 'host-n2', 0],
+    ['topology.kubernetes.io/zone', 'zone-without-nodes', 0],
+  ])('that were statically provisioned for %s=%s cause %i replacements', (key, value, count) => {
+    const state = buildObservedState({
+      workers: [{ pod: 'unready', state: 'unreachable' }, { node: 'n2' }, { node: 'n2' }],
+      claims: [{ ...claim(0), spec: { volumeName: 'pv' } }],
+      zones: { n2: '' },
     });
-  const workers = [{}, {}, {}];
-
-  it.each<{ name: string; sketch: StateDescription; budget: number[] }>([
-    { name: 'allows one eviction in a healthy cluster', sketch: { workers }, budget: [1] },
-    {
-      name: 'allows no eviction while a partition is under-replicated',
-      sketch: { workers, underReplicated: 1 },
-      budget: [0],
-    },
-    {
-      name: 'allows one eviction right after a planned move',
-      sketch: { workers, underReplicated: 1, settling: 1 },
-      budget: [1],
-    },
-    { name: 'is left unchanged while the state is unknown', sketch: { workers, settled: false }, budget: [] },
-    {
-      name: 'allows one eviction before the cluster is created',
-      sketch: { workers, replicas: null, noRing: true },
-      budget: [1],
-    },
-    {
-      name: 'is still updated while the cluster is paused',
-      sketch: { workers, spec: { paused: true }, underReplicated: 1 },
-      budget: [0],
-    },
-  ])('$name', ({ sketch, budget }) => {
-    expect(allowed(sketch)).toEqual(budget);
+    const nodeSelectorTerms = [{ matchExpressions: [{ key, operator: 'In', values: [value] }] }];
+    const volumes = new Map([['pv', { spec: { nodeAffinity: { required: { nodeSelectorTerms } } } }]]);
+    expect(planCluster(state).replacements).toEqual([]);
+    expect(planCluster({ ...state, volumes }).replacements).toHaveLength(count);
   });
 });

@@ -9,6 +9,10 @@ const clusterPhases = {
   Running: 'All partitions are available and fully replicated.',
   ScalingUp: 'Workers that have no replicas yet are starting.',
   Draining: 'Replicas are moving off the workers that will be removed.',
+  Replacing:
+    'A worker is being [moved or replaced](../how-to/scaling.md#move-or-replace-a-worker), or a scale-down is waiting for that.',
+  Hibernating: '`spec.hibernate` is set, and the workers are stopping.',
+  Hibernated: '`spec.hibernate` is set, and all workers have stopped.',
   Balancing: 'Partitions are moving to even out the load.',
   Repairing: 'All keys are available, and missing replicas are being rebuilt.',
   Upgrading: 'Workers are being restarted one at a time.',
@@ -49,19 +53,19 @@ const clusterConditions = [
     'Available',
     'All keys can be read and written.',
     '`AllPartitionsAvailable`',
-    '`Starting`, `NoRing`, `PartitionsWithoutQuorum`, `ControllerHalted`',
+    '`Starting`, `Hibernated`, `NoRing`, `PartitionsWithoutQuorum`, `ControllerHalted`',
   ],
   [
     'FullyReplicated',
     'All replicas are in sync, and none is on a degraded worker.',
     '`AllReplicasInSync`',
-    '`Starting`, `NoRing`, `UnderReplicated`',
+    '`Starting`, `Hibernated`, `NoRing`, `UnderReplicated`',
   ],
   [
     'FaultTolerant',
     'The cluster has the expected [fault tolerance](../architecture.md#fault-tolerance), and can lose at least a worker.',
     '`ReplicasSpread`',
-    '`Starting`, `FaultToleranceReduced`, `NoRedundancy`',
+    '`Starting`, `Hibernated`, `FaultToleranceReduced`, `NoRedundancy`',
   ],
   [
     'Progressing',

@@ -1,0 +1,259 @@
+/** Tests node drains, the moving and replacing of workers, and hibernation on a model cluster. */
+import { afterEach, describe, expect, it, jest } from '@jest/globals';
+import { isTerminating } from '../../../operator/kubernetes/api/api-objects.js';
+import { mayEvict } from '../../support/fake-api/fake-eviction.js';
+import { ModelCluster } from './model-cluster.js';
+import { SafetyChecker } from './safety-checker.js';
+
+jest.setTimeout(120_000);
+
+const pvcs = 'api/v1/persistentvolumeclaims';
+let cluster: ModelCluster;
+let checker: SafetyChecker;
+/** The PVCs that were deleted while the ring had replicas on them. */
+let deletedInUse: string[];
+
+async function start(nodes: string[], spec: object = {}, localVolumes = true): Promise<void> {
+  cluster = new ModelCluster(nodes);
+  cluster.workloads.localVolumes = localVolumes;
+  checker = new SafetyChecker(cluster);
+  deletedInUse = [];
+  cluster.api.listen(({ collection, type, object: { metadata } }) => {
+    if (collection !== pvcs || type !== 'DELETED') return;
+    const voters = cluster.ring()?.partitions.flatMap((partition) => partition.voters) ?? [];
+    if (voters.some(({ id }) => `data-${id}` === metadata.name)) deletedInUse.push(metadata.name);
+  });
+  cluster.createCluster({ replacementDelaySeconds: 30, ...spec });
+  cluster.startOperator();
+  await settle(nodes.length >= 3 ? 'node' : 'worker');
+  cluster.writeAll();
+  cluster.keepWriting();
+}
+
+async function reach(holds: () => boolean, withinMs = 240_000): Promise<void> {
+  if ((await cluster.time.runUntil(holds, withinMs)) < 0)
+    throw new Error(`${layout()}: ${cluster.status.message}\n${cluster.log.slice(-12).join('\n')}`);
+}
+
+async function settle(tolerance = 'node'): Promise<void> {
+  await cluster.time.run(2_000);
+  await reach(
+    () =>
+      cluster.status.phase === 'Running' &&
+      cluster.status.faultTolerance === tolerance &&
+      cluster.pods().length === cluster.wanted,
+  );
+  await cluster.time.run(2_000);
+}
+
+const layout = () =>
+  cluster
+    .pods()
+    .map(({ spec }) => spec?.nodeName ?? '-')
+    .sort()
+    .join('');
+const claimUids = () => cluster.api.all(pvcs).map(({ metadata }) => metadata.uid);
+const budget = () => cluster.api.find('apis/policy/v1/poddisruptionbudgets', 'kv-worker');
+const countEvents = (reason: string) =>
+  cluster.api.all('apis/events.k8s.io/v1/events').filter((event) => event.reason === reason).length;
+const drained = (node: string, withinMs?: number) => reach(() => !layout().includes(node), withinMs);
+
+function setCordon(name: string, unschedulable: boolean): void {
+  const node = cluster.api.find('api/v1/nodes', name);
+  if (node) cluster.api.update(node, (copy) => (copy.spec = { unschedulable }));
+}
+
+/** Cordons a node and keeps evicting its pods, as `kubectl drain` does. */
+function drain(node: string): void {
+  const pods = cluster.pods().filter((pod) => pod.spec?.nodeName === node && !isTerminating(pod));
+  if (pods.length === 0) return;
+  setCordon(node, true);
+  for (const pod of pods) if (mayEvict(pod, cluster.pods(), budget())) cluster.api.terminate(pod, null);
+  cluster.after(100, () => drain(node));
+}
+
+function requestReplacement(ordinal: number, value = 'true'): void {
+  const claim = cluster.api.find(pvcs, `data-kv-worker-${ordinal}`);
+  if (claim)
+    cluster.api.update(
+      claim,
+      ({ metadata }) => (metadata.annotations = { ...metadata.annotations, 'kvorum.dev/replace': value }),
+    );
+}
+
+function restartOperator(): void {
+  cluster.operators.at(-1)?.kill();
+  cluster.startOperator();
+}
+
+afterEach(() => {
+  const problems = [...checker.violations, ...cluster.lostWrites()];
+  if (problems.length > 0) throw new Error(problems.slice(0, 5).join('\n'));
+});
+
+describe('a node drain', () => {
+  it.each(['local', 'network'])(
+    'finishes on each node without a repair, and keeps %s volumes',
+    async (kind) => {
+      await start(['a', 'b', 'c'], {}, kind === 'local');
+      const before = claimUids();
+      for (const node of 'abca') {
+        drain(node);
+        await drained(node, 20_000);
+        await cluster.time.run(3_000);
+        setCordon(node, false);
+        await settle();
+      }
+      expect(claimUids()).toEqual(before);
+    },
+  );
+
+  it.each([
+    ['a', 'b'],
+    ['b', 'a'],
+  ])('of %s blocks a concurrent drain of %s, with a reason', async (first, second) => {
+    await start(['a', 'b', 'c']);
+    for (const node of [first, second]) drain(node);
+    await drained(first);
+    await cluster.time.run(5_000);
+    expect(cluster.status.message).toContain(`The drain of ${second} is blocked`);
+    setCordon(first, false);
+    await drained(second);
+    setCordon(second, false);
+    await settle();
+  });
+
+  it('evicts only one worker while no operator is running', async () => {
+    await start(['a', 'b', 'c']);
+    cluster.operators[0]?.kill();
+    for (const node of 'ab') drain(node);
+    await cluster.time.run(20_000);
+    expect(layout()).toBe('-abc');
+    cluster.startOperator();
+    await drained('a');
+  });
+
+  it('finishes once the replicas of a lost worker have been rebuilt', async () => {
+    await start(['a', 'b', 'c', 'd']);
+    cluster.workloads.killNode('d');
+    await cluster.time.run(6_000);
+    drain('a');
+    await cluster.time.run(10_000);
+    expect(layout()).toBe('abcd');
+    await drained('a');
+  });
+
+  it('has no budget to wait for if the budget is disabled', async () => {
+    await start(['a', 'b', 'c']);
+    expect(budget()).toBeDefined();
+    cluster.patchSpec({ podDisruptionBudget: { enabled: false } });
+    await reach(() => budget() === undefined);
+  });
+});
+
+describe.each([3, 4])('with %i workers on local volumes', (workers) => {
+  it('every node can be drained and deleted in turn', async () => {
+    await start(['a', 'b', 'c'], { workers });
+    for (const [old, added] of [
+      ['a', 'x'],
+      ['b', 'y'],
+      ['c', 'z'],
+    ] as const) {
+      cluster.workloads.addNode(added);
+      drain(old);
+      await drained(old);
+      cluster.workloads.deleteNode(old);
+    }
+    await settle();
+    expect(layout()).toMatch(/^x+y+z+$/);
+  });
+
+  it('all nodes can be drained into a new pool before any is deleted', async () => {
+    await start(['a', 'b', 'c'], { workers });
+    for (const node of 'xyz') cluster.workloads.addNode(node);
+    for (const node of 'abc') setCordon(node, true);
+    for (const node of 'bac') {
+      drain(node);
+      await drained(node);
+    }
+    expect(deletedInUse).toEqual([]);
+    for (const node of 'abc') cluster.workloads.deleteNode(node);
+    await settle();
+  });
+
+  it('a worker moves to a third node after its replicas are copied, despite an operator restart', async () => {
+    await start(['a', 'b'], { workers });
+    cluster.workloads.addNode('c');
+    await reach(() => cluster.status.phase === 'Replacing');
+    restartOperator();
+    await settle();
+    expect(layout()).toMatch(/^a+b+c$/);
+    expect([deletedInUse, claimUids().length, countEvents('VolumeReplaced')]).toEqual([[], workers, 1]);
+  });
+
+  it('a move is not repeated if the scheduler rejects the new node', async () => {
+    await start(['a', 'b'], { workers });
+    cluster.workloads.deadNodes.add('c');
+    cluster.workloads.addNode('c');
+    await cluster.time.run(60_000);
+    restartOperator();
+    await cluster.time.run(60_000);
+    expect([cluster.status.phase, countEvents('VolumeReplaced')]).toEqual(['Running', 1]);
+  });
+
+  it('a requested replacement keeps the fault tolerance', async () => {
+    await start(['a', 'b', 'c'], { workers });
+    const before = claimUids();
+    const tolerances = new Set();
+    cluster.api.listen(() => tolerances.add(cluster.status.faultTolerance));
+    requestReplacement(1);
+    await settle();
+    expect(claimUids().filter((uid) => !before.includes(uid))).toHaveLength(1);
+    expect([deletedInUse, [...tolerances]]).toEqual([[], ['node']]);
+  });
+});
+
+it('a replacement keeps the volume while no other worker can take the replicas, and can be canceled', async () => {
+  await start(['a', 'b', 'c'], { workers: 3 });
+  const before = claimUids();
+  cluster.workloads.full = true;
+  requestReplacement(1);
+  await cluster.time.run(40_000);
+  expect(cluster.status.message).toContain('waiting for enough other workers');
+  requestReplacement(1, 'false');
+  await settle();
+  expect(claimUids()).toEqual(before);
+});
+
+it('a scale-down moves a remaining worker to the node that it would vacate', async () => {
+  await start(['a', 'b'], { workers: 3 });
+  cluster.patchSpec({ workers: 4 });
+  cluster.workloads.addNode('c');
+  await settle();
+  expect([layout(), countEvents('VolumeReplaced')]).toEqual(['aabc', 0]);
+  const tolerances = new Set();
+  cluster.api.listen(() => tolerances.add(cluster.status.faultTolerance));
+  cluster.patchSpec({ workers: 3 });
+  await settle();
+  expect([layout(), [...tolerances], claimUids().length]).toEqual(['abc', ['node'], 4]);
+});
+
+it('hibernation stops all workers, survives an operator restart, and resumes with the same volumes', async () => {
+  await start(['a', 'b', 'c'], { storage: { whenScaled: 'Delete' } });
+  const before = claimUids();
+  cluster.patchSpec({ hibernate: true });
+  await reach(() => cluster.status.phase === 'Hibernated');
+  restartOperator();
+  await cluster.time.run(60_000);
+  expect([layout(), cluster.status.phase, cluster.controllers.size]).toEqual(['', 'Hibernated', 0]);
+  expect(['Ready', 'Available', 'Degraded'].map((type) => cluster.condition(type))).toEqual([
+    'False',
+    'False',
+    'False',
+  ]);
+  // Stopping all workers is the purpose of hibernation.
+  checker.violations.length = 0;
+  cluster.patchSpec({ hibernate: null });
+  await settle();
+  expect(claimUids()).toEqual(before);
+});

@@ -1,0 +1,96 @@
+/** Tests which evictions the planned PodDisruptionBudget allows. */
+import { expect, it } from '@jest/globals';
+import { nameOf, type DisruptionBudget } from '../../../operator/kubernetes/api/api-objects.js';
+import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
+import { mayEvict } from '../../support/fake-api/fake-eviction.js';
+import {
+  buildObservedState,
+  type StateDescription,
+  type WorkerDescription,
+} from './observed-state-builder.js';
+
+interface Situation extends Partial<StateDescription> {
+  /** Changes to the workers 0 to 3. Workers 2 and 3 are on node c, and share no partition. */
+  changes?: Record<number, WorkerDescription>;
+  cordoned?: string;
+  current?: DisruptionBudget;
+}
+
+function plan({ changes = {}, cordoned = '', current, ...rest }: Situation) {
+  const workers = ['a', 'b', 'c', 'c'].map((node, ordinal) => ({ node, ...changes[ordinal] }));
+  const state = buildObservedState({ workers, zones: { a: '', b: '', c: '' }, ...rest });
+  for (const [name, node] of state.nodes ?? []) node.spec = { unschedulable: cordoned.includes(name) };
+  const { budget } = planCluster({ ...state, budgets: current ? [current] : [] }).disruptions;
+  if (budget === null || budget === 'absent') throw new Error('no budget is planned');
+  const body = budget.body as DisruptionBudget;
+  const evictable = state.pods.filter((pod) => mayEvict(pod, state.pods, body));
+  return { body, state, evictable: evictable.map((pod) => nameOf(pod).at(-1)).join('') };
+}
+
+const degraded = { state: 'degraded', pod: 'withdrawn' } as const;
+const lost = { state: 'unreachable', pod: 'unready' } as const;
+const evicted = { pod: 'terminating' } as const;
+
+it.each<[string, Situation, string]>([
+  ['any worker of a healthy cluster, even if other nodes are cordoned', { cordoned: 'ab' }, '0123'],
+  ['the other worker on a node that is being drained', { changes: { 2: evicted }, cordoned: 'abc' }, '23'],
+  ['that worker even if nodes cannot be read', { changes: { 2: evicted }, zones: undefined }, '23'],
+  ['any worker once a lost one has no replicas', { changes: { 3: { ...lost, holds: false } } }, '0123'],
+  [
+    'a degraded worker, but none that would depend on its vote',
+    { changes: { 0: degraded }, cordoned: 'b' },
+    '0',
+  ],
+  ['no degraded worker whose vote is needed', { changes: { 0: degraded, 1: lost }, cordoned: 'a' }, ''],
+  [
+    'no worker while a ready pod is out of sync',
+    { changes: { 0: { state: 'starting' } }, cordoned: 'b' },
+    '',
+  ],
+  [
+    'only the worker that a rollout has selected',
+    { changes: { 0: { outdated: true } }, mark: 'kv-worker-0/pod-0', cordoned: 'b' },
+    '0',
+  ],
+  [
+    'only the worker whose eviction is in progress',
+    { current: { status: { disruptedPods: { 'kv-worker-1': '' } } }, cordoned: 'abc' },
+    '1',
+  ],
+  ['no worker that has the only replica', { copies: 1, cordoned: 'a' }, ''],
+  ['only a lost worker while the cluster is paused', { changes: { 0: lost }, spec: { paused: true } }, '0'],
+  ['only workers that are not ready while there is no ring', { changes: { 0: lost }, noRing: true }, '0'],
+])('allows the eviction of %s', (_name, situation, expected) => {
+  expect(plan(situation).evictable).toBe(expected);
+});
+
+it('revokes a release before it allows other evictions', () => {
+  const revoked = plan({ current: plan({ changes: { 2: evicted }, cordoned: 'c' }).body });
+  expect(revoked.evictable).toBe('');
+  expect(plan({ current: revoked.body }).evictable).toBe('0123');
+});
+
+it('leaves the budget unchanged while the state of the workers is unknown', () => {
+  expect(() => plan({ settled: false })).toThrow('no budget is planned');
+});
+
+it('allows no sequence of evictions that breaks a quorum, even if it is never updated', () => {
+  const faults = [{}, degraded, lost];
+  for (let code = 0; code < 3 ** 4; code += 1) {
+    const changes = [0, 1, 2, 3].map((ordinal) => faults[Math.floor(code / 3 ** ordinal) % 3] ?? {});
+    const { body, state } = plan({ changes, cordoned: 'abc' });
+    const { controller } = state;
+    const explore = (pods: typeof state.pods) => {
+      for (const pod of pods.filter((one) => mayEvict(one, pods, body))) {
+        const rest = pods.filter((other) => other !== pod);
+        controller?.ring?.partitions.forEach(({ voters }, partition) => {
+          if (!voters.some(({ id }) => id === nameOf(pod))) return;
+          const inSync = controller.inSyncVoters(partition);
+          expect(rest.filter((other) => inSync.includes(nameOf(other))).length).toBeGreaterThanOrEqual(2);
+        });
+        explore(rest);
+      }
+    };
+    explore(state.pods);
+  }
+});
