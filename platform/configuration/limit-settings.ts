@@ -42,7 +42,7 @@ const descriptions: Record<keyof Limits, string> = {
   tickIntervalMs: 'interval between timer ticks of the state machines',
   maxLogBytesPerPartition: 'maximum size of the log retained for lagging replicas, per partition',
   historyBytes:
-    'size of the log that each worker retains for watches and version history, if disk space permits',
+    'size of the log that each worker retains for watches and version history, if disk space permits; the last 90 seconds can use twice as much in addition',
   maxPeerQueueBytes: 'size of the send queue at which a peer connection is closed; at least 32MiB is used',
   maxUncommittedEntries: 'maximum number of uncommitted writes per partition',
   maxUncommittedBytes: 'maximum size of the uncommitted writes per partition',

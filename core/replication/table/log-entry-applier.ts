@@ -13,7 +13,7 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import { slowestArchiveCursorSeq, archiveRetentionBytesMax } from '../state/archive-cursors.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { DiskSpace } from '../state/disk-pressure.js';
-import { historyQuotaPerLog } from '../state/history-quota.js';
+import { historyQuotaPerLog, LogAgeTracker, recentHistoryFactor } from '../state/history-quota.js';
 import { unindexAppliedEntries } from '../state/leader.js';
 import { releaseAppliedEntries, type Replica } from '../state/replica.js';
 import { LogApplySchedule } from './apply-schedule.js';
@@ -82,6 +82,9 @@ export class LogEntryApplier {
   private countedAt = -Infinity;
   /** Bytes of history that each log may retain for watches and version history. */
   private historyBytes = Infinity;
+  /** Bytes of recent entries that each log may retain, even if they exceed `historyBytes`. */
+  private recentHistoryBytes = Infinity;
+  private readonly ages = new LogAgeTracker();
   /** Total size of all logs at the latest checkpoint. */
   private allLogsBytes = 0;
 
@@ -289,6 +292,10 @@ export class LogEntryApplier {
    * @param positions - For each partition, the last log position whose changes are now durable in the table.
    */
   checkpointed(positions: { partition: number; seq: number }[]): void {
+    const { now, replicas } = this.context;
+    const commits = () =>
+      new Map(Array.from(replicas.values(), ({ partition, log }) => [partition, log.commitSeq]));
+    const hasAged = this.ages.advance(now, commits);
     this.shareHistory();
     for (const { partition, seq } of positions) {
       const replica = this.context.replicas.get(partition);
@@ -296,6 +303,8 @@ export class LogEntryApplier {
       replica.log.markCheckpointed(seq);
       this.trim(replica);
     }
+    // The history of a partition without new writes also ages.
+    if (hasAged) for (const replica of replicas.values()) this.trim(replica);
     this.persistCommits(positions);
   }
 
@@ -321,17 +330,24 @@ export class LogEntryApplier {
     // Stay well below the per-partition limit, because a log that exceeds it loses all its history.
     const quota = historyQuotaPerLog(sizes, limits.historyBytes);
     this.historyBytes = Math.min(quota, limits.maxLogBytesPerPartition / 2);
+    const recentSizes = Array.from(replicas.values(), ({ partition, log: { bytes, durable } }) => {
+      const recent = durable.lastSeq - Math.max(durable.baseSeq, this.ages.oldSeq(partition));
+      return recent > 0 ? (bytes * recent) / (durable.lastSeq - durable.baseSeq) : 0;
+    });
+    const recentQuota = historyQuotaPerLog(recentSizes, recentHistoryFactor * limits.historyBytes);
+    this.recentHistoryBytes = Math.min(recentQuota, limits.maxLogBytesPerPartition / 2);
   }
 
   /**
    * Returns the position up to which a log can be compacted while keeping its quota of history for watchers
    * and the log archive. The position is estimated from the average entry size.
    */
-  private historySeq({ bytes, durable }: Replica['log']): number {
-    const share = this.historyBytes;
+  private historySeq({ partition, log: { bytes, durable } }: Replica): number {
     const held = durable.lastSeq - durable.baseSeq;
-    if (bytes <= share) return durable.baseSeq;
-    return durable.lastSeq - Math.floor((held * share) / bytes);
+    const keeping = (share: number) =>
+      bytes <= share ? durable.baseSeq : durable.lastSeq - Math.floor((held * share) / bytes);
+    const recentSeq = Math.max(this.ages.oldSeq(partition), keeping(this.recentHistoryBytes));
+    return Math.min(keeping(this.historyBytes), recentSeq);
   }
 
   /**
@@ -356,7 +372,7 @@ export class LogEntryApplier {
     const neededSeq = diskPressure.isHigh ? connectedPeersSeq(replica, peers) : fullyReplicatedSeq(replica);
     const kept = isTooLarge ? pinnedSeq(replica) : neededSeq;
     const isScarce = isTooLarge || diskPressure.isHigh || diskPressure.isScarce;
-    const historySeq = isScarce ? Infinity : this.historySeq(log);
+    const historySeq = isScarce ? Infinity : this.historySeq(replica);
     const throughSeq = Math.min(log.checkpointedSeq, kept, historySeq, this.archiveSeq(replica));
     if (throughSeq <= baseSeq) return;
     log.trim(throughSeq);

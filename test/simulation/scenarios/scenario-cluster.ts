@@ -38,7 +38,8 @@ function scenarioProfile(sizes: Map<string, number>): Profile {
     requestDeadlineMs: 3_000,
     rejoinDelayMs: 1,
     replacementDelayMs: 4_000,
-    maxLogBytesPerPartition: 600,
+    maxLogBytesPerPartition: sizes.get('log') ?? 600,
+    historyBytes: sizes.get('history') ?? defaultLimits.historyBytes,
   };
   return {
     workers: sizes.get('workers') ?? 3,

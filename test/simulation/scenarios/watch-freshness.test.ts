@@ -83,3 +83,22 @@ it('idle watches stay open without causing continuous read lease renewals on the
   expect(worker.stats.readsByRound + worker.stats.readsByLease).toBeLessThan(20);
   expect(worker.inspect()[0]?.leader?.readAt).toBe(-Infinity);
 });
+
+it('an idle watch resumes after a failover despite unrelated writes, until its cursor is 90 seconds old', () => {
+  scenario = new ScenarioCluster();
+  run('cluster workers=3 partitions=1 factor=3 log=1000000 history=10000', 'put 1 other 0');
+  const worker = (index: number) => present(scenario.cluster.nodes[index]?.run);
+  const watched = [{ text: 'config/', isPrefix: true }];
+  const { watch } = watchOn(worker(0), { watched });
+  run('run 1000');
+  const since = new Map(watch.positions());
+  for (let turn = 0; turn < 15; turn += 1) run(`put 2 other ${String(turn).padEnd(1_000, 'x')}`, 'run 4000');
+  const resumeAfter = (...commands: string[]) => {
+    run(...commands);
+    const { events } = watchOn(worker(1), { watched, since });
+    run('run 2000');
+    return events;
+  };
+  expect(resumeAfter('crash 1', 'run 5000')).toEqual(['live']);
+  expect(resumeAfter('start 1', 'run 90000', 'put 2 other 1', 'run 10000')).toEqual(['gone']);
+});
