@@ -44,6 +44,8 @@ const text = z
   })
   .refine((input) => input.isWellFormed(), 'must not contain an unpaired surrogate');
 
+export { text as textFieldSchema };
+
 export const keyFieldSchema = text
   .min(1, 'must not be empty')
   .refine((input) => !input.includes('\0'), 'must not contain a zero byte')

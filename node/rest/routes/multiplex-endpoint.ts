@@ -13,7 +13,7 @@ import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { Clock } from '../../ports.js';
 import { notAppliedError } from '../../service/json-fields.js';
 import { boundedArraySchema, strictObjectSchema, validateJson } from '../../service/json-validation.js';
-import { base64FieldSchema } from '../../service/write-field-schemas.js';
+import { base64FieldSchema, textFieldSchema } from '../../service/write-field-schemas.js';
 import { malformedQueryError } from '../../service/write.js';
 import type { Endpoint, HttpCaller, RespondCallback, Route } from '../endpoint.js';
 import { parseJson } from '../json-body.js';
@@ -50,7 +50,7 @@ const itemSchema = strictObjectSchema(
     ifMatch: headerSchema.optional(),
     ifNoneMatch: headerSchema.optional(),
     idempotencyKey: headerSchema.optional(),
-    body: z.string().optional(),
+    body: textFieldSchema.optional(),
     bodyBase64: base64FieldSchema.optional(),
   },
   { atMostOne: [['body', 'bodyBase64']] },

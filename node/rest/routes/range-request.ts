@@ -104,7 +104,7 @@ function afterRow(query: Page, after: Uint8Array | null): Page {
   const { range, prefix, delimiter, isReverse } = query;
   const isCommonPrefix =
     delimiter.length > 0 &&
-    after.length > prefix.length &&
+    after.length >= prefix.length + delimiter.length &&
     Buffer.from(after).subarray(-delimiter.length).equals(delimiter);
   const resumeAt = isCommonPrefix ? (prefixUpperBound(after) ?? keyspaceEnd) : rangeBoundAfterKey(after);
   // A common prefix can sort before `start` and still contain keys of the range.

@@ -1,5 +1,6 @@
 /** `/v1/terraform/{name}`: the HTTP state backend of Terraform and OpenTofu. */
 import { Buffer } from 'node:buffer';
+import { createHash } from 'node:crypto';
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
 import { notAppliedError } from '../../service/json-fields.js';
 import type { CommandResultOf } from '../../service/operation-registry.js';
@@ -17,7 +18,8 @@ import type { RequestHead } from '../server/request-head.js';
 import { formatRangeFailure } from './range-response.js';
 import { formatTransactionFailure } from './transaction-response.js';
 
-type StateCommand = GetStateCommand | UpdateStateCommand;
+type UpdateRequest = UpdateStateCommand & Pick<RequestHead, 'contentMd5'>;
+type StateCommand = GetStateCommand | UpdateRequest;
 
 const lockedStatus = 423;
 const actions: Record<string, UpdateStateCommand['action']> = {
@@ -64,12 +66,22 @@ function parseCommand(head: RequestHead, { path, query }: PathAndQuery, maxKeyBy
   const stateKey = validateKey(Buffer.from(`terraform/{${name}}/state`), maxKeyBytes);
   if (action === undefined) return { type: 'getTerraformState', stateKey };
   const lockKey = Buffer.from(`terraform/{${name}}/lock`);
-  return { type: 'updateTerraformState', action, stateKey, lockKey, lockId, body: new Uint8Array(0) };
+  return {
+    type: 'updateTerraformState',
+    action,
+    stateKey,
+    lockKey,
+    lockId,
+    contentMd5: head.contentMd5,
+    body: new Uint8Array(0),
+  };
 }
 
 /** Validates the request body and adds it to the command. */
-function addBody(command: UpdateStateCommand, body: Uint8Array): void {
-  const { action } = command;
+function addBody(command: UpdateRequest, body: Uint8Array): void {
+  const { action, contentMd5 } = command;
+  if (contentMd5 !== null && contentMd5 !== createHash('md5').update(body).digest('base64'))
+    throw notAppliedError('malformed-body', 'the body does not match its Content-MD5 header');
   command.body = body;
   if (action === 'put' && body.length === 0) throw notAppliedError('malformed-body', 'the state is empty');
   const bodyLockId = parseLockId(body);

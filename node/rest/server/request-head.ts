@@ -13,6 +13,7 @@ export interface RequestHead {
   isChunked: boolean;
   contentType: string | null;
   contentEncoding: string | null;
+  contentMd5: string | null;
   contentRange: string | null;
   ifMatch: string | null;
   ifNoneMatch: string | null;
@@ -42,6 +43,7 @@ export function createRequestHead(method: string, target: string): RequestHead {
     isChunked: false,
     contentType: null,
     contentEncoding: null,
+    contentMd5: null,
     contentRange: null,
     ifMatch: null,
     ifNoneMatch: null,
@@ -76,6 +78,7 @@ export function addHeader(head: RequestHead, name: string, value: string): void 
       return;
     case 11:
       if (isNamed(name, 'traceparent')) head.traceparent = head.traceparent === null ? value : '';
+      else if (isNamed(name, 'content-md5')) head.contentMd5 = joined(head.contentMd5, value);
       return;
     case 12:
       if (isNamed(name, 'content-type')) head.contentType = single(head.contentType, name, value);

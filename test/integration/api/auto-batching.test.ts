@@ -325,6 +325,7 @@ describe('POST /v1/multiplex', () => {
     ['too many requests', Array(257).fill(put), {}],
     ['an unknown field', [put, { ...put, authorization: 'x' }], {}],
     ['a line break in a header', [put, { ...put, contentType: 'a/b\r\nX: y' }], {}],
+    ['an unpaired surrogate', [put, { ...put, body: '\ud800' }], {}],
     ['two bodies', [put, { ...put, bodyBase64: '' }], {}],
     ['one idempotency key for all requests', [put], { 'Idempotency-Key': 'key' }],
   ])('rejects %s without applying anything', async (_name, items, headers) => {

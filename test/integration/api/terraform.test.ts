@@ -1,5 +1,5 @@
 /** The Terraform state backend: locking, retries, limits and access control. */
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import type { AccessVerb } from '../../../core/access/permissions.js';
@@ -55,6 +55,15 @@ describe('Terraform state', () => {
     expect(await send('GET', 'a')).toEqual({ status: 200, text: '{"serial":1}' });
     for (const _attempt of [1, 2]) expect(await send('DELETE', 'a')).toEqual(ok);
     expect(await send('GET', 'a')).toMatchObject({ status: 404 });
+  });
+
+  it('is stored only if it matches its Content-MD5 header', async () => {
+    const state = '{"serial":1}';
+    const headers = { ...basic(admin), 'Content-MD5': createHash('md5').update(state).digest('base64') };
+    const post = async (body: string) =>
+      (await secured.api.fetch('/v1/terraform/a', { method: 'POST', body, headers })).status;
+    expect([await post(state), await post(state.slice(0, 5))]).toEqual([200, 400]);
+    expect(await send('GET', 'a')).toEqual({ status: 200, text: state });
   });
 
   it('is unlocked by a request without a body', async () => {
