@@ -107,11 +107,13 @@ export default defineConfig(
     ],
     rules: { 'no-console': 'off' },
   },
+  // Public functions validate `arguments`. A rest parameter would let surplus arguments pass the type check.
+  { files: ['client/src/**/*.ts'], rules: { 'prefer-rest-params': 'off' } },
   // Examples must be short enough to read at a glance and copy.
   { files: ['client/examples/**/*.ts'], rules: { 'max-lines': ['error', { max: 60 }] } },
   {
-    // Job failures are logged to the console unless the application provides an error handler.
-    files: ['client/src/recipes/consume.ts'],
+    // Job and watch failures are logged to the console unless the application provides an error handler.
+    files: ['client/src/recipes/consume.ts', 'client/src/operations/watch.ts'],
     rules: { 'no-console': 'off' },
   },
   {

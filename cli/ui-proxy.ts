@@ -203,5 +203,7 @@ function secretsEqual(given: string, secret: string): boolean {
 /** Sends an error in the API's problem format, which the UI can parse. */
 function sendProblem(response: ServerResponse, status: number, detail: string): void {
   response.writeHead(status, { 'Content-Type': 'application/problem+json', 'Cache-Control': 'no-store' });
-  response.end(`${JSON.stringify({ status, code: 'ui', detail })}\n`);
+  response.end(
+    `${JSON.stringify({ status, code: 'ui', detail, applied: status < 500 ? 'nothing' : 'unknown' })}\n`,
+  );
 }

@@ -1,6 +1,6 @@
 /** The `get`, `put` and `rm` commands. They use the client library, which retries during a failover. */
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { ownerUnsupported } from '../../client/src/unsupported-options.js';
+import { ownerUnsupported } from '../../client/src/arguments.js';
 import { deleteKeys, type Entry } from '../../client/src/index.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { withSlowOperationNotice, printNotice, writeData, writeJson, writeResult } from '../output.js';
@@ -24,6 +24,7 @@ interface GetCommandOptions extends ConnectionOptions {
 
 interface RmCommandOptions extends Pick<PutCommandOptions, 'ifMatch'>, ConnectionOptions {
   recursive?: true;
+  dryRun?: true;
 }
 
 const newline = 10;
@@ -70,6 +71,7 @@ async function rm(key: string, options: RmCommandOptions): Promise<CommandOutcom
   const { ifMatch } = options;
   const validKey = validateArgumentText(key);
   if (options.recursive === true) return rmAll(validKey, options);
+  if (options.dryRun === true) throw new UsageError('--dry-run requires --recursive; nothing was deleted');
   const condition = ifMatch === undefined ? {} : { ifMatch };
   const result = await runInterruptibleWrite(() => createClient(options).delete(validKey, condition));
   if (result === undefined) return reportMissingKey(key);
@@ -77,9 +79,12 @@ async function rm(key: string, options: RmCommandOptions): Promise<CommandOutcom
   return 'done';
 }
 
-async function rmAll(prefix: string, options: ConnectionOptions): Promise<CommandOutcome> {
-  const deleted = await runInterruptibleWrite(() => deleteKeys(createClient(options), { prefix }));
-  await writeResult(options, { deleted }, `${deleted}\n`);
+async function rmAll(prefix: string, options: RmCommandOptions): Promise<CommandOutcome> {
+  if (prefix === '') throw new UsageError('an empty prefix would delete every key; nothing was deleted');
+  const { dryRun = false } = options;
+  const run = dryRun ? withSlowOperationNotice : runInterruptibleWrite;
+  const deleted = await run(() => deleteKeys(createClient(options), { prefix, dryRun }));
+  await writeResult(options, dryRun ? { count: deleted } : { deleted }, `${deleted}\n`);
   return deleted === 0 ? 'no' : 'done';
 }
 
@@ -152,5 +157,6 @@ export function addKeyCommands(program: Command, action: CommandActionFactory): 
     .argument('<KEY>', sharedHelpTexts.key)
     .addOption(new Option('--if-match <VERSION>', ifMatchHelp).conflicts('recursive'))
     .option('-r, --recursive', 'delete all keys with the prefix KEY, and print their number')
+    .option('--dry-run', 'with -r, print the number of keys without deleting them')
     .action(action('write', rm));
 }

@@ -21,6 +21,9 @@ interface LsOptions extends ConnectionOptions {
   recursive?: true;
   long?: true;
   reverse?: true;
+  start?: string;
+  end?: string;
+  limit?: number;
 }
 
 interface IncrOptions extends ConnectionOptions {
@@ -32,10 +35,11 @@ interface IncrOptions extends ConnectionOptions {
 
 /** Prints keys as they arrive, because there may be millions. */
 async function ls(prefix: string, options: LsOptions): Promise<CommandOutcome> {
-  const { recursive = false, long = false, reverse } = options;
-  const delimiter = recursive ? undefined : '/';
+  const { recursive = false, long = false, reverse, start, end, limit } = options;
+  const delimiter = recursive || (start ?? end) !== undefined ? undefined : '/';
   const store = createClient(options);
-  for await (const row of listKeys(store, { prefix: validateArgumentText(prefix), delimiter, reverse })) {
+  const range = { prefix: validateArgumentText(prefix), start, end };
+  for await (const row of listKeys(store, { ...range, delimiter, reverse, limit })) {
     const { key, version } = row;
     const line = long ? `${(version ?? '').padEnd(20)}  ${key}\n` : `${key}\n`;
     await writeResult(options, version === undefined ? { prefix: key } : row, line);
@@ -89,6 +93,13 @@ export function addMultiKeyCommands(program: Command, action: CommandActionFacto
     .option('-r, --recursive', 'list all keys with the prefix, without grouping')
     .option('-l, --long', 'also print versions')
     .option('--reverse', 'list in descending order')
+    .option('--start <KEY>', 'list from this key, instead of by prefix; implies -r', (key) =>
+      validateArgumentText(key),
+    )
+    .option('--end <KEY>', 'list up to but excluding this key, instead of by prefix; implies -r', (key) =>
+      validateArgumentText(key),
+    )
+    .option('--limit <N>', 'list at most N keys (default: all)', parseSignedInteger)
     .action(action('read', ls));
   program
     .command('incr')

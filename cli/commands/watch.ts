@@ -1,5 +1,5 @@
 /** The `watch` command: prints committed changes, syncs them to a directory, or runs a command for each. */
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { watch as watchChanges, type Change } from '../../client/src/index.js';
 import { raiseSignal } from '../../platform/signal-handlers.js';
 import { runSubprocess } from '../subprocess.js';
@@ -14,13 +14,12 @@ import type { CommandActionFactory } from './command-definition.js';
 interface WatchCommandOptions extends ConnectionOptions {
   syncDir?: string;
   initial?: true;
+  since?: string;
 }
 
-/** Minimum time for which the watch retries an unreachable cluster before it fails. */
-const minOutageTimeoutMs = 60_000;
 const maxValueLength = 100;
 
-/** Watches until the process receives a signal or the cluster stays unreachable past the timeout. */
+/** Watches until the process receives a signal or the cluster rejects the watch. */
 async function watch(
   prefix: string,
   command: readonly string[],
@@ -32,23 +31,31 @@ async function watch(
     prefix: validateArgumentText(prefix),
     initial: mirror !== undefined || options.initial === true,
   };
-  const timeoutMs = Math.max(minOutageTimeoutMs, options.timeout);
+  const onError = ({ message }: Error) => printNotice(`retrying the watch: ${message}`);
+  const changes = watchChanges(createClient(options), { ...selection, since: options.since, onError });
   let isSynced = !selection.initial;
-  for await (const change of watchChanges(createClient(options), { ...selection, timeoutMs })) {
+  for await (const change of changes) {
     await mirror?.apply(change);
     if (command.length === 0 && (mirror === undefined || output === 'json'))
-      await printChange(change, output);
+      await printChange(change, changes.cursor, output);
     if (change.type === 'synced') isSynced = true;
     if (change.type === 'reset') isSynced = false;
     // Run the command once after the initial state, and then once per change.
-    if (command.length > 0 && isSynced) await runForChange(command, change);
+    if (command.length > 0 && isSynced) await runForChange(command, change, changes.cursor);
   }
   return 'done';
 }
 
-async function printChange(change: Change<Uint8Array>, output: ConnectionOptions['output']): Promise<void> {
+async function printChange(
+  change: Change<Uint8Array>,
+  cursor: string | undefined,
+  output: ConnectionOptions['output'],
+): Promise<void> {
   if (output === 'json') {
-    return writeJson(change.type === 'put' ? { type: 'put', ...entryToJson(change) } : change);
+    return writeJson({
+      ...(change.type === 'put' ? { type: 'put', ...entryToJson(change) } : change),
+      cursor,
+    });
   }
   if (change.type === 'put') return writeData(`put ${change.key} ${formatValue(change.value)}\n`);
   if (change.type === 'delete') return writeData(`${change.expired ? 'expire' : 'delete'} ${change.key}\n`);
@@ -66,10 +73,14 @@ function formatValue(value: Uint8Array): string {
   }
 }
 
-async function runForChange(command: readonly string[], change: Change<Uint8Array>): Promise<void> {
+async function runForChange(
+  command: readonly string[],
+  change: Change<Uint8Array>,
+  cursor = '',
+): Promise<void> {
   const keyVariables: Record<string, string> =
     'key' in change ? { KVORUM_KEY: change.key, KVORUM_VERSION: change.version } : {};
-  const environment = { KVORUM_CHANGE: change.type, ...keyVariables };
+  const environment = { KVORUM_CHANGE: change.type, KVORUM_CURSOR: cursor, ...keyVariables };
   const { code, receivedSignal } = await runSubprocess(command, { environment });
   // A signal such as Ctrl-C stops the watch as well as the command.
   if (receivedSignal !== undefined) raiseSignal(receivedSignal);
@@ -84,9 +95,12 @@ export function addWatchCommand(program: Command, action: CommandActionFactory):
     .argument('<PREFIX>', "key prefix; '' for all keys")
     .argument(
       '[COMMAND...]',
-      'command to run, after --; receives KVORUM_CHANGE, KVORUM_KEY and KVORUM_VERSION',
+      'command to run, after --; receives KVORUM_CHANGE, KVORUM_KEY, KVORUM_VERSION and KVORUM_CURSOR',
     )
     .option('--initial', 'report the existing keys first')
+    .addOption(
+      new Option('--since <CURSOR>', 'resume from a cursor, as printed with `-o json`').conflicts('syncDir'),
+    )
     .option('--sync-dir <DIR>', 'mirror the keys to a dedicated directory, one file per key')
     .action(action('read', watch));
 }

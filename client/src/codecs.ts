@@ -2,6 +2,7 @@
  * Codecs, which convert between application values and stored bytes. The format is never inferred from stored
  * data.
  */
+import { checkArguments } from './arguments.js';
 import { InvalidValueError } from './errors.js';
 import type { SchemaIssue, StandardSchema } from './standard-schema.js';
 
@@ -62,6 +63,7 @@ export const bytes: Codec<Uint8Array> = {
  * const users = kv.collection('users/', json(z.object({ name: z.string() })));
  */
 export function json<Value = unknown>(schema?: StandardSchema<unknown, Value>): Codec<Value> {
+  checkArguments(arguments, { schema: ['StandardSchema', 'undefined'] });
   const parse = async (source: string): Promise<Value> => {
     const value = JSON.parse(source) as Value;
     if (schema === undefined) return value;

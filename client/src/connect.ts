@@ -1,4 +1,5 @@
 /** `connect`: creates a client from endpoints, credentials and timeouts. */
+import { checkArguments } from './arguments.js';
 import { text } from './codecs.js';
 import type { Collection } from './collection.js';
 import { invalidRequestError } from './errors.js';
@@ -79,6 +80,17 @@ export function connect(
   addresses: string | readonly string[] = readEnvironment('KVORUM_URL') ?? localEndpoints,
   options: ConnectOptions = {},
 ): Collection<string> {
+  checkArguments(arguments, {
+    addresses: ['string', 'array', 'undefined'],
+    options: {
+      token: ['string', 'function'],
+      tokenFile: 'string',
+      caFile: 'string',
+      timeoutMs: 'non-negative number',
+      fetch: 'function',
+      autoBatch: 'boolean',
+    },
+  });
   const endpoints = (typeof addresses === 'string' ? addresses.split(',') : addresses).map(parseEndpoint);
   if (endpoints.length === 0)
     throw invalidRequestError('At least one address is required', 'malformed-address');

@@ -13,6 +13,7 @@ export interface KvorumErrorOptions {
   applied: Applied;
   /** ID of the request in the responding worker's log. */
   requestId?: string | undefined;
+  keys?: readonly string[] | undefined;
   attempts?: number;
   cause?: unknown;
 }
@@ -28,19 +29,28 @@ export class KvorumError extends Error {
   readonly requestId: string | undefined;
   /** Number of attempts that the client made. */
   readonly attempts: number;
+  /**
+   * The keys whose condition or increment failed, including the prefix of their collection. It is empty for other
+   * errors, and if the server has not disclosed the keys.
+   */
+  readonly keys: readonly string[];
 
-  constructor(message: string, { code, applied, requestId, attempts = 0, cause }: KvorumErrorOptions) {
+  constructor(
+    message: string,
+    { code, applied, requestId, attempts = 0, keys = [], cause }: KvorumErrorOptions,
+  ) {
     super(message, cause === undefined ? undefined : { cause });
     this.code = code;
     this.applied = applied;
     this.requestId = requestId;
     this.attempts = attempts;
+    this.keys = keys;
   }
 }
 
 /**
- * A condition such as `ifMatch` was not met. `version` is the key's current version, or undefined if it is
- * absent.
+ * A condition such as `ifMatch` was not met. `keys` names the keys. For a single-key call, `version` is the
+ * key's current version, or undefined if it is absent.
  */
 export class ConflictError extends KvorumError {
   override name = 'ConflictError';
@@ -110,4 +120,10 @@ export class LockTimeoutError extends KvorumError {
 /** A lock, job claim or lease was lost or could not be renewed in time. Another client may hold it now. */
 export class LockLostError extends KvorumError {
   override name = 'LockLostError';
+}
+
+/** Returns whether a call failed because of an outage or a proxy, and was not rejected by Kvorum or the client. */
+export function isOutage(error: unknown): boolean {
+  if (error instanceof UnavailableError || error instanceof UnknownOutcomeError) return true;
+  return error instanceof KvorumError && error.code === 'unexpected-response';
 }

@@ -1,9 +1,11 @@
 /** `@kvorum/client/express-session`: a session store for `express-session`. */
+import { checkArguments } from './arguments.js';
 import { json } from './codecs.js';
 import type { Collection } from './collection.js';
-import { invalidRequestError, KvorumError } from './errors.js';
+import { ConflictError, invalidRequestError, KvorumError } from './errors.js';
 import { deleteKeys } from './operations/delete-keys.js';
 import { maxTtlSeconds } from './operations/export-format.js';
+import { inspect } from './operations/inspect.js';
 import { count, list } from './operations/list.js';
 import { renew } from './operations/renew-ttl.js';
 
@@ -22,6 +24,12 @@ interface Session {
   cookie?: { originalMaxAge?: number | false | null; expires?: Date | string | false | null };
 }
 
+interface StoredSession {
+  id: string;
+  /** The earliest time at which the key can expire, on the `performance.now()` clock. */
+  earliestExpiry: number;
+}
+
 interface BaseStore {
   /** Converts the result of `get` to the object that is later passed to `set`. */
   createSession(request: unknown, data: Session): Session;
@@ -31,7 +39,8 @@ type Callback = (error: unknown, result?: unknown) => void;
 
 /**
  * Creates a session store for `express-session`. Each session is one JSON value with the TTL of its cookie.
- * A request that is in flight during a logout never revives the destroyed session.
+ * A request that is in flight during a logout never revives the destroyed session. Saving a session that has
+ * expired fails with a {@link ConflictError} whose code is `session-expired`.
  *
  * @param session - The `express-session` module, whose `Store` class the result extends.
  * @param collection - The collection for the sessions. It must contain no other keys. Its codec is not used.
@@ -45,16 +54,23 @@ type Callback = (error: unknown, result?: unknown) => void;
 export function createSessionStore<Store extends object>(
   session: { Store: abstract new () => Store },
   collection: Collection<unknown>,
-  { ttl = 86_400 }: SessionStoreOptions = {},
+  options: SessionStoreOptions = {},
 ): Store {
+  checkArguments(arguments, {
+    session: 'express-session',
+    collection: 'Collection',
+    options: { ttl: 'number' },
+  });
+  const { ttl = 86_400 } = options;
   if (!(ttl > 0)) throw invalidRequestError('ttl must be a number of seconds above 0');
   const sessions = collection.collection('', json<Session>());
-  // The IDs of the session objects that were read or written. Saving one again must not recreate its key.
-  const storedIds = new WeakMap<Session, string | undefined>();
+  // The session objects that were read or written. Saving one again must not recreate its key.
+  const stored = new WeakMap<Session, StoredSession | undefined>();
   const get = async (id: string) => {
-    const data = (await sessions.get(id))?.value;
-    if (data !== undefined) storedIds.set(data, id);
-    return data;
+    const sentAt = performance.now();
+    const { value, expiresIn = Infinity } = (await inspect(sessions, id)) ?? {};
+    if (value !== undefined) stored.set(value, { id, earliestExpiry: sentAt + 1_000 * expiresIn });
+    return value;
   };
   const destroy = async (id: string) => {
     await sessions.delete(id).catch(ignoreAbsentSession);
@@ -62,9 +78,15 @@ export function createSessionStore<Store extends object>(
   const set = async (id: string, data: Session) => {
     const seconds = ttlOf(data, ttl);
     if (seconds <= 0) return destroy(id);
-    const condition = storedIds.get(data) === id ? { ifMatch: '*' } : {};
-    await sessions.put(id, data, { ttl: seconds, ...condition }).catch(ignoreAbsentSession);
-    storedIds.set(data, id);
+    const [known, sentAt] = [stored.get(data), performance.now()];
+    try {
+      await sessions.put(id, data, { ttl: seconds, ...(known?.id === id && { ifMatch: '*' }) });
+      stored.set(data, { id, earliestExpiry: sentAt + 1_000 * seconds });
+    } catch (cause) {
+      ignoreAbsentSession(cause);
+      // A session that is absent before it can have expired was destroyed.
+      if (performance.now() >= (known?.earliestExpiry ?? 0)) throw sessionExpiredError(cause);
+    }
   };
   const touch = async (id: string, data: Session) => {
     const seconds = ttlOf(data, ttl);
@@ -76,14 +98,14 @@ export function createSessionStore<Store extends object>(
     return Object.fromEntries(entries);
   };
   const clear = async () => {
-    await deleteKeys(sessions);
+    await deleteKeys(sessions, { all: true });
   };
   const store = new (session.Store as new () => Store & BaseStore)();
   const createSession = store.createSession.bind(store);
   return Object.assign(store, {
     createSession: (request: unknown, data: Session) => {
       const created = createSession(request, data);
-      storedIds.set(created, storedIds.get(data));
+      stored.set(created, stored.get(data));
       return created;
     },
     get: (id: string, done: Callback) => settle(get(id), done),
@@ -113,6 +135,16 @@ function ttlOf({ cookie }: Session, defaultTtl: number): number {
 function ignoreAbsentSession(error: unknown): void {
   const code = error instanceof KvorumError ? error.code : undefined;
   if (code !== 'key-not-found' && code !== 'precondition-failed') throw error;
+}
+
+function sessionExpiredError(cause: unknown): ConflictError {
+  const message = 'The session was not saved, because it expired during the request';
+  return new ConflictError(message, {
+    code: 'session-expired',
+    applied: 'nothing',
+    version: undefined,
+    cause,
+  });
 }
 
 /** Passes the outcome of a promise to a Node.js-style callback. */

@@ -1,4 +1,5 @@
 /** Implements `Collection` on top of the HTTP transport. */
+import { callOptionTypes, checkArguments, writeOptionTypes, rejectArgument } from './arguments.js';
 import type { Codec } from './codecs.js';
 import type {
   Collection,
@@ -8,16 +9,22 @@ import type {
   PutOptions,
   WriteResult,
   UpdateOptions,
-  WriteOptions,
 } from './collection.js';
 import { ConflictError, InvalidValueError, KvorumError, invalidRequestError } from './errors.js';
 import type { ParsedResponse } from './transport/response.js';
-import { rejectUnsupportedOptions } from './unsupported-options.js';
 import { isNewerVersion, SessionVersionTracker } from './transport/session-versions.js';
 import { sleep } from './transport/timeout.js';
 import { createTimeoutCountdown, type TransportCall, type Transport } from './transport/transport.js';
 
 const conflictPauseMs = 20;
+const getOptionTypes = {
+  ...callOptionTypes,
+  consistency: ['"linearizable"', '"eventual"'],
+  minVersion: 'string',
+  version: 'string',
+} as const;
+const putOptionTypes = { ...callOptionTypes, ...writeOptionTypes };
+const deleteOptionTypes = { ...callOptionTypes, ifMatch: 'version' } as const;
 
 export class HttpCollection<Value> implements Collection<Value> {
   constructor(
@@ -28,10 +35,12 @@ export class HttpCollection<Value> implements Collection<Value> {
   ) {}
 
   async get(key: string, options: GetOptions = {}): Promise<Entry<Value> | undefined> {
-    rejectUnsupportedOptions(options);
+    checkArguments(arguments, { key: 'string', options: getOptionTypes });
     const keyTarget = this.keyTarget(key);
     const { version: pastVersion, consistency, minVersion, ...callOptions } = options;
     const isPast = pastVersion !== undefined;
+    if (isPast && (consistency ?? minVersion) !== undefined)
+      rejectArgument('version cannot be combined with consistency or minVersion');
     const query = isPast
       ? `&version=${encodeURIComponent(pastVersion)}`
       : this.consistencyQuery(keyTarget, { consistency, minVersion });
@@ -43,6 +52,7 @@ export class HttpCollection<Value> implements Collection<Value> {
   }
 
   async put(key: string, value: Value, options: PutOptions = {}): Promise<WriteResult> {
+    checkArguments(arguments, { key: 'string', value: 'any', options: putOptionTypes });
     const call = this.buildWriteCall('PUT', key, options);
     call.body = await this.encodeValue(value);
     call.headers = { 'Content-Type': this.codec.contentType, ...call.headers };
@@ -51,6 +61,7 @@ export class HttpCollection<Value> implements Collection<Value> {
   }
 
   async delete(key: string, options: DeleteOptions = {}): Promise<WriteResult | undefined> {
+    checkArguments(arguments, { key: 'string', options: deleteOptionTypes });
     const call = this.buildWriteCall('DELETE', key, options);
     const { status, version = '' } = await this.send(call);
     if (status === 404) return undefined;
@@ -62,8 +73,12 @@ export class HttpCollection<Value> implements Collection<Value> {
     change: (value: Value | undefined) => Value | undefined | Promise<Value | undefined>,
     options: UpdateOptions = {},
   ): Promise<Entry<Value> | undefined> {
+    checkArguments(arguments, {
+      key: 'string',
+      change: 'function',
+      options: { ...callOptionTypes, ttl: 'number' },
+    });
     const { signal, timeoutMs = this.transport.options.timeoutMs, ttl } = options;
-    rejectUnsupportedOptions(options);
     const remainingMs = createTimeoutCountdown(timeoutMs, false);
     for (;;) {
       const callOptions = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
@@ -87,10 +102,12 @@ export class HttpCollection<Value> implements Collection<Value> {
   collection(prefix: string): Collection<Value>;
   collection<Other>(prefix: string, codec: Codec<Other>): Collection<Other>;
   collection(prefix: string, codec: Codec<unknown> = this.codec): Collection<unknown> {
+    checkArguments(arguments, { prefix: 'string', codec: ['Codec', 'undefined'] });
     return new HttpCollection(this.transport, this.prefix + prefix, codec, this.sessionVersions);
   }
 
   session(): Collection<Value> {
+    checkArguments(arguments, {});
     return new HttpCollection(this.transport, this.prefix, this.codec, new SessionVersionTracker());
   }
 
@@ -132,7 +149,6 @@ export class HttpCollection<Value> implements Collection<Value> {
   /** Returns the request for a put or delete, without its body. */
   buildWriteCall(method: 'PUT' | 'DELETE', key: string, options: PutOptions): TransportCall {
     const { ifAbsent, ifMatch, ttl, ...callOptions } = options;
-    validateWriteOptions(options);
     const headers: Record<string, string> = {};
     const hasVersionCondition = ifMatch !== undefined && ifMatch !== '*';
     if (ifMatch !== undefined) headers['If-Match'] = hasVersionCondition ? `"${ifMatch}"` : '*';
@@ -181,24 +197,14 @@ export class HttpCollection<Value> implements Collection<Value> {
   async encodeValue(value: Value): Promise<string | Uint8Array> {
     try {
       const encoded = await this.codec.encode(value);
-      if (typeof encoded === 'string' || ArrayBuffer.isView(encoded)) return encoded;
+      if (typeof encoded === 'string') return encoded;
+      // JavaScript callers can pass any view, such as a `Float32Array`.
+      if (ArrayBuffer.isView(encoded))
+        return new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.byteLength);
       throw new Error('The codec must return a string or bytes');
     } catch (cause) {
       if (cause instanceof KvorumError) throw cause;
       throw new InvalidValueError(String(cause), { code: 'invalid-value', applied: 'nothing', cause });
     }
   }
-}
-
-/**
- * Rejects write options that would otherwise be ignored silently: options with outdated names, and an
- * `ifMatch` that is present but not a string.
- *
- * @throws {@link InvalidRequestError}
- */
-export function validateWriteOptions(options: WriteOptions): void {
-  rejectUnsupportedOptions(options);
-  // `ifMatch: found?.version` for an absent key must not become an unconditional write.
-  if ('ifMatch' in options && typeof options.ifMatch !== 'string')
-    throw invalidRequestError('ifMatch must be a version string', 'malformed-header');
 }

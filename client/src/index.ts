@@ -38,8 +38,9 @@ export { history, undo, type HistoryEntry, type UndoOptions, type UndoResult } f
 export { explain, inspect, whoami } from './operations/inspect.js';
 export type { Identity, InspectedEntry, InspectOptions, Placement } from './operations/inspect.js';
 export { importKeys, type ImportOptions, type ImportResult } from './operations/import-keys.js';
+export type { RangeOptions } from './operations/key-range.js';
 export { count, list, listKeys } from './operations/list.js';
-export type { ListedKey, ListKeysOptions, ListOptions } from './operations/list.js';
+export type { ListedKey, ListKeysOptions, ListOptions, PageOptions } from './operations/list.js';
 export { lease, type Lease, type LeaseOptions, type LeasePutOptions } from './recipes/lease.js';
 export { withLock, type Lock, type LockOptions } from './recipes/lock.js';
 export { mirror, type Mirror, type MirrorOptions } from './recipes/mirror.js';
@@ -56,10 +57,17 @@ export { renew, type RenewOptions } from './operations/renew-ttl.js';
 export { snapshot } from './operations/snapshot.js';
 export type { StandardSchema } from './standard-schema.js';
 export type { Token } from './transport/token-source.js';
-export { transaction, type Transaction } from './recipes/transaction.js';
+export { transaction, type Transaction, type TransactionOptions } from './recipes/transaction.js';
 export type { CallOptions } from './transport/transport.js';
 export { verifyExport } from './operations/verify-export.js';
 export type { Difference, VerifyOptions, VerifyResult } from './operations/verify-export.js';
 export { watch, watchKeys } from './operations/watch.js';
-export type { Change, KeyChange, Watch, WatchKeysOptions, WatchOptions } from './operations/watch.js';
+export type {
+  Change,
+  CommonWatchOptions,
+  KeyChange,
+  Watch,
+  WatchKeysOptions,
+  WatchOptions,
+} from './operations/watch.js';
 export { consume, type FailedJob, type Job, type ConsumeOptions } from './recipes/consume.js';

@@ -1,4 +1,5 @@
 /** `@kvorum/client/keyv`: a storage adapter for Keyv 5 and 6. */
+import { checkArguments } from './arguments.js';
 import { text } from './codecs.js';
 import type { Collection } from './collection.js';
 import { invalidRequestError } from './errors.js';
@@ -16,13 +17,26 @@ import { list } from './operations/list.js';
  * await cache.set('greeting', 'hello', 60_000);
  */
 export class KeyvKvorum {
-  /** The namespace of the entries. Keyv sets it. */
-  namespace: string | undefined = undefined;
+  private assignedNamespace: string | undefined;
   /** Enables `iterator()` in Keyv 5, which offers it only for a fixed list of dialects. */
   readonly opts: { dialect: string } = { dialect: 'etcd' };
 
   /** @param collection - The collection that contains the namespaces. Its codec is not used. */
-  constructor(private readonly collection: Collection<unknown>) {}
+  constructor(private readonly collection: Collection<unknown>) {
+    checkArguments(arguments, { collection: 'Collection' });
+  }
+
+  /** The namespace of the entries. Keyv sets it. Changing it afterwards throws an `InvalidRequestError`. */
+  get namespace(): string | undefined {
+    return this.assignedNamespace;
+  }
+
+  set namespace(name: string | undefined) {
+    if (name !== (this.assignedNamespace ??= name))
+      throw invalidRequestError(
+        `This adapter already has the namespace "${this.assignedNamespace}"; create one per Keyv instance`,
+      );
+  }
 
   /** Returns the serialized value of a key, or undefined if the key does not exist. */
   async get(key: string): Promise<string | undefined> {
@@ -73,7 +87,7 @@ export class KeyvKvorum {
 
   /** Deletes all keys of the namespace. */
   async clear(): Promise<void> {
-    await deleteKeys(this.entries());
+    await deleteKeys(this.entries(), { all: true });
   }
 
   /** Yields the keys and serialized values of the namespace, in byte order of the keys. */

@@ -2,6 +2,7 @@
  * `@kvorum/client/testing`: an in-memory fake of a cluster for application tests. It replaces only the
  * network, so options, codecs, sessions and errors go through the real client.
  */
+import { checkArguments } from './arguments.js';
 import type { Collection } from './collection.js';
 import { connect } from './connect.js';
 import { MemoryStore } from './testing/in-memory-store.js';
@@ -19,5 +20,6 @@ export { MemoryStore } from './testing/in-memory-store.js';
  * expect((await kv.get('users/ada'))?.value).toBe('Ada');
  */
 export function memoryStore(): Collection<string> {
+  checkArguments(arguments, {});
   return connect('http://memory', { fetch: new MemoryStore().fetch, token: '', autoBatch: false });
 }

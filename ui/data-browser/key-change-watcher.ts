@@ -77,7 +77,12 @@ export class KeyChangeWatcher {
   private async read(watched: WatchedKeys, signal: AbortSignal): Promise<End> {
     const { onStateChange, changed } = this.options;
     try {
-      const changes = watchKeys(getSessionClient(), { ...watched, signal, timeoutMs: outageMs });
+      const changes = watchKeys(getSessionClient(), {
+        ...watched,
+        signal,
+        timeoutMs: outageMs,
+        onError: () => undefined,
+      });
       await changes.ready;
       onStateChange('live');
       // The displayed data may predate the start of the watch.

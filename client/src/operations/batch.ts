@@ -1,13 +1,9 @@
 /** `batch`: executes many independent operations with few requests. */
+import { callOptionTypes, checkArguments, checkValue, writeOptionTypes } from '../arguments.js';
 import { executeBatchRows, type BatchOperationRow } from './batch-requests.js';
 import type { Collection, WriteOptions } from '../collection.js';
 import { InvalidValueError } from '../errors.js';
-import {
-  writeOptionsToJson,
-  encodeRowValue,
-  asHttpCollection,
-  decodeRowValue,
-} from '../transport/json-request.js';
+import { encodeRowValue, asHttpCollection, decodeRowValue } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -30,6 +26,13 @@ export type BatchResult<Value> =
   | { type: 'absent'; key: string }
   /** The condition was not met. `version` is the current version, or undefined if the key does not exist. */
   | { type: 'conflict'; key: string; version: string | undefined };
+
+const operationTypes = {
+  get: {},
+  put: { value: 'any', ...writeOptionTypes },
+  delete: { ifMatch: 'version' },
+  renew: { ttl: 'number', ifMatch: 'version' },
+} as const;
 
 const firstErrorStatus = 300;
 const notFoundStatus = 404;
@@ -59,6 +62,7 @@ export async function batch<Value>(
   operations: readonly BatchOperation<Value>[],
   callOptions: CallOptions = {},
 ): Promise<BatchResult<Value>[]> {
+  checkArguments(arguments, { collection: 'Collection', operations: 'array', options: callOptionTypes });
   const store = asHttpCollection(collection);
   const rows: BatchOperationRow[] = [];
   for (const operation of operations) rows.push(await toOperationRow(store, operation));
@@ -100,14 +104,13 @@ async function toOperationRow<Value>(
   store: HttpCollection<Value>,
   operation: BatchOperation<Value>,
 ): Promise<BatchOperationRow> {
+  checkValue('op', (Object(operation) as typeof operation).op, ['"get"', '"put"', '"delete"', '"renew"']);
+  checkValue('operation', operation, { op: 'string', key: 'string', ...operationTypes[operation.op] });
   // Throws if the key is invalid.
   store.keyTarget(operation.key);
   const key = store.prefix + operation.key;
-  if (operation.op === 'get') return { ...operation, key };
-  const options = writeOptionsToJson(operation);
   if (operation.op === 'renew') return { ifMatch: '*', ...operation, key };
   if (operation.op !== 'put') return { ...operation, key };
-  // Unknown fields are sent, so that the server reports them.
-  const { value, ifAbsent: _ifAbsent, ...rest } = operation;
-  return { ...rest, key, ...options, ...(await encodeRowValue(store, value)) };
+  const { value, ifAbsent, ...rest } = operation;
+  return { ...rest, key, ...(ifAbsent === true && { ifAbsent }), ...(await encodeRowValue(store, value)) };
 }

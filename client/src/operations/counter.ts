@@ -1,4 +1,5 @@
 /** `increment`: atomic counters. */
+import { callOptionTypes, checkArguments } from '../arguments.js';
 import type { Collection } from '../collection.js';
 import { asHttpCollection } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
@@ -37,8 +38,15 @@ export async function increment(
   collection: Collection<unknown>,
   key: string,
   by = 1,
-  { min, max, ttl, ...callOptions }: IncrementOptions = {},
+  options: IncrementOptions = {},
 ): Promise<number> {
+  checkArguments(arguments, {
+    collection: 'Collection',
+    key: 'string',
+    by: ['number', 'undefined'],
+    options: { ...callOptionTypes, min: 'number', max: 'number', ttl: 'number' },
+  });
+  const { min, max, ttl, ...callOptions } = options;
   const store = asHttpCollection(collection);
   const parameters = Object.entries({ increment: by, min, max, ttl })
     .filter(([, number]) => number !== undefined)

@@ -1,4 +1,5 @@
 /** Inspects and redrives the dead-letter queue, which holds the jobs that have used up their attempts. */
+import { callOptionTypes, checkArguments } from '../arguments.js';
 import type { Collection, WriteResult } from '../collection.js';
 import { ConflictError, invalidRequestError } from '../errors.js';
 import { asHttpCollection, buildRequestTarget } from '../transport/json-request.js';
@@ -53,8 +54,10 @@ const redriveConcurrency = 8;
 export async function* deadLetters(
   collection: Collection<unknown>,
   queue: string,
-  { signal, timeoutMs }: CallOptions = {},
+  options: CallOptions = {},
 ): AsyncGenerator<DeadLetter, void, undefined> {
+  checkArguments(arguments, { collection: 'Collection', queue: 'string', options: callOptionTypes });
+  const { signal, timeoutMs } = options;
   const prefix = queue + deadLetterSegment;
   for await (const { key, version = '' } of listKeys(collection, { prefix, signal, timeoutMs })) {
     // Dead letters of the dead-letter queue itself belong to that queue.
@@ -80,8 +83,14 @@ export async function* deadLetters(
 export async function redrive(
   collection: Collection<unknown>,
   queue: string,
-  { key: onlyKey, ...callOptions }: RedriveOptions = {},
+  options: RedriveOptions = {},
 ): Promise<Redriven> {
+  checkArguments(arguments, {
+    collection: 'Collection',
+    queue: 'string',
+    options: { ...callOptionTypes, key: 'string' },
+  });
+  const { key: onlyKey, ...callOptions } = options;
   const store = asHttpCollection(collection);
   if (onlyKey?.startsWith(queue + deadLetterSegment) === false) {
     const message = `${JSON.stringify(onlyKey)} is not in the dead-letter queue ${queue}${deadLetterSegment}`;

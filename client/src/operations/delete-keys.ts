@@ -1,30 +1,29 @@
-/** `deleteKeys`: deletes all keys with a prefix. */
+/** `deleteKeys`: deletes a range of keys. */
+import { checkArguments, rejectArgument } from '../arguments.js';
 import type { Collection } from '../collection.js';
 import { requestJson, asHttpCollection, buildRequestTarget } from '../transport/json-request.js';
-import type { CallOptions } from '../transport/transport.js';
+import { rangeOptionTypes, rangeQuery, type RangeOptions } from './key-range.js';
+import { count } from './list.js';
 
 /**
  * Options for {@link deleteKeys}. The deletion is split into requests of up to about five seconds each, and
  * `timeoutMs` applies to each request.
  */
-export interface DeleteKeysOptions extends CallOptions {
-  /** Deletes only keys with this prefix. Defaults to the entire collection. */
-  prefix?: string | undefined;
-  /**
-   * Confirms deleting every key in the cluster. Required if both `prefix` and the collection's prefix are
-   * empty.
-   */
+export interface DeleteKeysOptions extends RangeOptions {
+  /** Deletes the whole collection. It is required without a range, and cannot be combined with one. */
   all?: boolean | undefined;
+  /** Counts the keys without deleting them. @defaultValue false */
+  dryRun?: boolean | undefined;
 }
 
 /**
- * Deletes all keys with a prefix. The operation is not atomic, and a key that is written concurrently may
+ * Deletes a range of keys. The operation is not atomic, and a key that is written concurrently may
  * remain.
  *
  * @param collection - The collection that contains the keys.
- * @param options - The `prefix`, abort signal and timeout per request.
- * @returns The number of deleted keys.
- * @throws {@link InvalidRequestError} if the combined prefix is empty and `all` is not set.
+ * @param options - The range or `all`, `dryRun`, abort signal and timeout per request.
+ * @returns The number of keys that were deleted, or would be in a dry run.
+ * @throws {@link InvalidRequestError} unless exactly one of a range and `all` is specified.
  * @throws {@link KvorumError} if a request fails. Some keys may have been deleted, and the call can be
  *   repeated.
  * @example
@@ -32,11 +31,23 @@ export interface DeleteKeysOptions extends CallOptions {
  */
 export async function deleteKeys(
   collection: Collection<unknown>,
-  { prefix = '', all = false, signal, timeoutMs }: DeleteKeysOptions = {},
+  options: DeleteKeysOptions,
 ): Promise<number> {
+  checkArguments(arguments, {
+    collection: 'Collection',
+    options: { ...rangeOptionTypes, all: 'boolean', dryRun: 'boolean' },
+  });
+  const { prefix = '', start = '', end, all = false, dryRun = false, signal, timeoutMs } = { ...options };
+  if (all !== (prefix === '' && start === '' && end === undefined))
+    rejectArgument(
+      'specify either a non-empty prefix, start or end, or all: true to delete the whole collection',
+    );
   const store = asHttpCollection(collection);
-  const fullPrefix = store.prefix + prefix;
-  const query = { prefix: fullPrefix, all: all && fullPrefix === '' ? 'true' : undefined };
+  if (dryRun) return count(store, { prefix, start: options.start, end, signal, timeoutMs });
+  const query = {
+    ...rangeQuery(store.prefix, options),
+    all: all && store.prefix === '' ? 'true' : undefined,
+  };
   const target = buildRequestTarget('/v1/keys', query);
   for (let deleted = 0; ;) {
     const call = { method: 'DELETE', target, field: 'deleted', signal, timeoutMs } as const;

@@ -3,7 +3,7 @@
  * (`{"end":true,"rows":2}`), which proves that the file is complete.
  */
 import { invalidRequestError, type InvalidRequestError } from '../errors.js';
-import { ownerUnsupported } from '../unsupported-options.js';
+import { ownerUnsupported } from '../arguments.js';
 
 /** The contents of an export file, in chunks of any size. A Node.js readable stream is such a source. */
 export type ExportSource = AsyncIterable<Uint8Array | string> | Iterable<Uint8Array | string>;

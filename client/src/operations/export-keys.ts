@@ -1,4 +1,5 @@
 /** `exportKeys`: writes keys, values and expiry times in the export file format. */
+import { callOptionTypes, checkArguments } from '../arguments.js';
 import type { Collection } from '../collection.js';
 import { formatExportTrailer, type ExportRow } from './export-format.js';
 import { asHttpCollection, getJson } from '../transport/json-request.js';
@@ -39,8 +40,13 @@ interface ExportPage {
  */
 export async function* exportKeys(
   collection: Collection<unknown>,
-  { prefix = '', omitExpiring = false, signal, timeoutMs }: ExportOptions = {},
+  options: ExportOptions = {},
 ): AsyncGenerator<string, void, undefined> {
+  checkArguments(arguments, {
+    collection: 'Collection',
+    options: { ...callOptionTypes, prefix: 'string', omitExpiring: 'boolean' },
+  });
+  const { prefix = '', omitExpiring = false, signal, timeoutMs } = options;
   const store = asHttpCollection(collection);
   const query = { prefix: store.prefix + prefix, omitExpiring: String(omitExpiring), limit: '1000' };
   const callOptions = { signal, timeoutMs };

@@ -1,5 +1,5 @@
 /** `history` and `undo`: access to the earlier versions of a key that have not been compacted yet. */
-import { rejectUnsupportedOptions } from '../unsupported-options.js';
+import { callOptionTypes, checkArguments } from '../arguments.js';
 import type { Collection, ExpiryOptions, WriteResult } from '../collection.js';
 import { ConflictError, invalidRequestError, type InvalidRequestError } from '../errors.js';
 import {
@@ -65,6 +65,7 @@ export async function* history(
   key: string,
   callOptions: CallOptions = {},
 ): AsyncGenerator<HistoryEntry, void, undefined> {
+  checkArguments(arguments, { collection: 'Collection', key: 'string', options: callOptionTypes });
   const store = asHttpCollection(collection);
   const query = { key: store.prefix + key };
   for await (const row of fetchPaginatedRows<HistoryRow>(
@@ -105,15 +106,24 @@ export async function undo(
   key: string,
   options: UndoOptions = {},
 ): Promise<UndoResult> {
+  checkArguments(arguments, {
+    collection: 'Collection',
+    key: 'string',
+    options: { ...callOptionTypes, to: 'string', ifMatch: 'string', ttl: 'number' },
+  });
   const { to, ifMatch, ttl, ...callOptions } = options;
-  rejectUnsupportedOptions(options);
   const store = asHttpCollection(collection);
   const [latest, before] = await readLatestRows(store, key, { limit: '2' }, callOptions);
   if (latest === undefined) throw historyCompactedError(key);
   if (ifMatch !== undefined && ifMatch !== latest.version) {
     const { version } = latest;
     const message = `The latest version of ${JSON.stringify(key)} is ${version}`;
-    throw new ConflictError(message, { code: 'precondition-failed', applied: 'nothing', version });
+    throw new ConflictError(message, {
+      code: 'precondition-failed',
+      applied: 'nothing',
+      version,
+      keys: [store.prefix + key],
+    });
   }
   let wanted = before;
   if (to !== undefined) {

@@ -1,8 +1,8 @@
 /** `importKeys`: stores the rows of an export file. */
+import { callOptionTypes, checkArguments } from '../arguments.js';
 import type { Collection } from '../collection.js';
 import { KvorumError, UnknownOutcomeError } from '../errors.js';
 import { invalidLineError, readExport, type ExportLine, type ExportSource } from './export-format.js';
-import { rejectUnsupportedOptions } from '../unsupported-options.js';
 import { requestJsonWrite, asHttpCollection, buildRequestTarget } from '../transport/json-request.js';
 import type { ParsedResponse } from '../transport/response.js';
 import type { HttpCollection } from '../http-collection.js';
@@ -86,7 +86,16 @@ export async function importKeys(
   source: ExportSource,
   options: ImportOptions = {},
 ): Promise<ImportResult> {
-  rejectUnsupportedOptions(options);
+  checkArguments(arguments, {
+    collection: 'Collection',
+    source: 'iterable',
+    options: {
+      ...callOptionTypes,
+      partial: 'boolean',
+      onConflict: ['"skip"', '"overwrite"'],
+      dryRun: 'boolean',
+    },
+  });
   const run = new ImportRun(asHttpCollection(collection), options);
   try {
     await run.sendAll(readExport(source, options.partial === true));

@@ -1,4 +1,5 @@
 /** Metadata for tools: a key's content type, TTL and placement, and the caller's permissions. */
+import { callOptionTypes, checkArguments } from '../arguments.js';
 import type { Collection, Entry } from '../collection.js';
 import { requestJson, asHttpCollection, getJson } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
@@ -51,8 +52,14 @@ export interface Identity {
 export async function inspect<Value>(
   collection: Collection<Value>,
   key: string,
-  { version: pastVersion, ...callOptions }: InspectOptions = {},
+  options: InspectOptions = {},
 ): Promise<InspectedEntry<Value> | undefined> {
+  checkArguments(arguments, {
+    collection: 'Collection',
+    key: 'string',
+    options: { ...callOptionTypes, version: 'string' },
+  });
+  const { version: pastVersion, ...callOptions } = options;
   const store = asHttpCollection(collection);
   const query =
     pastVersion === undefined ? '&includeTtl=true' : `&version=${encodeURIComponent(pastVersion)}`;
@@ -75,11 +82,12 @@ export async function inspect<Value>(
  * @example
  * const { partition, primary } = await explain(kv, 'greeting');
  */
-export function explain(
+export async function explain(
   collection: Collection<unknown>,
   key: string,
   callOptions: CallOptions = {},
 ): Promise<Placement> {
+  checkArguments(arguments, { collection: 'Collection', key: 'string', options: callOptionTypes });
   const store = asHttpCollection(collection);
   return getJson(store, '/v1/explain', { key: store.prefix + key }, 'partition', callOptions);
 }
@@ -94,7 +102,11 @@ export function explain(
  * @example
  * const { subject, rules } = await whoami(kv);
  */
-export function whoami(collection: Collection<unknown>, callOptions: CallOptions = {}): Promise<Identity> {
+export async function whoami(
+  collection: Collection<unknown>,
+  callOptions: CallOptions = {},
+): Promise<Identity> {
+  checkArguments(arguments, { collection: 'Collection', options: callOptionTypes });
   const store = asHttpCollection(collection);
   return requestJson(store, { ...callOptions, method: 'GET', target: '/v1/whoami', field: 'subject' });
 }

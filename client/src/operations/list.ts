@@ -1,4 +1,5 @@
 /** `list`, `listKeys` and `count`: paginated listing and counting of a collection's keys. */
+import { checkArguments, rejectArgument } from '../arguments.js';
 import type { Collection, Entry } from '../collection.js';
 import { InvalidValueError } from '../errors.js';
 import {
@@ -8,13 +9,14 @@ import {
   fetchPaginatedRows,
   type JsonRow,
 } from '../transport/json-request.js';
-import type { CallOptions } from '../transport/transport.js';
+import type { TransportCall } from '../transport/transport.js';
+import { rangeOptionTypes, rangeQuery, type RangeOptions } from './key-range.js';
 import type { HttpCollection } from '../http-collection.js';
 
 /** Options shared by the listing functions. `timeoutMs` applies to each page. */
-interface RangeOptions extends CallOptions {
-  /** Lists only keys with this prefix. The returned keys include it. */
-  prefix?: string | undefined;
+export interface PageOptions extends RangeOptions {
+  /** Maximum number of keys to list, a positive integer. By default there is no limit. */
+  limit?: number | undefined;
   /** Lists in descending order. @defaultValue false */
   reverse?: boolean | undefined;
   /** Starts after this key, to resume an earlier listing. */
@@ -27,20 +29,30 @@ interface RangeOptions extends CallOptions {
   pageSize?: number | undefined;
 }
 
+const pageOptionTypes = {
+  ...rangeOptionTypes,
+  limit: 'number',
+  reverse: 'boolean',
+  after: 'string',
+  pageSize: 'number',
+} as const;
+const maxPageSize = 1_000;
+
 /** Options for {@link list}. */
-export interface ListOptions extends RangeOptions {
+export interface ListOptions extends PageOptions {
   /**
    * Called with the error for each value that cannot be decoded. The listing then skips that key and
-   * continues. Without this callback, the listing throws the error.
+   * continues; the key counts toward `limit`. Without this callback, the listing throws the error.
    */
   onInvalid?: ((error: InvalidValueError) => void) | undefined;
 }
 
 /** Options for {@link listKeys}. */
-export interface ListKeysOptions extends RangeOptions {
+export interface ListKeysOptions extends PageOptions {
   /**
    * Separator for listing keys like a directory, usually `/`. Keys that contain the separator after `prefix`
    * are grouped into one result. For example, `a/1` and `a/2` are listed once, as `a/`.
+   * In a collection with a prefix, it cannot be combined with `start` or `end`.
    */
   delimiter?: string | undefined;
 }
@@ -60,7 +72,7 @@ export type ListedRow = JsonRow & { prefix?: string };
  * entry reflects some moment during the listing, and a key that exists throughout appears exactly once.
  *
  * @param collection - The collection to list.
- * @param options - Prefix, order, page size (default 1,000), abort signal and timeout per page.
+ * @param options - Range, limit, order, page size (default 1,000), abort signal and timeout per page.
  * @returns An async iterator over the entries.
  * @throws {@link InvalidValueError} during iteration if a value cannot be decoded and `onInvalid` is not set.
  * @throws {@link KvorumError} during iteration if a page cannot be read.
@@ -69,8 +81,13 @@ export type ListedRow = JsonRow & { prefix?: string };
  */
 export async function* list<Value>(
   collection: Collection<Value>,
-  { onInvalid, ...options }: ListOptions = {},
+  options: ListOptions = {},
 ): AsyncGenerator<Entry<Value>, void, undefined> {
+  checkArguments(arguments, {
+    collection: 'Collection',
+    options: { ...pageOptionTypes, onInvalid: 'function' },
+  });
+  const { onInvalid } = options;
   const store = asHttpCollection(collection);
   for await (const row of listRows(store, { ...options, values: 'true' })) {
     const { version = '' } = row;
@@ -90,7 +107,7 @@ export async function* list<Value>(
  * Lists keys in byte order without fetching their values. Consistency is the same as for {@link list}.
  *
  * @param collection - The collection to list.
- * @param options - Prefix, delimiter, order, page size (default 1,000), abort signal and timeout per page.
+ * @param options - Range, limit, delimiter, order, page size (default 1,000), abort signal and timeout per page.
  * @returns An async iterator over the keys and, with `delimiter`, the common prefixes.
  * @throws {@link KvorumError} during iteration if a page cannot be read.
  * @example
@@ -100,6 +117,10 @@ export async function* listKeys(
   collection: Collection<unknown>,
   options: ListKeysOptions = {},
 ): AsyncGenerator<ListedKey, void, undefined> {
+  checkArguments(arguments, {
+    collection: 'Collection',
+    options: { ...pageOptionTypes, delimiter: 'string' },
+  });
   const store = asHttpCollection(collection);
   for await (const row of listRows(store, options)) {
     yield { key: (row.prefix ?? row.key).slice(store.prefix.length), version: row.version };
@@ -110,29 +131,38 @@ export async function* listKeys(
  * Counts keys on the server, without transferring them.
  *
  * @param collection - The collection that contains the keys.
- * @param options - Prefix, abort signal and timeout. By default the entire collection is counted.
+ * @param options - Range, abort signal and timeout. By default the entire collection is counted.
  * @returns The number of keys.
  * @throws {@link KvorumError} if the request fails.
  * @example
  * const users = await count(kv, { prefix: 'users/' });
  */
-export async function count(
-  collection: Collection<unknown>,
-  { prefix = '', signal, timeoutMs }: CallOptions & Pick<RangeOptions, 'prefix'> = {},
-): Promise<number> {
+export async function count(collection: Collection<unknown>, options: RangeOptions = {}): Promise<number> {
+  checkArguments(arguments, { collection: 'Collection', options: rangeOptionTypes });
+  const { signal, timeoutMs } = options;
   const store = asHttpCollection(collection);
-  const query = { prefix: store.prefix + prefix, count: 'true' };
+  const query = { ...rangeQuery(store.prefix, options), count: 'true' };
   return (await getJson<{ count: number }>(store, '/v1/keys', query, 'count', { signal, timeoutMs })).count;
 }
 
 /** Yields the raw rows of a listing, whose keys include the collection's prefix. */
-export function listRows(
+export async function* listRows(
   store: HttpCollection<unknown>,
-  options: ListKeysOptions & { values?: string },
+  options: ListKeysOptions & Pick<TransportCall, 'onOutage'> & { values?: string },
 ): AsyncGenerator<ListedRow, void, undefined> {
-  const { prefix = '', reverse = false, pageSize, delimiter, values, signal, timeoutMs } = options;
+  const { reverse = false, limit = Infinity, pageSize = maxPageSize, delimiter, values } = options;
+  if (limit < 1 || Math.floor(limit) !== limit) rejectArgument('limit must be a positive integer');
+  const range = rangeQuery(store.prefix, options);
+  // The server would also search for the delimiter in the collection's prefix.
+  if (delimiter !== undefined && range.prefix === undefined && store.prefix !== '')
+    rejectArgument('in a collection with a prefix, delimiter cannot be combined with start or end');
   const after = options.after === undefined ? undefined : store.prefix + options.after;
-  const range = { prefix: store.prefix + prefix, reverse: String(reverse) };
-  const query = { ...range, delimiter, values, after, limit: pageSize?.toString() };
-  return fetchPaginatedRows(store, '/v1/keys', query, 'keys', { signal, timeoutMs });
+  const page = { after, reverse: String(reverse), limit: String(Math.min(limit, pageSize)) };
+  const query = { ...range, ...page, delimiter, values };
+  const callOptions = { signal: options.signal, timeoutMs: options.timeoutMs, onOutage: options.onOutage };
+  let listed = 0;
+  for await (const row of fetchPaginatedRows<ListedRow>(store, '/v1/keys', query, 'keys', callOptions)) {
+    yield row;
+    if ((listed += 1) === limit) return;
+  }
 }

@@ -2,6 +2,7 @@
  * Job queues with at-least-once delivery. A queue is a key prefix that contains a `{tag}`, and each job is an
  * ordinary key. A consumer claims a job for a limited time and completes it by deleting it.
  */
+import { callOptionTypes, checkArguments, rejectArgument } from '../arguments.js';
 import { acquireOrReleaseOnAbort } from '../recipes/cancellable-lock-request.js';
 import type { Collection, Entry, WriteResult } from '../collection.js';
 import { invalidRequestError } from '../errors.js';
@@ -92,6 +93,18 @@ export interface RawClaimedJob {
 
 export const defaultClaimTtl = 30;
 export const maxClaimWaitMs = 20_000;
+export const claimOptionTypes = {
+  ttl: 'number',
+  maxAttempts: 'number',
+  retryAfter: 'number',
+  maxRetryAfter: 'number',
+} as const;
+
+/**
+ * The claims whose `consume` handler is running, with full keys. The server reports the same conflict for a
+ * released job as for an overwritten one, so {@link release} marks the claims that it ends.
+ */
+export const runningClaims = new Set<WriteResult & { isReleased: boolean }>();
 
 /**
  * Adds a job to the end of a queue.
@@ -110,8 +123,15 @@ export async function enqueue<Value>(
   collection: Collection<Value>,
   queue: string,
   value: Value,
-  { delay = 0, ...callOptions }: EnqueueOptions = {},
+  options: EnqueueOptions = {},
 ): Promise<WriteResult> {
+  checkArguments(arguments, {
+    collection: 'Collection',
+    queue: 'string',
+    value: 'any',
+    options: { ...callOptionTypes, delay: 'number' },
+  });
+  const { delay = 0, ...callOptions } = options;
   const store = asHttpCollection(collection);
   const target = `${store.keyTarget(queue)}&enqueue${delay === 0 ? '' : `&delay=${encodeURIComponent(delay)}`}`;
   const headers = { 'Content-Type': store.codec.contentType };
@@ -143,6 +163,11 @@ export async function claim<Value>(
   queue: string,
   options: ClaimOptions = {},
 ): Promise<ClaimedJob<Value> | undefined> {
+  checkArguments(arguments, {
+    collection: 'Collection',
+    queue: 'string',
+    options: { ...callOptionTypes, ...claimOptionTypes, waitMs: 'number' },
+  });
   const delivery = await sendClaimRequest(collection, queue, options);
   if (delivery === undefined) return undefined;
   try {
@@ -170,10 +195,18 @@ export async function claim<Value>(
 export async function release(
   collection: Collection<unknown>,
   job: WriteResult,
-  { delay, cancel = false, minAttempt, ...callOptions }: ReleaseOptions = {},
+  options: ReleaseOptions = {},
 ): Promise<Released> {
+  checkArguments(arguments, {
+    collection: 'Collection',
+    job: 'WriteResult',
+    options: { ...callOptionTypes, delay: 'number', cancel: 'boolean', minAttempt: 'number' },
+  });
+  const { delay, cancel = false, minAttempt, ...callOptions } = options;
   if (cancel && delay !== undefined) throw invalidRequestError('Specify either cancel or delay, not both');
   const store = asHttpCollection(collection);
+  for (const running of runningClaims)
+    running.isReleased ||= running.version === job.version && running.key === store.prefix + job.key;
   const mode = encodeURIComponent(cancel ? 'cancel' : (delay ?? 'backoff'));
   const count = minAttempt === undefined ? '' : `&minAttempt=${encodeURIComponent(minAttempt)}`;
   const target = `${store.keyTarget(job.key)}&release=${mode}${count}`;
@@ -193,7 +226,8 @@ export function sendClaimRequest(
   { signal, waitMs = 0, timeoutMs, ...options }: ClaimOptions,
 ): Promise<RawClaimedJob | undefined> {
   const { prefix, transport } = asHttpCollection(collection);
-  const seconds = Math.ceil(Math.min(waitMs, maxClaimWaitMs) / 1_000);
+  if (waitMs < 0 || waitMs > maxClaimWaitMs) rejectArgument(`waitMs must be from 0 to ${maxClaimWaitMs}`);
+  const seconds = Math.ceil(waitMs / 1_000);
   const target = buildRequestTarget('/v1/claim', {
     prefix: prefix + queue,
     ttl: String(options.ttl ?? defaultClaimTtl),

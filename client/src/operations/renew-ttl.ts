@@ -1,4 +1,5 @@
 /** `renew`: TTL renewal for keys and job claims. */
+import { callOptionTypes, checkArguments } from '../arguments.js';
 import type { Collection, WriteResult } from '../collection.js';
 import { asHttpCollection } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
@@ -27,8 +28,15 @@ export async function renew(
   collection: Collection<unknown>,
   key: string,
   seconds: number,
-  { ifMatch, ...callOptions }: RenewOptions = {},
+  options: RenewOptions = {},
 ): Promise<WriteResult> {
+  checkArguments(arguments, {
+    collection: 'Collection',
+    key: 'string',
+    seconds: 'number',
+    options: { ...callOptionTypes, ifMatch: 'string' },
+  });
+  const { ifMatch, ...callOptions } = options;
   const store = asHttpCollection(collection);
   const { version = '' } = await store.send({
     ...callOptions,

@@ -1,4 +1,5 @@
 /** `snapshot`: reads several keys at one point in time. */
+import { callOptionTypes, checkArguments } from '../arguments.js';
 import type { Collection, Entry } from '../collection.js';
 import { asHttpCollection, decodeRowValue } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
@@ -22,6 +23,7 @@ export async function snapshot<Value>(
   keys: readonly string[],
   callOptions: CallOptions = {},
 ): Promise<(Entry<Value> | undefined)[]> {
+  checkArguments(arguments, { collection: 'Collection', keys: 'array', options: callOptionTypes });
   const store = asHttpCollection(collection);
   // Throws if a key is invalid.
   for (const key of keys) store.keyTarget(key);

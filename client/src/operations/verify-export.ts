@@ -1,4 +1,5 @@
 /** `verifyExport`: validates an export file, and optionally compares it with a cluster. */
+import { callOptionTypes, checkArguments } from '../arguments.js';
 import { executeBatchRows, type BatchResultRow } from './batch-requests.js';
 import type { Collection } from '../collection.js';
 import { readExport, type ExportRow, type ExportSource } from './export-format.js';
@@ -55,6 +56,10 @@ const maxConcurrentReads = 16;
  * const { different } = await verifyExport(createReadStream('users.ndjson'), { against: kv });
  */
 export async function verifyExport(source: ExportSource, options: VerifyOptions = {}): Promise<VerifyResult> {
+  checkArguments(arguments, {
+    source: 'iterable',
+    options: { ...callOptionTypes, partial: 'boolean', against: 'Collection', onDifference: 'function' },
+  });
   const { against, onDifference, partial = false, signal, timeoutMs } = options;
   const result = { rows: 0, expired: 0, different: 0 };
   for await (const lines of splitIntoImportBatches(readExport(source, partial))) {

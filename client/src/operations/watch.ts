@@ -2,6 +2,7 @@
  * Watches: streams of committed changes, read by long polling. Each poll resumes from the cursor of the previous
  * one and goes through the client's transport, so a watch survives the loss of a worker like any other call.
  */
+import { callOptionTypes, checkArguments, rejectArgument } from '../arguments.js';
 import type { Collection, Entry } from '../collection.js';
 import { InvalidValueError, KvorumError } from '../errors.js';
 import {
@@ -12,6 +13,7 @@ import {
   type JsonRow,
   type Query,
 } from '../transport/json-request.js';
+import type { TransportCall } from '../transport/transport.js';
 import { listRows } from './list.js';
 import { isNewerVersion } from '../transport/session-versions.js';
 import type { HttpCollection } from '../http-collection.js';
@@ -57,29 +59,39 @@ export interface Watch<Event> extends AsyncGenerator<Event, never, undefined> {
    * Rejects if the watch cannot be started. Iterating the watch then throws the same error.
    */
   readonly ready: Promise<void>;
+  /**
+   * The position of the watch. Save it after processing an event, and pass it as `since` to resume. A resumed watch
+   * misses no later change, but can repeat earlier ones. It is undefined until the watch is established, and while
+   * existing keys are being delivered.
+   */
+  readonly cursor: string | undefined;
 }
 
-interface WatchLimits {
+/** Options shared by {@link watch} and {@link watchKeys}. */
+export interface CommonWatchOptions {
   /** Stops the watch, which then throws the signal's reason. */
   signal?: AbortSignal | undefined;
-  /**
-   * How long the cluster may be unreachable before the watch throws, in milliseconds.
-   *
-   * @defaultValue 60000
-   */
+  /** How long an outage may last before the watch throws, in milliseconds. By default there is no limit. */
   timeoutMs?: number | undefined;
+  /** Called once per outage, while the watch keeps retrying. By default, the error is logged. */
+  onError?: ((error: KvorumError) => void) | undefined;
+  /** Resumes from the {@link Watch.cursor} of a watch of the same keys. By default, the watch starts now. */
+  since?: string | undefined;
 }
 
 /** Options for {@link watch}. */
-export interface WatchOptions extends WatchLimits {
+export interface WatchOptions extends CommonWatchOptions {
   /** Watches only keys with this prefix. Events include the prefix in their key. */
   prefix?: string | undefined;
-  /** Delivers the existing keys as `put` events first, followed by `synced`. */
+  /**
+   * Delivers the existing keys as `put` events first, followed by `synced`. With `since`, they are delivered only
+   * after a `reset`.
+   */
   initial?: boolean | undefined;
 }
 
 /** Options for {@link watchKeys}. */
-export interface WatchKeysOptions extends WatchLimits {
+export interface WatchKeysOptions extends CommonWatchOptions {
   /** Watches the keys with this prefix. Without `prefix` and `key`, the whole collection is watched. */
   prefix?: string | undefined;
   /** Watches this single key. If `prefix` is also set, both are watched. */
@@ -98,7 +110,12 @@ interface PollResult {
  * proxies close idle connections.
  */
 const waitSeconds = 20;
-const defaultTimeoutMs = 60_000;
+const commonOptionTypes = {
+  ...callOptionTypes,
+  onError: 'function',
+  since: 'string',
+  prefix: 'string',
+} as const;
 
 /**
  * Watches a collection. The changes of each key are delivered in order and exactly once.
@@ -107,12 +124,11 @@ const defaultTimeoutMs = 60_000;
  * client. Await {@link Watch.ready} before relying on it for writes by other clients.
  *
  * @param collection - The collection to watch.
- * @param options - Prefix, `initial` state, abort signal, and the tolerated outage in milliseconds (default
- *   60,000).
+ * @param options - Prefix, `initial` state, cursor, abort signal and outage handling.
  * @returns An endless async iterator over the changes.
  * @throws {@link KvorumError} with the code `history-compacted` if changes were compacted before they were read.
  *   With `initial`, a `reset` event is delivered instead.
- * @throws {@link UnavailableError} if the cluster is unreachable for `timeoutMs`.
+ * @throws {@link KvorumError} if Kvorum rejects the watch, or an outage lasts for `timeoutMs`.
  * @example
  * for await (const change of watch(users, { initial: true })) {
  *   if (change.type === 'put') console.log(change.key, change.value);
@@ -120,96 +136,139 @@ const defaultTimeoutMs = 60_000;
  */
 export function watch<Value>(
   collection: Collection<Value>,
-  { prefix = '', initial = false, signal, timeoutMs = defaultTimeoutMs }: WatchOptions = {},
+  options: WatchOptions = {},
 ): Watch<Change<Value>> {
-  const store = asHttpCollection(collection);
-  const query = { prefix: store.prefix + prefix, values: 'true' };
-  const callOptions = { signal, timeoutMs };
-  const start = currentCursor(store, query, callOptions);
-  // With `initial`, the listing includes the writes that precede the starting position.
-  if (!initial) store.transport.delayWritesUntil(start);
+  checkArguments(arguments, {
+    collection: 'Collection',
+    options: { ...commonOptionTypes, initial: 'boolean' },
+  });
+  return startWatch(asHttpCollection(collection), options);
+}
+
+/** Implements {@link watch}, and also reports the errors and the end of each outage to `observe`. */
+export function startWatch<Value>(
+  store: HttpCollection<Value>,
+  options: WatchOptions,
+  observe?: Limits['onOutage'],
+): Watch<Change<Value>> {
+  const { prefix = '', initial = false, since } = options;
+  const feed = new ChangeFeed(store, { prefix: store.prefix + prefix, values: 'true' }, options, observe);
   async function* events(): AsyncGenerator<Change<Value>, never, undefined> {
-    for (let cursor = await start; ; cursor = await currentCursor(store, query, callOptions)) {
+    let mustList = initial && since === undefined;
+    for (let cursor = await feed.start; ; cursor = await feed.currentCursor()) {
       // The listing is newer than the cursor, so the changes that it already shows are skipped.
       const listed = new Map<string, string>();
-      if (initial) {
-        for await (const row of listRows(store, { ...callOptions, prefix, values: 'true' })) {
+      if (mustList) {
+        for await (const row of listRows(store, { ...feed.limits, prefix, values: 'true' })) {
           listed.set(row.key, row.version ?? '');
           yield await decodedChange(store, row);
         }
-        yield { type: 'synced' };
       }
+      feed.cursor = cursor;
+      if (initial) yield { type: 'synced' };
       try {
-        for await (const row of changesSince(store, query, cursor, callOptions)) {
+        yield* feed.changes((row) => {
           const listedVersion = listed.get(row.key);
-          if (listedVersion !== undefined && !isNewerVersion(row.version ?? '', listedVersion)) continue;
+          if (listedVersion !== undefined && !isNewerVersion(row.version ?? '', listedVersion))
+            return undefined;
           listed.delete(row.key);
-          yield await decodedChange(store, row);
-        }
+          return decodedChange(store, row);
+        });
       } catch (error) {
         if (!initial || !(error instanceof KvorumError) || error.code !== 'history-compacted') throw error;
       }
+      [feed.cursor, mustList] = [undefined, true];
       yield { type: 'reset' };
     }
   }
-  return withReady(events(), start);
+  return feed.toWatch(events());
 }
 
 /**
  * Watches keys without transferring their values. The guarantees are those of {@link watch}.
  *
  * @param collection - The collection that contains the keys.
- * @param options - Key, prefix, abort signal, and the tolerated outage in milliseconds (default 60,000).
+ * @param options - Key, prefix, cursor, abort signal and outage handling.
  * @returns An endless async iterator over the changes.
  * @throws {@link KvorumError} with the code `history-compacted` if changes were compacted before they were read.
- * @throws {@link UnavailableError} if the cluster is unreachable for `timeoutMs`.
+ * @throws {@link KvorumError} if Kvorum rejects the watch, or an outage lasts for `timeoutMs`.
  * @example
  * for await (const { key } of watchKeys(kv, { prefix: 'images/' })) cache.delete(key);
  */
 export function watchKeys(collection: Collection<unknown>, options: WatchKeysOptions = {}): Watch<KeyChange> {
-  const { key, prefix = key === undefined ? '' : undefined, signal, timeoutMs = defaultTimeoutMs } = options;
+  checkArguments(arguments, { collection: 'Collection', options: { ...commonOptionTypes, key: 'string' } });
+  const { key, prefix = key === undefined ? '' : undefined } = options;
   const store = asHttpCollection(collection);
   const absolute = (name: string | undefined) => (name === undefined ? name : store.prefix + name);
-  const query = { key: absolute(key), prefix: absolute(prefix) };
-  const callOptions = { signal, timeoutMs };
-  const start = currentCursor(store, query, callOptions);
-  store.transport.delayWritesUntil(start);
-  async function* events(): AsyncGenerator<KeyChange, never, undefined> {
-    const rows = changesSince(store, query, await start, callOptions);
-    for (;;) yield keyChange(store, (await rows.next()).value);
-  }
-  return withReady(events(), start);
+  const feed = new ChangeFeed(store, { key: absolute(key), prefix: absolute(prefix) }, options);
+  return feed.toWatch(feed.changes((row) => keyChange(store, row)));
 }
 
-function withReady<Event>(
-  events: AsyncGenerator<Event, never, undefined>,
-  start: Promise<string>,
-): Watch<Event> {
-  const ready = start.then(() => undefined);
-  // Awaiting `ready` is optional, so its rejection must not count as unhandled.
-  ready.catch(() => undefined);
-  return Object.assign(events, { ready });
-}
-
-interface Limits {
-  signal: AbortSignal | undefined;
+interface Limits extends Pick<TransportCall, 'signal' | 'onOutage'> {
   timeoutMs: number;
 }
 
-async function currentCursor(store: HttpCollection<unknown>, query: Query, limits: Limits): Promise<string> {
-  return (await pollChanges(store, query, limits)).cursor;
+/** The default `onError` of watches and mirrors. */
+export function logWatchError(error: unknown): void {
+  console.error('A Kvorum watch continues after an error:', error);
 }
 
-async function* changesSince(
-  store: HttpCollection<unknown>,
-  query: Query,
-  cursor: string,
-  callOptions: Limits,
-): AsyncGenerator<ChangeRow, never, undefined> {
-  for (let since = cursor; ;) {
-    const result = await pollChanges(store, { ...query, since }, callOptions, waitSeconds);
-    since = result.cursor;
-    yield* result.changes;
+/** Polls the changes of one watch, and tracks its cursor. */
+class ChangeFeed {
+  cursor: string | undefined;
+  readonly limits: Limits;
+  /** Resolves to the cursor at which the watch starts. */
+  readonly start: Promise<string>;
+
+  constructor(
+    private readonly store: HttpCollection<unknown>,
+    private readonly query: Query,
+    { since, initial = false, signal, timeoutMs = Infinity, onError = logWatchError }: WatchOptions,
+    observe?: Limits['onOutage'],
+  ) {
+    if (since === '') rejectArgument('since must be the cursor of a watch');
+    let isInterrupted = false;
+    const onOutage = (error: KvorumError | undefined) => {
+      observe?.(error);
+      if (error !== undefined && !isInterrupted) onError(error);
+      isInterrupted = error !== undefined;
+    };
+    this.limits = { signal, timeoutMs, onOutage };
+    this.cursor = since;
+    this.start = since === undefined ? this.currentCursor() : Promise.resolve(since);
+    // With `initial`, the listing includes the writes that precede the starting position.
+    if (!initial) store.transport.delayWritesUntil(this.start.then((cursor) => (this.cursor = cursor)));
+  }
+
+  async currentCursor(): Promise<string> {
+    return (await pollChanges(this.store, this.query, this.limits)).cursor;
+  }
+
+  /** Yields the changes after the cursor, except those for which `toEvent` returns undefined. */
+  async *changes<Event>(
+    toEvent: (row: ChangeRow) => Event | Promise<Event> | undefined,
+  ): AsyncGenerator<Event, never, undefined> {
+    for (;;) {
+      const query = { ...this.query, since: this.cursor ?? (await this.start) };
+      const { changes, cursor } = await pollChanges(this.store, query, this.limits, waitSeconds);
+      for (const row of changes) {
+        const event = await toEvent(row);
+        // The cursor of a response is the position after all of its changes.
+        if (row === changes.at(-1)) this.cursor = cursor;
+        if (event !== undefined) yield event;
+      }
+      this.cursor = cursor;
+    }
+  }
+
+  toWatch<Event>(events: AsyncGenerator<Event, never, undefined>): Watch<Event> {
+    const ready = this.start.then(() => undefined);
+    // Awaiting `ready` is optional, so its rejection must not count as unhandled.
+    ready.catch(() => undefined);
+    return Object.defineProperties(events, {
+      ready: { value: ready },
+      cursor: { get: () => this.cursor },
+    }) as Watch<Event>;
   }
 }
 
@@ -239,14 +298,14 @@ async function decodedChange<Value>(store: HttpCollection<Value>, row: ChangeRow
 export function pollChanges(
   store: HttpCollection<unknown>,
   query: Query,
-  { timeoutMs, signal }: Limits,
+  { timeoutMs, signal, onOutage }: Limits,
   seconds = 0,
 ): Promise<PollResult> {
   const targetFor = (wait: number) => buildRequestTarget('/v1/watch', { ...query, wait: String(wait) });
   const waitMs = 1_000 * seconds;
   return requestJson<PollResult>(store, {
     ...{ method: 'GET', target: targetFor(seconds), field: 'cursor' },
-    ...{ signal, waitMs, timeoutMs: waitMs + timeoutMs },
+    ...{ signal, onOutage, waitMs, timeoutMs: waitMs + timeoutMs },
     // Retries do not wait, so that `timeoutMs` measures the outage alone.
     ...(seconds > 0 ? { retry: { target: targetFor(0), timeoutMs } } : {}),
   });

@@ -2,22 +2,19 @@
  * `consume`: the consumer loop of a job queue. It claims jobs and renews each claim while the job's handler
  * runs. A job is deleted if its handler succeeds, and released for a retry if the handler fails.
  */
+import { checkArguments } from '../arguments.js';
 import type { Collection } from '../collection.js';
-import {
-  AccessError,
-  ConflictError,
-  InvalidRequestError,
-  UnsupportedError,
-  invalidRequestError,
-} from '../errors.js';
+import { ConflictError, invalidRequestError, isOutage } from '../errors.js';
 import { asHttpCollection, decodeRowValue, fetchPaginatedRows } from '../transport/json-request.js';
-import { runWithKeepalive } from './keepalive.js';
+import { lostError, runWithKeepalive } from './keepalive.js';
 import type { Lock } from './lock.js';
 import { deadLetterSegment, belongsToQueue } from '../operations/queue-keys.js';
 import {
+  claimOptionTypes,
   defaultClaimTtl,
   maxClaimWaitMs,
   release,
+  runningClaims,
   sendClaimRequest,
   type ClaimedJob,
   type RawClaimedJob,
@@ -62,8 +59,6 @@ const minPollMs = 500;
 /** Interval at which `untilEmpty` checks whether other consumers have completed the remaining jobs. */
 const emptyCheckMs = 1_000;
 const maxRewrittenJobs = 1_000;
-/** The errors of a claim request that stop the consumer, because a retry cannot fix them. */
-const permanentErrors = [AccessError, InvalidRequestError, UnsupportedError];
 
 /**
  * Processes the jobs of a queue until `signal` aborts. A job is deleted when its handler returns. If the
@@ -72,13 +67,13 @@ const permanentErrors = [AccessError, InvalidRequestError, UnsupportedError];
  *
  * @param collection - The collection that contains the queue.
  * @param queue - The queue's prefix. It must contain a `{tag}`.
- * @param handler - Processes one job. It may settle the job itself, for example by deleting it in a
- *   transaction.
+ * @param handler - Processes one job. It may settle the job itself, by deleting it or with {@link release}.
+ *   Overwriting the job ends the claim, and counts as a failed attempt.
  * @param options - `concurrency` (default 1), claim `ttl` in seconds (default 30), retry policy and stop
  *   conditions.
  * @returns A promise that resolves when the consumer has stopped and the jobs in progress have finished.
- * @throws {@link AccessError}, {@link InvalidRequestError} or {@link UnsupportedError} if the server rejects
- *   the claim request. Other errors are passed to `onError`.
+ * @throws {@link AccessError}, {@link InvalidRequestError} or {@link UnsupportedError} if Kvorum rejects
+ *   the claim request. Outages and responses from a proxy are retried, and passed to `onError`.
  * @example
  * await consume(kv, '{mails}/', (job) => send(job.value), { concurrency: 4, maxAttempts: 10 });
  */
@@ -88,6 +83,18 @@ export async function consume<Value>(
   handler: (job: Job<Value>) => unknown,
   options: ConsumeOptions<Value> = {},
 ): Promise<void> {
+  checkArguments(arguments, {
+    collection: 'Collection',
+    queue: 'string',
+    handler: 'function',
+    options: {
+      ...claimOptionTypes,
+      concurrency: 'number',
+      untilEmpty: 'boolean',
+      signal: 'AbortSignal',
+      onError: 'function',
+    },
+  });
   const { concurrency = 1, signal } = options;
   if (!Number.isInteger(concurrency) || concurrency < 1)
     throw invalidRequestError(`concurrency must be a positive integer, not ${concurrency}`);
@@ -115,8 +122,8 @@ class Consumer<Value> {
   /**
    * Handler failures that the server has not counted toward the retry limit, indexed by job key.
    *
-   * Writing to a job's key resets the job's attempt count on the server. If a handler does this and then
-   * throws, the failure is not counted. The consumer stores the failure here, and reports it when it next
+   * Writing to a job's key resets the job's attempt count on the server. If a handler does this,
+   * the failure is not counted. The consumer stores the failure here, and reports it when it next
    * receives that job.
    */
   private readonly rewritten = new Map<string, UnreportedFailure<Value>>();
@@ -147,7 +154,7 @@ class Consumer<Value> {
         if (delivery === undefined && untilEmpty && !(await this.hasJobs(signal))) break;
       } catch (error) {
         if (isStopped()) break;
-        if (permanentErrors.some((kind) => error instanceof kind)) throw error;
+        if (!isOutage(error)) throw error;
         this.onError(error, undefined);
       }
       isIdle = delivery === undefined;
@@ -186,22 +193,33 @@ class Consumer<Value> {
       if (cause instanceof ConflictError) return cause;
       return error instanceof ConflictError && (attempt.claim?.remainingMs() ?? 0) > 0 ? error : undefined;
     };
+    const running = { key: asHttpCollection(collection).prefix + key, version, isReleased: false };
+    runningClaims.add(running);
     try {
       await runWithKeepalive({ ...lease, signal: undefined }, handle, () => Promise.resolve());
       await this.collection.delete(key, { ifMatch: version });
-    } catch (error) {
-      if (attempt.hasReturned !== true || earlyConflict(error) === undefined) {
+    } catch (cause) {
+      const conflict = attempt.hasReturned && earlyConflict(cause);
+      // A conflict has a version only if the job still exists.
+      if (conflict === undefined || (conflict.version !== undefined && !running.isReleased)) {
+        const error = conflict
+          ? lostError(
+              `${description} ended because the job was modified; save progress in another key`,
+              cause,
+            )
+          : cause;
         // An expiring claim counts as a failed attempt without a request, and the cluster may be unreachable.
         const isLost = attempt.claim?.signal.aborted !== false;
         const outcome = isLost ? undefined : await release(this.collection, delivery.job).catch(asError);
         const deadLettered = outcome !== undefined && 'deadLettered' in outcome && outcome.deadLettered;
         const failed = { ...delivery.job, value: attempt.value, deadLettered };
-        // A conflict has a version only if the job still exists.
         if (earlyConflict(outcome)?.version === undefined) this.rewritten.delete(key);
         else this.recordRewritten(failed, error);
         this.onError(error, failed);
         return;
       }
+    } finally {
+      runningClaims.delete(running);
     }
     this.rewritten.delete(key);
   }

@@ -71,7 +71,12 @@ export async function runWithKeepalive<Result>(
   if (signal?.aborted === true) forwardAbort();
   const isDone = new AbortController();
   const remainingMs = () => remainingLockTimeMs(timing, readClocks());
-  const markLost = (cause?: unknown) => workAbort.abort(lostError(`${description} was lost`, cause));
+  // The caller's abort does not end the renewals, because `work` may need time to stop.
+  const lost = new AbortController();
+  const markLost = (cause?: unknown) => {
+    lost.abort();
+    workAbort.abort(lostError(`${description} was lost`, cause));
+  };
   const renewKey = async (callOptions: CallOptions) => {
     const sentAt = readClocks();
     try {
@@ -82,7 +87,7 @@ export async function runWithKeepalive<Result>(
       timing = timingAfterFailedRenewal(timing, readClocks());
     }
   };
-  const target = { timing: () => timing, renew: renewKey, markLost, signal: workAbort.signal };
+  const target = { timing: () => timing, renew: renewKey, markLost, signal: lost.signal };
   const renewals = renewUntilDone(target, isDone.signal);
   const lock = {
     // Synchronous work blocks the timers, so each access checks the clock.

@@ -1,4 +1,6 @@
 /** `lease`: a set of keys whose TTLs are renewed until the lease is revoked or lost. */
+import { callOptionTypes, checkArguments, rejectArgument } from '../arguments.js';
+import { maxTtlSeconds } from '../operations/export-format.js';
 import type { Collection, WriteResult } from '../collection.js';
 import { ConflictError, invalidRequestError, KvorumError, UnknownOutcomeError } from '../errors.js';
 import type { HttpCollection } from '../http-collection.js';
@@ -90,19 +92,6 @@ export interface Lease<Value> {
 }
 
 const defaultTtl = 15;
-/** The server's limit of 3,650 days. */
-const maxTtl = 3_650 * 86_400;
-
-/** The requirement for each option, and its check. */
-const optionRules = {
-  ttl: [
-    `a number of seconds above 0, up to ${maxTtl}`,
-    (value) => typeof value === 'number' && value > 0 && value <= maxTtl,
-  ],
-  ifAbsent: ['a boolean', (value) => typeof value === 'boolean'],
-  signal: ['an AbortSignal', (value) => 'aborted' in Object(value)],
-  timeoutMs: ['a non-negative number', (value) => typeof value === 'number' && value >= 0],
-} satisfies Record<string, [string, (value: unknown) => boolean]>;
 
 /**
  * Creates a lease, which keeps any number of keys alive with batched renewals. The lease exists only in this
@@ -118,20 +107,11 @@ const optionRules = {
  * await serve(registration.signal).finally(() => registration.revoke());
  */
 export function lease<Value>(collection: Collection<Value>, options: LeaseOptions = {}): Lease<Value> {
-  checkOptions(options, ['ttl']);
-  return new KeyLease(asHttpCollection(collection), options.ttl ?? defaultTtl);
-}
-
-/** Rejects unknown and invalid options, before a call changes the lease. */
-function checkOptions(options: unknown, names: readonly (keyof typeof optionRules)[]): void {
-  if (typeof options !== 'object' || options === null) throw invalidRequestError('options must be an object');
-  for (const [given, value] of Object.entries(options)) {
-    const name = names.find((known) => known === given);
-    if (name === undefined)
-      throw invalidRequestError(`Unknown option '${given}': expected ${names.join(', ')}`);
-    const [requirement, isValid] = optionRules[name];
-    if (value !== undefined && !isValid(value)) throw invalidRequestError(`${name} must be ${requirement}`);
-  }
+  checkArguments(arguments, { collection: 'Collection', options: { ttl: 'number' } });
+  const { ttl = defaultTtl } = options;
+  if (ttl <= 0 || ttl > maxTtlSeconds)
+    rejectArgument(`ttl must be a number of seconds above 0, up to ${maxTtlSeconds}`);
+  return new KeyLease(asHttpCollection(collection), ttl);
 }
 
 interface LeasedKey extends WriteResult {
@@ -168,7 +148,11 @@ class KeyLease<Value> implements Lease<Value> {
   }
 
   async put(key: string, value: Value, options: LeasePutOptions = {}): Promise<WriteResult> {
-    checkOptions(options, ['ifAbsent', 'signal', 'timeoutMs']);
+    checkArguments(arguments, {
+      key: 'string',
+      value: 'any',
+      options: { ...callOptionTypes, ifAbsent: 'boolean' },
+    });
     return this.runInOrder(key, async () => {
       this.signal.throwIfAborted();
       options.signal?.throwIfAborted();
@@ -200,7 +184,7 @@ class KeyLease<Value> implements Lease<Value> {
   }
 
   async delete(key: string, options: CallOptions = {}): Promise<void> {
-    checkOptions(options, ['signal', 'timeoutMs']);
+    checkArguments(arguments, { key: 'string', options: callOptionTypes });
     return this.runInOrder(key, async () => {
       const entry = this.written.get(key);
       this.renewed.delete(key);
@@ -218,7 +202,7 @@ class KeyLease<Value> implements Lease<Value> {
   }
 
   async revoke(options: CallOptions = {}): Promise<void> {
-    checkOptions(options, ['signal', 'timeoutMs']);
+    checkArguments(arguments, { options: callOptionTypes });
     const { store, written, calls } = this;
     const { signal, timeoutMs = store.transport.options.timeoutMs } = options;
     const countdown = createTimeoutCountdown(timeoutMs, false);

@@ -1,15 +1,9 @@
 /** `withLock`: a distributed lock, implemented as a key whose TTL is renewed while the work runs. */
+import { checkArguments } from '../arguments.js';
 import { acquireOrReleaseOnAbort } from './cancellable-lock-request.js';
 import { text } from '../codecs.js';
 import type { Collection } from '../collection.js';
-import {
-  ConflictError,
-  KvorumError,
-  LockTimeoutError,
-  UnavailableError,
-  UnknownOutcomeError,
-} from '../errors.js';
-import { rejectUnsupportedOptions } from '../unsupported-options.js';
+import { ConflictError, KvorumError, LockTimeoutError, isOutage } from '../errors.js';
 import { asHttpCollection } from '../transport/json-request.js';
 import { readClocks, runWithKeepalive, type HeldLockOrClaim } from './keepalive.js';
 import { sleep } from '../transport/timeout.js';
@@ -30,7 +24,8 @@ export interface LockOptions {
   waitMs?: number | undefined;
   /**
    * Abort signal for the call. If it aborts before the lock is acquired, the call stops waiting. If it aborts
-   * while the lock is held, {@link Lock.signal} aborts with the same reason.
+   * while the lock is held, {@link Lock.signal} aborts with the same reason, and the lock is renewed until the
+   * callback returns.
    */
   signal?: AbortSignal | undefined;
   /** Value stored in the lock's key, for example to identify the holder. Defaults to an empty string. */
@@ -91,7 +86,12 @@ export async function withLock<Result>(
   work: (lock: Lock) => Result | Promise<Result>,
   options: LockOptions = {},
 ): Promise<Result> {
-  rejectUnsupportedOptions(options);
+  checkArguments(arguments, {
+    collection: 'Collection',
+    key: 'string',
+    work: 'function',
+    options: { ttl: 'number', waitMs: 'non-negative number', signal: 'AbortSignal', holder: 'string' },
+  });
   const { ttl = defaultTtl, signal } = options;
   const locks = collection.collection('', text);
   const held = await acquireLock(locks, key, options);
@@ -121,7 +121,7 @@ async function acquireLock(
       );
       return { token: version, since };
     } catch (error) {
-      if (!isTransient(error)) throw error;
+      if (!(error instanceof ConflictError) && !isOutage(error)) throw error;
       const timeLeftMs = deadline - performance.now();
       if (timeLeftMs <= 0) {
         if (!(error instanceof ConflictError)) throw error;
@@ -131,11 +131,6 @@ async function acquireLock(
     }
     cursor = await waitForChange(store, { key: store.prefix + key, since: cursor }, deadline, signal);
   }
-}
-
-/** Returns whether an acquisition error is transient. */
-function isTransient(error: unknown): boolean {
-  return [ConflictError, UnavailableError, UnknownOutcomeError].some((kind) => error instanceof kind);
 }
 
 /**

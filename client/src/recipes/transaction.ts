@@ -1,33 +1,51 @@
 /** `transaction`: strictly serializable transactions on any keys, using optimistic concurrency control. */
+import { callOptionTypes, checkArguments, writeOptionTypes, rejectArgument } from '../arguments.js';
 import { bytes } from '../codecs.js';
-import type { Collection, Entry, WriteOptions } from '../collection.js';
-import {
-  ConflictError,
-  InvalidRequestError,
-  InvalidValueError,
-  OutOfBoundsError,
-  invalidRequestError,
-} from '../errors.js';
+import type { Collection, Entry, WriteOptions, WriteResult } from '../collection.js';
+import { ConflictError, InvalidRequestError } from '../errors.js';
 import { snapshot } from '../operations/snapshot.js';
-import { sendTransaction } from '../operations/transaction-request.js';
-import { writeOptionsToJson, encodeRowValue, asHttpCollection } from '../transport/json-request.js';
-import { rejectUnsupportedOptions } from '../unsupported-options.js';
-import type { HttpCollection } from '../http-collection.js';
+import { encodeRowValue, asHttpCollection } from '../transport/json-request.js';
+import { HttpCollection } from '../http-collection.js';
+import { Attempt, type Outcome, type Reads } from './transaction-attempt.js';
+import { isValidIncrement, resultAfterCommit, type BufferedWrite } from './transaction-writes.js';
 import { sleep } from '../transport/timeout.js';
 import { createTimeoutCountdown, type CallOptions } from '../transport/transport.js';
 
 /**
  * The handle passed to the callback of {@link transaction}. Writes are buffered until the callback returns.
- * Each key may be written at most once. A write after the callback has returned throws an
+ * They take effect in order, and later reads see them. A write after the callback has returned throws an
  * {@link InvalidRequestError}. Values are encoded immediately, but byte arrays are not copied.
+ *
+ * The properties of a write's result can be read only after the commit, so return the result from the callback.
  */
 export interface Transaction<Value> {
+  /**
+   * Returns a handle for another collection in the same transaction.
+   *
+   * @param collection - A collection of the same client.
+   * @returns A handle with the prefix and codec of that collection.
+   * @throws {@link InvalidRequestError} if the collection belongs to another client or session.
+   * @example
+   * t.in(emails).put('ada@example.com', '42', { ifAbsent: true });
+   */
+  in<Other>(collection: Collection<Other>): Transaction<Other>;
+  /**
+   * Requires a key to have a version on commit, without reading it. If the version differs, {@link transaction}
+   * throws a {@link ConflictError}.
+   *
+   * @param key - The key to check.
+   * @param version - The stored version, `*` if the key must exist, or null if it must be absent.
+   * @throws {@link ConflictError} if an earlier write of this transaction contradicts `*` or null.
+   * @example
+   * t.check('locks/report', lock.token);
+   */
+  check(key: string, version: string | null): void;
   /**
    * Reads a key. The transaction commits only if the key is unchanged by then.
    *
    * @param key - The key to read.
-   * @returns The entry before this transaction's writes, or undefined if the key does not exist.
-   * @throws {@link InvalidRequestError} if the transaction has already written the key.
+   * @returns The entry, or undefined if the key does not exist. After a write by this transaction, it has the new
+   *   value and the version `uncommitted`.
    * @throws {@link InvalidValueError} if the codec cannot decode the value.
    * @example
    * const state = await t.get('orders/7/state');
@@ -41,20 +59,22 @@ export interface Transaction<Value> {
    * @param value - The new value.
    * @param options - Conditions and `ttl` in seconds. If a condition is not met, {@link transaction} throws a
    *   {@link ConflictError}.
-   * @throws {@link InvalidRequestError} if the transaction has already written the key.
+   * @returns The key and its version after the commit.
+   * @throws {@link ConflictError} if an earlier write of this transaction contradicts a condition.
    * @example
    * t.put('orders/7/state', 'paid');
    */
-  put(key: string, value: Value, options?: WriteOptions): void;
+  put(key: string, value: Value, options?: WriteOptions): WriteResult;
   /**
    * Deletes a key on commit.
    *
    * @param key - The key to delete.
-   * @throws {@link InvalidRequestError} if the transaction has already written the key.
+   * @param options - Set `ifMatch` to commit only if the key has that version.
+   * @throws {@link ConflictError} if an earlier write of this transaction contradicts the condition.
    * @example
    * t.delete('orders/7/cart');
    */
-  delete(key: string): void;
+  delete(key: string, options?: { ifMatch?: string }): void;
   /**
    * Adds to a counter on commit. A missing key counts as 0.
    *
@@ -62,22 +82,24 @@ export interface Transaction<Value> {
    * @param by - The integer to add. Defaults to 1.
    * @param options - `min`, `max`, and a `ttl` in seconds that applies only if the counter is created. If a
    *   bound is violated, {@link transaction} throws an {@link OutOfBoundsError}.
-   * @throws {@link InvalidRequestError} if the transaction has already written the key.
+   * @returns The key, its version after the commit, and the counter's value after this increment.
+   * @throws {@link InvalidRequestError} if `by`, `min` or `max` is not an integer.
    * @example
    * t.increment('orders/7/items', -1, { min: 0 });
    */
-  increment(key: string, by?: number, options?: CounterOptions): void;
+  increment(key: string, by?: number, options?: CounterOptions): Entry<number>;
   /**
    * Adds a job to a queue on commit, after the jobs of earlier calls.
    *
    * @param queue - The queue's prefix. It must contain a `{tag}`.
    * @param value - The job.
    * @param options - `delay` is the number of seconds before the job can be claimed. Defaults to 0.
+   * @returns The generated key of the job, and its version.
    * @throws {@link InvalidRequestError} if `queue` is not a well-formed string.
    * @example
    * t.enqueue('{mails}/', 'receipt');
    */
-  enqueue(queue: string, value: Value, options?: { delay?: number | undefined }): void;
+  enqueue(queue: string, value: Value, options?: { delay?: number | undefined }): WriteResult;
 }
 
 interface CounterOptions {
@@ -86,20 +108,22 @@ interface CounterOptions {
   ttl?: number | undefined;
 }
 
-interface Write extends WriteOptions, Omit<CounterOptions, 'ttl'> {
-  op: 'put' | 'delete' | 'increment' | 'enqueue';
-  key: string;
-  /** The JSON fields of the encoded value. */
-  row?: Promise<object>;
-  delay?: number | undefined;
-  by?: number;
+/** Options for {@link transaction}. */
+export interface TransactionOptions extends CallOptions {
+  /**
+   * Identifies the transaction, so that the call can be repeated after an {@link UnknownOutcomeError}. It has 1 to
+   * 255 printable ASCII characters, and is retained for ten minutes, or at least one under heavy load.
+   *
+   * The callback must use the same keys in the same order each time. If an earlier call has committed, an identical
+   * commit returns the original results. One with other values or read versions throws an
+   * {@link InvalidRequestError} with the code `idempotency-key-reused`. Neither is applied again.
+   */
+  idempotencyKey?: string | undefined;
 }
 
 const shortPauseMs = 20;
 const longPauseMs = 2_000;
 const pauseToAttemptRatio = 12;
-/** Errors of a commit that a callback can cause by computing its writes from inconsistent reads. */
-const inputErrors = [InvalidRequestError, InvalidValueError, OutOfBoundsError];
 
 /**
  * Runs `work` and then commits its writes atomically. If a key that it read has changed in the meantime,
@@ -109,12 +133,12 @@ const inputErrors = [InvalidRequestError, InvalidValueError, OutOfBoundsError];
  * writes, result and error are then discarded. The keys may be in up to 128 partitions. A transaction is
  * faster if its keys share a `{tag}`. To only read known keys, use {@link snapshot}.
  *
- * @param collection - The collection that contains the keys.
+ * @param collection - The collection that contains the keys. Use {@link Transaction.in} for others.
  * @param work - Reads and writes keys through the {@link Transaction}.
- * @param options - Abort signal, and the timeout in milliseconds for all attempts together.
+ * @param options - Idempotency key, abort signal, and the timeout in milliseconds for all attempts together.
  * @returns The result of the run of `work` that committed.
  * @throws {@link ConflictError} if conflicts persist until the timeout, or a write's own condition is not
- *   met.
+ *   met. Its `keys` property names the keys.
  * @throws {@link OutOfBoundsError} if an increment would violate its `min` or `max`.
  * @throws {@link InvalidRequestError} if a limit is exceeded.
  * @throws {@link UnknownOutcomeError} if the transaction may or may not have committed.
@@ -129,25 +153,35 @@ const inputErrors = [InvalidRequestError, InvalidValueError, OutOfBoundsError];
 export async function transaction<Value, Result>(
   collection: Collection<Value>,
   work: (t: Transaction<Value>) => Result | Promise<Result>,
-  { signal, timeoutMs }: CallOptions = {},
+  options: TransactionOptions = {},
 ): Promise<Result> {
+  checkArguments(arguments, {
+    collection: 'Collection',
+    work: 'function',
+    options: { ...callOptionTypes, idempotencyKey: 'string' },
+  });
+  const { signal, timeoutMs, idempotencyKey } = options;
+  if (idempotencyKey !== undefined && !/^[ -~]{1,255}$/.test(idempotencyKey))
+    rejectArgument('idempotencyKey must have 1 to 255 printable ASCII characters');
   const store = asHttpCollection(collection);
+  const root = new HttpCollection(store.transport, '', bytes, store.sessionVersions);
   const remainingMs = createTimeoutCountdown(timeoutMs ?? store.transport.options.timeoutMs, false);
   const callOptions = () => ({ signal, timeoutMs: Math.max(0, remainingMs()) });
   let known: Reads = new Map();
   let unexplainedConflicts = 0;
   for (let startedAt = performance.now(); ;) {
-    const attempt = new Attempt(store, known, callOptions);
+    const attempt = new Attempt(root, known, callOptions);
     let outcome: Outcome<Result>;
     try {
-      outcome = await attempt.run(work);
+      outcome = await attempt.run(() => work(new TransactionHandle(attempt, store)), idempotencyKey);
     } catch (error) {
       if (!(error instanceof ConflictError) || attempt.reads.size === 0) throw error;
+      if (error.keys.length > 0 && !error.keys.some((key) => attempt.reads.has(key))) throw error;
       const pauseMs = maxPauseAfter(performance.now() - startedAt, attempt.hasWrites, remainingMs());
       if (pauseMs === undefined) throw error;
       await sleep(Math.random() * pauseMs, signal);
       startedAt = performance.now();
-      known = await readAgain(store, attempt.reads, callOptions());
+      known = await readAgain(root, attempt.reads, callOptions());
       // One conflict with unchanged reads can be a key that was created and deleted in between.
       const isUnexplained = attempt.hasOwnConditions && (await haveSameVersions(attempt.reads, known));
       unexplainedConflicts = isUnexplained ? unexplainedConflicts + 1 : 0;
@@ -172,160 +206,78 @@ function maxPauseAfter(attemptMs: number, hasWrites: boolean, remainingMs: numbe
   return Math.min(shortPauseMs + (hasWrites ? pauseToAttemptRatio * attemptMs : 0), longPauseMs, spareMs / 4);
 }
 
-type Outcome<Result> = { result: Result } | { error: unknown };
-
-/**
- * The reads of a transaction, by key. Values are kept encoded, so that a key's version is known even if its
- * value cannot be decoded.
- */
-type Reads = Map<string, Promise<Entry<Uint8Array> | undefined>>;
-
-class Attempt<Value> implements Transaction<Value> {
-  readonly reads: Reads = new Map();
-  /**
-   * Whether the caller set an explicit condition, such as `ifMatch`, on any write in the transaction. If so,
-   * a conflict on commit may be caused by that condition, rather than by a concurrent change to a key that
-   * the transaction read.
-   */
-  hasOwnConditions = false;
-  private readonly writes = new Map<string, Write>();
-  private readonly enqueues: Write[] = [];
-  private hasReturned = false;
-
+/** Applies the prefix and codec of a collection to the calls of a transaction. */
+class TransactionHandle<Value> implements Transaction<Value> {
   constructor(
+    private readonly attempt: Attempt,
     private readonly store: HttpCollection<Value>,
-    private readonly known: Reads,
-    private readonly callOptions: () => CallOptions,
   ) {}
 
-  get hasWrites(): boolean {
-    return this.writes.size + this.enqueues.length > 0;
+  in<Other>(collection: Collection<Other>): Transaction<Other> {
+    checkArguments(arguments, { collection: 'Collection' });
+    const [other, { transport, sessionVersions }] = [asHttpCollection(collection), this.attempt.root];
+    if (other.transport !== transport || (other.sessionVersions ?? sessionVersions) !== sessionVersions)
+      rejectArgument('the collections of a transaction must belong to the same client and session');
+    return new TransactionHandle(this.attempt, other);
+  }
+
+  check(key: string, version: string | null): void {
+    checkArguments(arguments, { key: 'string', version: ['string', 'null'] });
+    this.attempt.check(this.store.prefix + key, version);
   }
 
   get(key: string): Promise<Entry<Value> | undefined> {
-    if (this.writes.has(key))
-      throw invalidRequestError(
-        `Cannot read ${JSON.stringify(key)} after writing it in the same transaction`,
-      );
-    const { store } = this;
-    const read =
-      this.reads.get(key) ??
-      this.known.get(key) ??
-      store.collection('', bytes).get(key, { ...this.callOptions(), consistency: 'linearizable' });
-    this.reads.set(key, read);
-    const entry = read.then(
-      async (found) => found && { ...found, value: await store.decodeValue(found.value, key) },
-    );
-    // `work` may await it later or never. A failed read is reported by `commit` in any case.
+    checkArguments(arguments, { key: 'string' });
+    const { attempt, store } = this;
+    const entry = attempt
+      .get(store.prefix + key)
+      .then(async (found) => found && { ...found, key, value: await store.decodeValue(found.value, key) });
+    // `work` may await it later or never. A failed read is reported by the commit in any case.
     entry.catch(() => undefined);
     return entry;
   }
 
-  put(key: string, value: Value, options: WriteOptions = {}): void {
-    const fields = writeOptionsToJson(options);
-    this.write({ op: 'put', key, row: this.encode(value), ...fields });
-    const { ttl, ...conditions } = fields;
-    this.hasOwnConditions ||= ttl === 'keep' || Object.keys(conditions).length > 0;
+  put(key: string, value: Value, options: WriteOptions = {}): WriteResult {
+    checkArguments(arguments, { key: 'string', value: 'any', options: writeOptionTypes });
+    return this.write(
+      key,
+      { operation: { op: 'put', ttl: options.ttl }, row: encodeRowValue(this.store, value) },
+      options,
+    );
   }
 
-  delete(key: string): void {
-    this.write({ op: 'delete', key });
+  delete(key: string, options: { ifMatch?: string } = {}): void {
+    checkArguments(arguments, { key: 'string', options: { ifMatch: 'version' } });
+    this.write(key, { operation: { op: 'delete' } }, options);
   }
 
-  increment(key: string, by = 1, options: CounterOptions = {}): void {
-    rejectUnsupportedOptions(options);
-    // JSON encodes a non-finite number as null, which would remove the bound.
-    if (!((options.min ?? 0) < Infinity && (options.max ?? 0) > -Infinity))
-      throw invalidRequestError('min and max must be integers', 'malformed-body');
-    this.write({ op: 'increment', key, by, ...options });
+  increment(key: string, by = 1, options: CounterOptions = {}): Entry<number> {
+    checkArguments(arguments, {
+      key: 'string',
+      by: ['number', 'undefined'],
+      options: { min: 'number', max: 'number', ttl: 'number' },
+    });
+    const { min, max, ttl } = options;
+    if (!isValidIncrement(by, min, max)) rejectArgument('by, min and max must be integers');
+    return this.write(key, { operation: { op: 'increment', by, min, max, ttl } });
   }
 
-  enqueue(queue: string, value: Value, options: { delay?: number | undefined } = {}): void {
-    rejectUnsupportedOptions(options);
-    this.checkWritable(queue);
-    this.enqueues.push({ op: 'enqueue', key: queue, row: this.encode(value), delay: options.delay });
-  }
-
-  /** Encodes a value before the callback can modify it. A failure is reported by `commit`. */
-  private encode(value: Value): Promise<object> {
-    const row = encodeRowValue(this.store, value);
-    row.catch(() => undefined);
-    return row;
-  }
-
-  /** Throws if the key is invalid, or if the commit has already started. */
-  private checkWritable(key: string): void {
-    if (this.hasReturned)
-      throw invalidRequestError(
-        `Cannot write ${JSON.stringify(key)} after the transaction callback has returned; add a missing await`,
-      );
-    this.store.keyTarget(key);
-  }
-
-  private write(write: Write): void {
-    if (this.writes.has(write.key))
-      throw invalidRequestError(`Cannot write ${JSON.stringify(write.key)} twice in one transaction`);
-    this.checkWritable(write.key);
-    this.writes.set(write.key, write);
-  }
-
-  /**
-   * Runs `work` and commits its writes. Returns its result or error only if its reads were consistent, and
-   * otherwise throws a `ConflictError`.
-   */
-  async run<Result>(work: (t: Transaction<Value>) => Result | Promise<Result>): Promise<Outcome<Result>> {
-    let result: Result;
-    try {
-      result = await work(this);
-      this.hasReturned = true;
-    } catch (error) {
-      await this.validateReads();
-      return { error };
-    }
-    try {
-      await this.commit();
-    } catch (error) {
-      if (inputErrors.some((kind) => error instanceof kind)) await this.validateReads();
-      throw error;
-    }
-    return { result };
-  }
-
-  /**
-   * Checks that the transaction's reads form a consistent snapshot, and throws a `ConflictError` if a key has
-   * changed since it was read. Failed reads are ignored. No check is needed for a single read, or for reads
-   * that all come from one snapshot, so concurrent writers cannot starve a read-only transaction.
-   */
-  private async validateReads(): Promise<void> {
-    if ([...this.reads.keys()].every((key) => this.known.has(key))) return;
-    const results = await Promise.allSettled(this.conditions());
-    const conditions = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
-    if (conditions.length < 2) return;
-    await sendTransaction(this.store, { ...this.callOptions(), content: { if: conditions } });
-  }
-
-  private conditions(): Promise<{ key: string; version?: string; absent?: boolean }>[] {
-    return [...this.reads].map(async ([key, read]) => {
-      const version = (await read)?.version;
-      return { key: this.store.prefix + key, ...(version === undefined ? { absent: true } : { version }) };
+  enqueue(queue: string, value: Value, options: { delay?: number | undefined } = {}): WriteResult {
+    checkArguments(arguments, { queue: 'string', value: 'any', options: { delay: 'number' } });
+    return this.write(queue, {
+      operation: { op: 'enqueue', delay: options.delay },
+      row: encodeRowValue(this.store, value),
     });
   }
 
-  /** Commits the writes. A read-only transaction still validates that its reads were consistent. */
-  private async commit(): Promise<void> {
-    const { store, writes, enqueues } = this;
-    const conditions = await Promise.all(this.conditions());
-    if (!this.hasWrites) return this.validateReads();
-    const operations = [];
-    for (const { row, ...write } of [...writes.values(), ...enqueues]) {
-      operations.push({ ...write, key: store.prefix + write.key, ...(await row) });
-    }
-    const content = { if: conditions, do: operations };
-    // A conflict does not rule out an earlier attempt if the unmet condition can be met again later.
-    const hasVersionCondition =
-      !this.hasOwnConditions && conditions.length > 0 && conditions.every((each) => 'version' in each);
-    const sessionKeys = [...writes.keys()];
-    await sendTransaction(store, { ...this.callOptions(), content, hasVersionCondition, sessionKeys });
+  private write(key: string, write: BufferedWrite, conditions?: WriteOptions): Entry<number> {
+    const { prefix } = this.store;
+    this.attempt.write(prefix + key, write, conditions);
+    return resultAfterCommit(
+      write,
+      prefix,
+      write.operation.op === 'increment' ? ['key', 'value', 'version'] : ['key', 'version'],
+    );
   }
 }
 
@@ -334,13 +286,13 @@ class Attempt<Value> implements Transaction<Value> {
  * the values are too large for one response.
  */
 async function readAgain(
-  store: HttpCollection<unknown>,
+  root: HttpCollection<Uint8Array>,
   reads: Reads,
   callOptions: CallOptions,
 ): Promise<Reads> {
   const keys = [...reads.keys()];
   try {
-    const entries = await snapshot(store.collection('', bytes), keys, callOptions);
+    const entries = await snapshot(root, keys, callOptions);
     return new Map(keys.map((key, at) => [key, Promise.resolve(entries[at])]));
   } catch (error) {
     if (error instanceof InvalidRequestError && error.code === 'body-too-large') return new Map();

@@ -9,7 +9,7 @@ import {
 import { exportRows, importRows } from './in-memory-export.js';
 import { listVersions } from './in-memory-history.js';
 import { claimJob, redriveJob } from './in-memory-queue.js';
-import type { FakeStoreChange, FakeStoreTable } from './in-memory-table.js';
+import { compareBytes, type FakeStoreChange, type FakeStoreTable } from './in-memory-table.js';
 import { transact } from './in-memory-transaction.js';
 import {
   buildRow,
@@ -64,11 +64,8 @@ function executeOperation(table: FakeStoreTable, operation: FakeStoreOperation):
   return { status: row === undefined ? 201 : 200, version };
 }
 
-function deleteKeys(table: FakeStoreTable, prefix: string, isAll: boolean): FakeHttpResponse {
-  if ((prefix === '') !== isAll) {
-    return problemResponse('malformed-query', 'Specify either a prefix or all=true.');
-  }
-  const keys = table.keys(prefix);
+function deleteKeys(table: FakeStoreTable, keys: string[], isConfirmed: boolean): FakeHttpResponse {
+  if (!isConfirmed) return problemResponse('malformed-query', 'Specify either a range or all=true.');
   for (const key of keys) table.delete(key, table.nextVersion());
   return okResponse({ deleted: keys.length, complete: true });
 }
@@ -80,19 +77,24 @@ function listKeys(
 ): FakeHttpResponse {
   const text = (name: string) => parameters.get(name) ?? '';
   const [prefix, delimiter, after] = ['prefix', 'delimiter', 'after'].map(text) as [string, string, string];
-  if (method === 'DELETE') return deleteKeys(table, prefix, text('all') === 'true');
-  const keys = table.keys(prefix);
+  const [start, end] = [text('start'), parameters.get('end')];
+  const isBeforeEnd = (key: string) => end === null || compareBytes(key, end) < 0;
+  if (!isBeforeEnd(start)) return problemResponse('malformed-query', 'start must sort before end.');
+  const keys = table.keys(prefix).filter((key) => compareBytes(key, start) >= 0 && isBeforeEnd(key));
+  const isAll = prefix + start === '' && end === null;
+  if (method === 'DELETE') return deleteKeys(table, keys, isAll === (text('all') === 'true'));
   if (text('count') === 'true') return okResponse({ count: keys.length });
   const groupOf = (key: string) => {
     const at = delimiter === '' ? -1 : key.indexOf(delimiter, prefix.length);
     return at < 0 ? key : key.slice(0, at + delimiter.length);
   };
   const names = [...new Set(keys.map(groupOf))];
-  if (text('reverse') === 'true') names.reverse();
-  const left = names.slice(after === '' ? 0 : names.indexOf(after) + 1);
+  const direction = text('reverse') === 'true' ? -1 : 1;
+  if (direction < 0) names.reverse();
+  const left = names.filter((name) => after === '' || direction * compareBytes(name, after) > 0);
   const page = left.slice(0, Number(parameters.get('limit') ?? maxPageRows));
   const rows = page.flatMap((key): object[] => {
-    const isCommonPrefix = delimiter !== '' && key.length > prefix.length && key.endsWith(delimiter);
+    const isCommonPrefix = delimiter !== '' && key.includes(delimiter, prefix.length);
     if (isCommonPrefix) return [{ prefix: key }];
     const row = table.get(key);
     if (row === undefined) return [];
@@ -108,6 +110,7 @@ async function waitForChanges(
 ): Promise<FakeHttpResponse> {
   const giveUpAt = performance.now() + 1_000 * Number(parameters.get('wait'));
   const since = Number(parameters.get('since') ?? table.position);
+  if (!Number.isInteger(since)) return problemResponse('malformed-query', 'The cursor is malformed.');
   const [key, prefix] = [parameters.get('key'), parameters.get('prefix')];
   const isWatched = (change: FakeStoreChange) =>
     change.key === key || (prefix !== null && change.key.startsWith(prefix));

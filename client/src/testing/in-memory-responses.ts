@@ -41,6 +41,7 @@ const statusByCode = {
   'precondition-failed': 412,
   'body-too-large': 413,
   'value-too-large': 413,
+  'idempotency-key-reused': 422,
 };
 
 export type ErrorCode = keyof typeof statusByCode;
@@ -67,15 +68,16 @@ export function validateKey(key: string): FakeHttpResponse | undefined {
 export function computeIncrement(
   row: FakeStoreRow | undefined,
   { by, min, max }: IncrementArguments,
+  errorFields: object = {},
 ): number | FakeHttpResponse {
   const text = row === undefined ? '0' : new TextDecoder().decode(row.value);
   const current = /^-?\d{1,16}(?:\r?\n)?$/.test(text) ? Number(text) : NaN;
   if (!Number.isSafeInteger(current)) {
-    return problemResponse('not-an-integer', 'The value is not an integer.');
+    return problemResponse('not-an-integer', 'The value is not an integer.', '', errorFields);
   }
   const number = current + by;
   if (!Number.isSafeInteger(number) || number < (min ?? -Infinity) || number > (max ?? Infinity)) {
-    return problemResponse('out-of-bounds', 'The result would be out of bounds.');
+    return problemResponse('out-of-bounds', 'The result would be out of bounds.', '', errorFields);
   }
   return number;
 }

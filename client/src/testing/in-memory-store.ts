@@ -15,8 +15,9 @@ import {
   type FakeHttpResponse,
 } from './in-memory-responses.js';
 import { enqueueJob, releaseJob } from './in-memory-queue.js';
+import { idempotencyScope } from './in-memory-transaction.js';
 import { FakeStoreTable } from './in-memory-table.js';
-import { ownerUnsupported } from '../unsupported-options.js';
+import { checkArguments, ownerUnsupported } from '../arguments.js';
 import {
   expiryAfterWrite,
   validateExpiry,
@@ -24,6 +25,9 @@ import {
   findFailedPrecondition,
   type FakeStoreWrite,
 } from './in-memory-write.js';
+
+/** A stored response. `transaction` is the request body of a transaction, whose idempotency key the caller can set. */
+type RecordedResponse = FakeHttpResponse & { transaction: string | undefined };
 
 const maxValueBytes = 2 ** 20;
 const maxResponses = 10_000;
@@ -35,7 +39,11 @@ const maxResponses = 10_000;
 export class MemoryStore {
   private readonly table = new FakeStoreTable();
   /** Idempotency records: responses by idempotency key. */
-  private readonly responses = new Map<string, FakeHttpResponse>();
+  private readonly responses = new Map<string, RecordedResponse>();
+
+  constructor() {
+    checkArguments(arguments, {});
+  }
 
   /**
    * A `fetch` replacement that serves requests from memory. Wrap it in a function that sometimes fails to
@@ -59,15 +67,25 @@ export class MemoryStore {
   };
 
   private handleRequest(url: URL, init: FetchInit): FakeHttpResponse | Promise<FakeHttpResponse> {
-    if (init.method === 'GET') return this.route(url, init);
-    const name = init.headers['Idempotency-Key'] ?? '';
+    const idempotencyKey = init.headers['Idempotency-Key'];
+    if (idempotencyKey === undefined) return this.route(url, init);
+    const transaction = url.pathname === '/v1/txn' ? String(init.body) : undefined;
+    const name = [idempotencyKey, ...(transaction === undefined ? [] : idempotencyScope(transaction))].join(
+      '\0',
+    );
     const earlier = this.responses.get(name);
-    if (earlier !== undefined) return earlier;
+    if (earlier !== undefined) {
+      if (earlier.transaction === transaction) return earlier;
+      return problemResponse(
+        'idempotency-key-reused',
+        'The idempotency key was used for a different request.',
+      );
+    }
     const response = this.route(url, init);
     const record = (done: FakeHttpResponse) => {
       // A claim that found no job has applied nothing.
       const isEmptyClaim = response instanceof Promise && done.status === 204;
-      if (done.status < 300 && !isEmptyClaim) this.recordResponse(name, done);
+      if (done.status < 300 && !isEmptyClaim) this.recordResponse(name, { ...done, transaction });
       return done;
     };
     return response instanceof Promise ? response.then(record) : record(response);
@@ -144,8 +162,8 @@ export class MemoryStore {
     return okResponse({ key, value: number, version }, version);
   }
 
-  private recordResponse(name: string, response: FakeHttpResponse): void {
-    if (name !== '') this.responses.set(name, response);
+  private recordResponse(name: string, response: RecordedResponse): void {
+    this.responses.set(name, response);
     const [oldest = ''] = this.responses.keys();
     if (this.responses.size > maxResponses) this.responses.delete(oldest);
   }

@@ -151,7 +151,7 @@ export class FakeStoreTable {
 }
 
 /** Compares strings by UTF-8 bytes. The default UTF-16 order differs for characters above U+FFFF. */
-function compareBytes(one: string, other: string): number {
+export function compareBytes(one: string, other: string): number {
   const [a, b] = [one, other].map((key) => new TextEncoder().encode(key)) as [Uint8Array, Uint8Array];
   const at = a.findIndex((byte, index) => byte !== b[index]);
   return at < 0 ? a.length - b.length : (a[at] ?? 0) - (b[at] ?? -1);

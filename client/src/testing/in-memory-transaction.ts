@@ -51,6 +51,13 @@ export function transact(
   return validate(transaction) ?? findRejection(table, transaction) ?? commit(table, transaction);
 }
 
+/** Returns the keys within which the idempotency key of a transaction is unique. */
+export function idempotencyScope(body: string): string[] {
+  const { conditions, writes, reads, placements } = parse(JSON.parse(body) as RequestBody);
+  const keys = [...keysOf(writes), ...keysOf(conditions), ...reads];
+  return placements.size === 1 ? keys.slice(0, 1) : [...new Set(keys)].sort();
+}
+
 /** Returns the part of a key that determines its partition: its hash tag, or else the whole key. */
 const placementOf = (key: string) => tagOf(key) ?? key;
 const keysOf = (operations: readonly { key: string }[]) => operations.map(({ key }) => key);
@@ -114,7 +121,7 @@ function rowsOf(table: FakeStoreTable, keys: readonly string[]): object[] {
 }
 
 function sumOf(table: FakeStoreTable, { key, by = 0, min = null, max = null }: FakeStoreOperation) {
-  return computeIncrement(table.get(key), { by, min, max });
+  return computeIncrement(table.get(key), { by, min, max }, { rows: rowsOf(table, [key]) });
 }
 
 /** Returns the error response if the stored data does not permit the transaction. */
@@ -126,7 +133,9 @@ function findRejection(table: FakeStoreTable, transaction: Transaction): FakeHtt
   }
   for (const write of writes) {
     if (findFailedPrecondition(write, table.get(write.key)) !== undefined)
-      return problemResponse('precondition-failed', 'A key with ttl "keep" does not exist.');
+      return problemResponse('precondition-failed', 'A key with ttl "keep" does not exist.', '', {
+        rows: rowsOf(table, [write.key]),
+      });
     const sum = write.op === 'increment' ? sumOf(table, write) : 0;
     if (typeof sum !== 'number') return sum;
   }

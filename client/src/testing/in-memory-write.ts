@@ -9,7 +9,7 @@ import {
   type IncrementArguments,
 } from './in-memory-responses.js';
 import type { FakeStoreRow } from './in-memory-table.js';
-import { ownerUnsupported } from '../unsupported-options.js';
+import { ownerUnsupported } from '../arguments.js';
 
 /** A write, in the form of a batch operation. */
 export interface FakeStoreWrite {

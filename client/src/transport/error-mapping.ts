@@ -26,11 +26,12 @@ interface FailedCall {
   applied: Applied;
   attempts: number;
   url: string;
+  target: string;
 }
 
 export function toClientError(
   outcome: ParsedResponse | FailedAttempt,
-  { applied, attempts, url }: FailedCall,
+  { applied, attempts, url, target }: FailedCall,
 ): KvorumError {
   const isResponse = outcome.type === 'answer';
   const isUnsendable = outcome.type === 'unsendable';
@@ -38,11 +39,11 @@ export function toClientError(
   const { text, cause } = isResponse
     ? { text: `${outcome.detail} (${outcome.status} ${code})`, cause: undefined }
     : { text: outcome.detail ?? failureMessages[outcome.type], cause: outcome.cause };
-  const isConflict = isResponse && outcome.status === 412 && applied === 'nothing';
+  const isConflict = isResponse && code === 'precondition-failed' && applied === 'nothing';
   const caveat = applied === 'unknown' ? ' The write may have been applied, or may be applied later.' : '';
   const message = `${text}${caveat} Attempts: ${attempts}, last endpoint: ${url}`;
   const requestId = isResponse ? outcome.requestId : undefined;
-  const errorOptions = { code, applied, attempts, cause, requestId };
+  const errorOptions = { code, applied, attempts, cause, requestId, keys: failedKeys(outcome, target) };
   if (isConflict) return new ConflictError(message, { ...errorOptions, version: outcome.version });
   if (applied === 'unknown') return new UnknownOutcomeError(message, errorOptions);
   if (!isResponse) return new (isUnsendable ? InvalidRequestError : UnavailableError)(message, errorOptions);
@@ -54,4 +55,9 @@ function errorClassFor({ status, code }: ParsedResponse): typeof KvorumError {
   if (status === 401 || status === 403) return AccessError;
   if (status === 501 || status === 505 || code === 'unknown-path') return UnsupportedError;
   return status >= 500 || status === 408 || status === 429 ? UnavailableError : InvalidRequestError;
+}
+
+function failedKeys(outcome: ParsedResponse | FailedAttempt, target: string): string[] {
+  if (outcome.type !== 'answer' || (outcome.status !== 409 && outcome.status !== 412)) return [];
+  return outcome.keys ?? new URLSearchParams(target.split('?')[1]).getAll('key');
 }

@@ -1,9 +1,9 @@
 /** Helpers for requests with JSON responses, and for the JSON representation of values. */
 import { encodeBase64, decodeBase64 } from './base64.js';
-import type { Collection, WriteOptions } from '../collection.js';
+import type { Collection } from '../collection.js';
 import { InvalidRequestError, invalidRequestError } from '../errors.js';
 import type { ParsedResponse } from './response.js';
-import { validateWriteOptions, type HttpCollection } from '../http-collection.js';
+import type { HttpCollection } from '../http-collection.js';
 import type { TransportCall, CallOptions } from './transport.js';
 
 /** An entry in JSON. Text is stored in `value`, and binary data in `valueBase64`. */
@@ -15,7 +15,7 @@ export interface JsonRow {
   version?: string;
 }
 
-export interface JsonRequest extends Omit<TransportCall, 'body' | 'headers' | 'read'> {
+export interface JsonRequest extends Omit<TransportCall, 'body' | 'read'> {
   /** Request body, sent as JSON. */
   content?: object;
   /** Request body in NDJSON, sent instead of `content`. */
@@ -75,7 +75,7 @@ export async function requestJson<Answer>(
   let parsed: Record<string, unknown> = {};
   const classify = (response: ParsedResponse): ParsedResponse => {
     if (response.status === 200)
-      return parsed[field] === undefined ? response : { ...response, code: 'done' };
+      return { ...response, code: parsed[field] === undefined ? 'unexpected-response' : 'done' };
     // Other operations in the batch may have succeeded, so the overall outcome is unknown.
     const { results } = parsed as { results?: FailedResult[] };
     const failed = results?.find(({ status }) => status === response.status);
@@ -89,7 +89,7 @@ export async function requestJson<Answer>(
   };
   const type = lines === undefined ? 'application/json' : 'application/x-ndjson';
   const body = lines ?? (content && JSON.stringify(content));
-  const sent = body === undefined ? {} : { body, headers: { 'Content-Type': type } };
+  const sent = body === undefined ? {} : { body, headers: { 'Content-Type': type, ...call.headers } };
   await transport.send({ ...call, ...sent, read });
   return parsed as Answer;
 }
@@ -180,15 +180,4 @@ export function decodeRowValue<Value>(store: HttpCollection<Value>, row: Partial
 /** Returns the stored bytes of a row. */
 export function rowValueBytes({ value, valueBase64 = '' }: Partial<JsonRow>): Uint8Array {
   return value === undefined ? decodeBase64(valueBase64) : new TextEncoder().encode(value);
-}
-
-/** Returns the JSON fields for the conditions and expiry options of a write in a batch or transaction. */
-export function writeOptionsToJson(options: WriteOptions): WriteOptions {
-  const { ifAbsent, ifMatch, ttl } = options;
-  validateWriteOptions(options);
-  return {
-    ...(ifAbsent === true ? { ifAbsent } : {}),
-    ...(ifMatch === undefined ? {} : { ifMatch }),
-    ...(ttl === undefined ? {} : { ttl }),
-  };
 }

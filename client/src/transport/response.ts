@@ -21,6 +21,8 @@ export interface ParsedResponse {
   expiresIn?: number;
   /** Human-readable error description. */
   detail: string;
+  /** The keys that caused the rejection of a transaction. */
+  keys?: string[];
   requestId: string | undefined;
   /** Version of the value or of the deletion. */
   version: string | undefined;
@@ -61,7 +63,8 @@ export function parseResponse({ status, headers }: ResponseHead, body: Uint8Arra
 function parseProblem(body: Uint8Array): Problem | undefined {
   try {
     const problem = JSON.parse(new TextDecoder().decode(body)) as Problem | null;
-    return typeof problem?.code === 'string' ? problem : undefined;
+    // Gateways also send JSON errors with a `code`.
+    return typeof problem?.code === 'string' && problem.applied !== undefined ? problem : undefined;
   } catch {
     return undefined;
   }

@@ -36,7 +36,10 @@ export interface FailedAttempt {
 }
 
 /** The outcome of an attempt whose deadline passed before it was sent. */
-export const tooLate: FailedAttempt = { type: 'refused', cause: new Error('The request timed out') };
+export const tooLate: FailedAttempt = {
+  type: 'refused',
+  detail: 'The call timed out before its request was sent.',
+};
 
 export type AttemptOutcome =
   Pick<ParsedResponse, 'type' | 'status' | 'code' | 'applied' | 'retryAfterMs'> | FailedAttempt;
@@ -49,6 +52,8 @@ export interface CallState {
    * cannot succeed either.
    */
   hasVersionCondition: boolean;
+  /** Whether the call is retried after every failure other than a rejection by Kvorum. */
+  isPersistent?: boolean;
   attempts: number;
   /** Whether an earlier attempt may have been or may still be applied. */
   uncertain: boolean;
@@ -102,7 +107,8 @@ export function decideRetry(
     if (status === 401 && input.mayRenewToken) {
       return { type: 'repeat', pauseMs: 0, switchEndpoint: false, cost: 0 };
     }
-    if (status === 412 && call.hasVersionCondition) return { type: 'fail', applied: 'nothing' };
+    if (code === 'precondition-failed' && call.hasVersionCondition)
+      return { type: 'fail', applied: 'nothing' };
   }
   return retry(call, outcome, input) ?? { type: 'fail', applied: call.uncertain ? 'unknown' : 'nothing' };
 }
@@ -121,14 +127,11 @@ function retry(
   input: RetryDecisionInput,
 ): RetryDecision | undefined {
   const hasResponse = outcome.type === 'answer';
-  const isFinal = hasResponse
-    ? !transientStatuses.has(outcome.status)
-    : outcome.type === 'unsendable' || outcome.type === 'untrusted';
-  if (isFinal) return undefined;
+  if (!isRetryable(call, outcome)) return undefined;
   const isImmediate = call.attempts === 1 && !hasResponse && outcome.type !== 'silent';
   const cost = isImmediate || outcome.type === 'refused' ? 0 : 1;
   const backoffMs = isImmediate ? 0 : Math.min(maxPauseMs, firstPauseMs * 2 ** call.attempts);
-  const pauseMs = (hasResponse ? outcome.retryAfterMs : 0) + input.random * backoffMs;
+  const pauseMs = retryAfterMs(call, outcome) + input.random * backoffMs;
   // An attempt cut off by the deadline would turn a definite failure into an unknown outcome.
   const isSettled = call.isWrite && !call.uncertain && !isImmediate;
   const attemptMs = !hasResponse ? connectMs : outcome.status === 503 ? serverDeadlineMs : 0;
@@ -140,8 +143,27 @@ function retry(
   return { type: 'repeat', pauseMs, switchEndpoint: isEndpointFailure(outcome), cost };
 }
 
+function isRetryable({ isPersistent = false }: CallState, outcome: AttemptOutcome): boolean {
+  if (outcome.type !== 'answer')
+    return outcome.type === 'untrusted' ? isPersistent : outcome.type !== 'unsendable';
+  const { status, code } = outcome;
+  return (
+    transientStatuses.has(status) || (isPersistent && (status === 500 || code === 'unexpected-response'))
+  );
+}
+
+/** Returns the requested pause. It is limited for a persistent call, because a maintenance page can request hours. */
+function retryAfterMs({ isPersistent = false }: CallState, outcome: AttemptOutcome): number {
+  return outcome.type === 'answer'
+    ? Math.min(outcome.retryAfterMs, isPersistent ? serverDeadlineMs : Infinity)
+    : 0;
+}
+
 /** Returns whether an attempt failed in a way that another endpoint might not. */
 export function isEndpointFailure(outcome: AttemptOutcome): boolean {
   if (outcome.type !== 'answer') return outcome.type !== 'unsendable';
-  return outcome.status !== 429 && transientStatuses.has(outcome.status);
+  const { status, code } = outcome;
+  return (
+    status !== 429 && (transientStatuses.has(status) || (status >= 300 && code === 'unexpected-response'))
+  );
 }

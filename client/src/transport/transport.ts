@@ -1,10 +1,9 @@
 /**
  * Sends requests with retries and endpoint failover until they succeed or time out. The retry decisions are made in `retry-policy.ts`.
  */
-import { invalidRequestError } from '../errors.js';
+import type { KvorumError } from '../errors.js';
 import { Batcher, type Defer } from './batcher.js';
 import { toClientError } from './error-mapping.js';
-import { rejectUnsupportedOptions } from '../unsupported-options.js';
 import { Exchanges, type AttemptResult } from './exchanges.js';
 import type { HttpClient } from './http-client.js';
 import {
@@ -50,6 +49,11 @@ export interface TransportCall extends CallOptions {
    */
   retry?: { target: string; timeoutMs: number };
   /**
+   * Makes a read persistent: it is also retried after a certificate error or any response from a proxy. The hook
+   * receives the error while attempts keep failing, and undefined when the call succeeds.
+   */
+  onOutage?: ((error: KvorumError | undefined) => void) | undefined;
+  /**
    * Hook that can reclassify a parsed response. By default, a response without a version header is treated as
    * unexpected. Calls whose successful responses lack that header use this hook to mark them as successful.
    * `isUncertain` is true if an earlier attempt of the call may have been applied, and `attempts` is the number
@@ -74,6 +78,8 @@ export interface TransportOptions {
 const maxWriteMs = 50_000;
 /** Maximum time that writes wait for a watch of the same client to start, in milliseconds. */
 const maxWriteDelayMs = 5_000;
+/** Number of failed attempts that count as an outage. A failover to another endpoint needs fewer. */
+const outageAttempts = 3;
 /** Matches strings that every HTTP implementation accepts as a header value: printable ASCII. */
 const headerText = /^[ -~]*$/;
 
@@ -115,8 +121,6 @@ export class Transport {
 
   /** Resolves to a successful or key-not-found response. Throws a `KvorumError` otherwise. */
   async send(call: TransportCall): Promise<ParsedResponse> {
-    // Operations pass on the options that they do not recognize.
-    rejectUnsupportedOptions(call);
     const { tokens, timeoutMs } = this.options;
     const { endpoints } = this.exchanges;
     const isWrite = call.method !== 'GET' && call.isRead !== true;
@@ -128,7 +132,9 @@ export class Transport {
     if (isWrite) request.headers = { 'Idempotency-Key': this.nextIdempotencyKey(), ...call.headers };
     this.budget.recordRequest();
     const hasVersionCondition = call.hasVersionCondition === true;
-    let state: CallState = { isWrite, hasVersionCondition, attempts: 0, uncertain: false };
+    const { target, onOutage } = call;
+    const isPersistent = onOutage !== undefined;
+    let state: CallState = { isWrite, hasVersionCondition, isPersistent, attempts: 0, uncertain: false };
     let spent = 0;
     let mayRenewToken = tokens.isRenewable;
     let selected = endpoints.current;
@@ -161,12 +167,16 @@ export class Transport {
       for (; next.type === 'wait'; next = decide()) await sleep(next.pauseMs, call.signal);
       if (next.type === 'return') {
         this.budget.refund(spent);
+        onOutage?.(undefined);
         // A successful retry selects its endpoint even if no endpoint reports ready.
         if (endpoints.current === selected) endpoints.current = url;
         return outcome as ParsedResponse;
       }
       const { attempts } = state;
-      if (next.type === 'fail') throw toClientError(outcome, { applied: next.applied, attempts, url });
+      if (next.type === 'fail')
+        throw toClientError(outcome, { applied: next.applied, attempts, url, target });
+      if (attempts >= outageAttempts)
+        onOutage?.(toClientError(outcome, { applied: 'nothing', attempts, url, target }));
       if (outcome.type === 'answer' && outcome.status === 401) {
         tokens.invalidate(token);
         mayRenewToken = false;
@@ -222,9 +232,6 @@ export class Transport {
  * the server no longer deduplicates it, and be applied twice.
  */
 export function createTimeoutCountdown(limitMs: number, isWrite: boolean): () => number {
-  // NaN, for example from a missing setting, would disable the limit.
-  if (typeof limitMs !== 'number' || !(limitMs >= 0))
-    throw invalidRequestError('timeoutMs must be a non-negative number', 'malformed-timeout');
   const [monotonic, wall] = [performance.now(), Date.now()];
   return () => {
     const timeLeftMs = limitMs - (performance.now() - monotonic);

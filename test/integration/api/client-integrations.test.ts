@@ -3,10 +3,11 @@ import { once } from 'node:events';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { connect, json, type Fetch } from '@kvorum/client';
 import { createSessionStore } from '@kvorum/client/express-session';
 import { KeyvKvorum } from '@kvorum/client/keyv';
+import { memoryStore } from '@kvorum/client/testing';
 import express from 'express';
 import session, { type SessionData } from 'express-session';
 import { Keyv } from 'keyv';
@@ -15,6 +16,7 @@ import { RunningApi } from './running-api.js';
 const api = new RunningApi();
 beforeAll(() => api.start());
 afterAll(() => api.stop());
+afterEach(() => void jest.useRealTimers());
 beforeEach(() => {
   api.store.rows.clear();
   api.store.rejection = null;
@@ -49,6 +51,11 @@ describe('the Keyv adapter', () => {
     expect(await outer.getMany(keys)).toEqual(keys);
     await outer.clear();
     expect([await outer.get('b/c'), await inner.get('c')]).toEqual([undefined, 'inner']);
+  });
+
+  it('cannot be shared between namespaces', () => {
+    const store = new KeyvKvorum(collection());
+    expect(() => ['a', 'b'].map((namespace) => new Keyv({ store, namespace }))).toThrow('namespace "a"');
   });
 
   it('rejects a value that is too large', async () => {
@@ -104,6 +111,19 @@ describe('the session store', () => {
     expect(Object.keys((await call('all')) as object)).toEqual(['cookie', 'default']);
     await call('clear');
     expect(await call('length')).toBe(0);
+  });
+
+  it.each(['saved', 'loaded'])('fails to save a %s session that has since expired', async (kind) => {
+    jest.useFakeTimers();
+    const store = createSessionStore(session, memoryStore());
+    const [get, set] = [promisify(store.get.bind(store)), promisify(store.set.bind(store))];
+    const saved = withCookie(6_000);
+    await set('id', saved);
+    jest.advanceTimersByTime(4_000);
+    const data = kind === 'saved' ? saved : await get('id');
+    jest.advanceTimersByTime(4_000);
+    await expect(data && set('id', data)).rejects.toMatchObject({ code: 'session-expired' });
+    expect(await get('id')).toBeUndefined();
   });
 
   it('does not revive a destroyed session on touch', async () => {

@@ -78,7 +78,7 @@ function beginSession(actor: Actor, prefix: string, hasInitial: boolean): WatchS
 /** Keeps a view up to date with `mirror`. */
 export async function keepMirror(actor: Actor, view: View): Promise<void> {
   const { kv, signal } = actor;
-  const mirrored = await mirror(kv.collection(view.prefix), { signal });
+  const mirrored = await mirror(kv.collection(view.prefix), { signal, onError: () => undefined });
   const withPrefix = () => new Map([...mirrored].map(([key, value]) => [view.prefix + key, value]));
   Object.defineProperty(view, 'values', { get: withPrefix });
   if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve));

@@ -163,8 +163,9 @@ export class Workloads {
     return actor.repeat(reconnectMs, () => {
       if (kind === 'mirror') return keepMirror(actor, view);
       if (kind === 'stream') return follow(actor, prefix, streamChanges(actor, prefix), view);
-      if (kind === 'changes') return follow(actor, prefix, watch(kv, { prefix, signal }));
-      return follow(actor, prefix, watch(kv, { prefix, signal, initial: true }), view);
+      const options = { prefix, signal, onError: () => undefined };
+      if (kind === 'changes') return follow(actor, prefix, watch(kv, options));
+      return follow(actor, prefix, watch(kv, { ...options, initial: true }), view);
     });
   }
 

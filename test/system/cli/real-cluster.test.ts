@@ -381,7 +381,7 @@ describe('the kvorum CLI with a real cluster', () => {
         return found.length >= count ? found : undefined;
       });
     try {
-      expect(await lines(1)).toEqual(['{"type":"synced"}']);
+      expect(await lines(1)).toEqual([expect.stringContaining('{"type":"synced","cursor":')]);
       const { code, stderr } = await kvorum(['--kube', 'import', file], { environment });
       expect({ code, stderr }).toMatchObject({ code: 0 });
       const [, ...changes] = await lines(1 + rows);

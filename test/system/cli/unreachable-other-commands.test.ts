@@ -53,7 +53,7 @@ const commands: CommandCase[] = [
   { words: ['consume', '{queue}/', '--', 'false'], unsure: 5, goesOn: [...away, 'no store'] },
   { words: ['dead-letters', '{queue}/'], unsure: 3 },
   { words: ['redrive', '{queue}/'], unsure: 3 },
-  { words: ['watch', 'prefix'], unsure: 3, goesOn: away },
+  { words: ['watch', 'prefix'], unsure: 3, goesOn: [...away, 'no store'] },
   { words: ['whoami'], unsure: 3 },
   { words: ['ui', '--no-open'], unsure: 3, goesOn: ['unauthorized'] },
   { words: ['backup'], unsure: 3 },

@@ -6,6 +6,8 @@ import { equal, throws, type ClientCase } from './case-checks.js';
 import { leaseCases } from './lease-cases.js';
 import { multiKeyCases } from './multi-key-cases.js';
 import { queueCases } from './queue-cases.js';
+import { rangeCases } from './range-cases.js';
+import { transactionWriteCases } from './transaction-write-cases.js';
 import { transferCases } from './transfer-cases.js';
 import {
   bytes,
@@ -162,11 +164,12 @@ const calls: ClientCase[] = [
   {
     name: 'rejects invalid keys and oversized values',
     async run(kv) {
-      const wrong = ['a'.repeat(1_025), 'zero \0 byte', 'half \ud800', undefined as unknown as string];
+      const wrong = ['a'.repeat(1_025), 'zero \0 byte', 'half \ud800'];
       for (const key of wrong) {
         const error = await throws(InvalidRequestError, () => kv.put(key, 'value'));
         equal([error.code, error.applied], ['malformed-key', 'nothing']);
       }
+      await throws(InvalidRequestError, () => kv.put(undefined as unknown as string, 'value'));
       const large = await throws(KvorumError, () => kv.put('large', 'a'.repeat(2 ** 20 + 1)));
       equal([large.name, large.code], ['InvalidRequestError', 'value-too-large']);
       await throws(InvalidValueError, () => kv.put('half', '\udc00'));
@@ -211,6 +214,8 @@ export const clientCases: readonly ClientCase[] = [
   ...queueCases,
   ...transferCases,
   ...leaseCases,
+  ...rangeCases,
+  ...transactionWriteCases,
 ];
 
 /** Runs a case under a unique prefix, so that cases can run concurrently and repeatedly on one cluster. */

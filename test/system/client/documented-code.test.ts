@@ -5,7 +5,9 @@ afterAll(removeExamples);
 
 describe('the TypeScript in the documentation', () => {
   it('compiles', () => {
-    const files = documentsWithCode.flatMap((document) => writeExamples(document));
+    const files = [...documentsWithCode, 'docs/tutorials/shop.md'].flatMap((document) =>
+      writeExamples(document),
+    );
     expect(files.length).toBeGreaterThan(5);
     expect(compileErrors(files)).toEqual([]);
   }, 120_000);

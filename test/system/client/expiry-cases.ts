@@ -90,7 +90,7 @@ export const expiryCases: readonly ClientCase[] = [
           t.put('absent', 'a', keep);
         }),
       );
-      equal(runs, 2);
+      equal(runs, 1);
       await throws(ConflictError, () => renew(kv, 'permanent', 60));
       const results = await batch(kv, [
         { op: 'put', key: 'absent', value: 'a', ...keep },

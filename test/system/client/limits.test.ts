@@ -135,7 +135,7 @@ describe('a client library call', () => {
         kv.get('key', { timeoutMs: wrong }),
         kv.put('key', 'value', { timeoutMs: wrong }),
         kv.update('key', () => 'value', { timeoutMs: wrong }),
-        connect('http://store', { fetch, timeoutMs: wrong }).delete('key'),
+        Promise.resolve().then(() => connect('http://store', { fetch, timeoutMs: wrong })),
       ];
       await Promise.all(calls.map((call) => expect(call).rejects.toThrow(InvalidRequestError)));
     }

@@ -70,7 +70,7 @@ const many: ClientCase[] = [
       equal(await deleteKeys(parts, { prefix: 'a/' }), 2);
       equal(await deleteKeys(parts, { prefix: 'a/' }), 0);
       equal(await count(parts), 1);
-      equal(await deleteKeys(parts), 1);
+      equal(await deleteKeys(parts, { all: true }), 1);
     },
   },
   {

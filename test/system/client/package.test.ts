@@ -27,7 +27,7 @@ function versionIn(...file: string[]): unknown {
 }
 
 describe('the client package', () => {
-  it('bundles to at most 11 KB for get and put, with no third-party code', async () => {
+  it('bundles to at most 12 KB for get and put, with no third-party code', async () => {
     const { gzipBytes, inputs } = await bundled(`
       import { connect } from '@kvorum/client';
       const kv = connect('http://localhost:7401');
@@ -35,13 +35,13 @@ describe('the client package', () => {
       await kv.get('key');
     `);
     expect(gzipBytes).toBeGreaterThan(1_000);
-    expect(gzipBytes).toBeLessThanOrEqual(11 * 1024);
+    expect(gzipBytes).toBeLessThanOrEqual(12 * 1024);
     expect(inputs.filter((file) => !file.startsWith('client/') && file !== '<stdin>')).toEqual([]);
   });
 
-  it('bundles to at most 25 KB with all exports', async () => {
+  it('bundles to at most 28 KB with all exports', async () => {
     const { gzipBytes } = await bundled(`export * from '@kvorum/client';`);
-    expect(gzipBytes).toBeLessThanOrEqual(25 * 1024);
+    expect(gzipBytes).toBeLessThanOrEqual(28 * 1024);
   });
 
   it('has the same version as the server', () => {

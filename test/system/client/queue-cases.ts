@@ -185,21 +185,28 @@ export const queueCases: ClientCase[] = [
     },
   },
   {
-    name: 'reports no error if a handler settles its job, and backs off if it saves progress and throws',
+    name: 'reports no error if a handler settles its job, and backs off with an error if it overwrites the job',
     async run(kv) {
-      for (const value of ['stuck', 'paid', 'step 1']) await enqueue(kv, '{settle}/', value);
+      for (const value of ['stuck', 'paid', 'later', 'saved', 'last']) await enqueue(kv, '{settle}/', value);
       const stopping = new AbortController();
       const [seen, errors]: string[][] = [[], []];
       const perform = async ({ key, value, version }: { key: string; value: string; version: string }) => {
         seen?.push(value);
         if (value === 'paid') await transaction(kv, (t) => t.delete(key));
-        else if (value === 'step 2') stopping.abort();
-        else await kv.put(key, value === 'stuck' ? value : 'step 2', { ifMatch: version });
+        else if (value === 'later') await release(kv, { key, version }, { delay: 600 });
+        else if (value === 'last') stopping.abort();
+        else await kv.put(key, value, { ifMatch: version });
         if (value === 'stuck') throw new Error('stuck');
       };
-      const onError = (error: unknown) => errors?.push((error as Error).message);
+      const onError = (error: unknown) => errors?.push((error as Error).name);
       await consume(kv, '{settle}/', perform, { retryAfter: 600, signal: stopping.signal, onError });
-      equal([seen, errors], [['stuck', 'paid', 'step 1', 'step 2'], ['stuck']]);
+      equal(
+        [seen, errors],
+        [
+          ['stuck', 'paid', 'later', 'saved', 'last'],
+          ['Error', 'LockLostError'],
+        ],
+      );
     },
   },
   {

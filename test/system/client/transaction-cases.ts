@@ -112,14 +112,14 @@ export const transactionCases: readonly ClientCase[] = [
       );
       equal(await rejectionOf(kv, putAll(names(2), 'x'.repeat(600_000))), 'body-too-large');
       equal(await rejectionOf(kv, (t) => t.enqueue('untagged/', '')), 'malformed-body');
-      equal(await rejectionOf(kv, (t) => t.increment('a', 0.5)), 'malformed-body');
+      equal(await rejectionOf(kv, (t) => t.increment('a', 0.5)), 'malformed-request');
     },
   },
   {
     name: 'rejects a transaction with a bound that JSON cannot represent',
     async run(kv) {
       for (const bounds of [{ min: NaN }, { max: NaN }, { min: Infinity }, { max: -Infinity }])
-        equal(await rejectionOf(kv, (t) => t.increment('balance', -1, bounds)), 'malformed-body');
+        equal(await rejectionOf(kv, (t) => t.increment('balance', -1, bounds)), 'malformed-request');
       await transaction(kv, (t) => t.increment('balance', -1, { min: -Infinity, max: Infinity }));
     },
   },

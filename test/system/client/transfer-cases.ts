@@ -23,7 +23,7 @@ export const transferCases: readonly ClientCase[] = [
       );
       const file: string[] = [];
       for await (const chunk of exportKeys(keys)) file.push(chunk);
-      equal(await deleteKeys(keys), 501);
+      equal(await deleteKeys(keys, { all: true }), 501);
       equal((await verifyExport(file, { against: keys })).different, 501);
 
       equal((await importKeys(keys, file)).rows, 501);
@@ -39,7 +39,7 @@ export const transferCases: readonly ClientCase[] = [
       equal((await claim(kv, '{q}/'))?.value, 'claimed');
       const file: string[] = [];
       for await (const chunk of exportKeys(kv)) file.push(chunk);
-      await deleteKeys(kv);
+      await deleteKeys(kv, { all: true });
       equal((await importKeys(kv, file)).rows, 2);
       equal([(await claim(kv, '{q}/'))?.value, await claim(kv, '{q}/')], ['claimed', undefined]);
     },

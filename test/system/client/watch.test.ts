@@ -42,18 +42,20 @@ function rejection(status: number, code: string): Awaited<ReturnType<Fetch>> {
 afterEach(() => void jest.useRealTimers());
 
 describe('a watch in the client library', () => {
-  it.each([429, 502, 503])('resumes after 40 seconds of %i responses', async (status) => {
+  it.each([429, 500, 502, 503])('resumes after five minutes of %i responses', async (status) => {
     jest.useFakeTimers();
     let isDown = true;
     const { far } = twoWays(async (_url, deliver) => (isDown ? rejection(status, 'unavailable') : deliver()));
     const received: unknown[] = [];
-    void watch(far, { initial: true })
+    const onError = jest.fn();
+    void watch(far, { initial: true, onError })
       .next()
       .then(({ value }) => received.push(value));
-    await jest.advanceTimersByTimeAsync(40_000);
+    await jest.advanceTimersByTimeAsync(300_000);
     isDown = false;
     await jest.advanceTimersByTimeAsync(3_000);
     expect(received).toEqual([{ type: 'synced' }]);
+    expect(onError).toHaveBeenCalledTimes(1);
   });
 
   it('survives an outage shorter than timeoutMs, even if the outage starts near the end of a long poll', async () => {
@@ -63,7 +65,7 @@ describe('a watch in the client library', () => {
       const reply = isDown ? undefined : await deliver();
       return reply === undefined || isDown ? rejection(502, 'unavailable') : reply;
     });
-    const next = watch(far, { timeoutMs: 10_000 }).next();
+    const next = watch(far, { timeoutMs: 10_000, onError: jest.fn() }).next();
     const outcome = next.then(({ value }) => value.type, String);
     await jest.advanceTimersByTimeAsync(19_000);
     isDown = true;
@@ -132,7 +134,7 @@ describe('a watch in the client library', () => {
     await increment(kv, 'number');
     const events: string[] = [];
     const watching = (async () => {
-      for await (const change of watch(far, { initial: true })) {
+      for await (const change of watch(far, { initial: true, onError: jest.fn() })) {
         if (change.type === 'put') events.push(change.value);
         if (events.at(-1) === String(writes)) return;
       }
@@ -185,15 +187,21 @@ describe('`mirror` (an in-memory copy of keys that a watch keeps up to date)', (
     });
     await kv.put('a', '1');
     const ending = new AbortController();
-    const mirrored = await mirror(far, { signal: ending.signal });
+    await kv.put('same', '');
+    const onChange = jest.fn();
+    const mirrored = await mirror(far, { signal: ending.signal, onChange, onError: jest.fn() });
     isRefused = true;
     await kv.delete('a');
     await kv.put('b', '2');
     await until(() => mirrored.failure !== undefined);
-    expect([...mirrored]).toEqual([['a', '1']]);
+    expect(Object.fromEntries(mirrored)).toEqual({ a: '1', same: '' });
     isRefused = false;
     await until(() => mirrored.failure === undefined);
-    expect([...mirrored]).toEqual([['b', '2']]);
+    expect(Object.fromEntries(mirrored)).toEqual({ b: '2', same: '' });
+    expect(onChange.mock.calls).toEqual([
+      ['a', undefined, '1'],
+      ['b', '2', undefined],
+    ]);
     ending.abort();
     isRefused = true;
     await expect(mirror(far)).rejects.toThrow(AccessError);
@@ -246,6 +254,19 @@ describe('a stored value that the client cannot decode', () => {
 });
 
 describe('a lock', () => {
+  it('is renewed after an abort until its callback has returned', async () => {
+    jest.useFakeTimers();
+    const { kv } = twoWays((_url, deliver) => deliver());
+    const stopping = new AbortController();
+    const work = async () => {
+      stopping.abort(new Error('canceled'));
+      await jest.advanceTimersByTimeAsync(60_000);
+      expect(await kv.get('lock')).toBeDefined();
+    };
+    await expect(withLock(kv, 'lock', work, { signal: stopping.signal })).rejects.toThrow('canceled');
+    expect(await kv.get('lock')).toBeUndefined();
+  });
+
   it('is reported as lost after synchronous work that outlasts the TTL', async () => {
     jest.useFakeTimers();
     const { kv } = twoWays((_url, deliver) => deliver());

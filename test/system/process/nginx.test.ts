@@ -1,50 +1,37 @@
 /** Runs the configuration in the production checklist with a real nginx in front of the HTTP API. */
-import { spawn, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { RunningApi } from '../../integration/api/running-api.js';
 import { describeWith } from '../../support/conditional-tests.js';
 import { freePorts } from './free-ports.js';
 import { until } from '../../support/until.js';
+import { Nginx } from '../../support/nginx.js';
 
 const page = path.resolve(import.meta.dirname, '../../../../docs/how-to/production-checklist.md');
 
-/** Returns a complete configuration. Like the one in Debian, it enables gzip for all servers. */
+/** Returns the `http` block. Like the one in Debian, it enables gzip for all servers. */
 function configuration(port: number, workerPort: number): string {
   const documented = /```nginx\n(.*?)```/s.exec(readFileSync(page, 'utf8'))?.[1] ?? '';
   const servers = documented.replace('8080', `127.0.0.1:${port}`).replaceAll(/:740\d;/g, `:${workerPort};`);
-  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
-    (name) => `${name}_temp_path ${name};`,
-  );
-  const http = `access_log off; gzip on; gzip_types *; ${paths.join(' ')} ${servers}`;
-  return `daemon off; pid nginx.pid; events {} http { ${http} }`;
+  return `gzip on; gzip_types *; ${servers}`;
 }
 
 describeWith('nginx')('the documented nginx configuration', () => {
   const api = new RunningApi({}, { allowedHosts: [] });
-  let directory: string;
-  let nginx: ChildProcess;
+  const nginx = new Nginx();
   let origin: string;
 
   beforeAll(async () => {
     await api.start();
     const port = await freePorts(1);
     origin = `http://127.0.0.1:${port}`;
-    directory = mkdtempSync(path.join(tmpdir(), 'kvorum-nginx-'));
-    // When nginx is started as root, its workers run as another user.
-    chmodSync(directory, 0o755);
-    writeFileSync(path.join(directory, 'nginx.conf'), configuration(port, api.port));
-    nginx = spawn('nginx', ['-p', directory, '-c', 'nginx.conf', '-e', 'error.log'], { stdio: 'ignore' });
-    await until('nginx listens', () => fetch(`${origin}/livez`).catch(() => undefined));
+    await nginx.restart(origin, configuration(port, api.port));
   });
 
   afterAll(async () => {
-    if (nginx.kill()) await once(nginx, 'exit');
+    await nginx.stop();
     await api.stop();
-    rmSync(directory, { recursive: true, force: true });
   });
 
   it('the documented nginx configuration supports a conditional write from a same-origin web page', async () => {
