@@ -2,14 +2,7 @@
  * Watch caches of the cluster's Kubernetes objects. Standby operators maintain them too, so that they can
  * take over without delay.
  */
-import {
-  type ApiObject,
-  type DisruptionBudget,
-  type Node,
-  type Pod,
-  type StatefulSet,
-  type VolumeClaim,
-} from './api/api-objects.js';
+import type { ApiObject, DisruptionBudget, Node, Pod, StatefulSet, VolumeClaim } from './api/api-objects.js';
 import type { ClusterContext } from './api/api-transport.js';
 import { ListWatch } from './api/list-watch.js';
 import { trimNode } from './objects/nodes.js';

@@ -72,15 +72,18 @@ export class PlanExecutor {
     // Marking a pod as not ready is best effort: a failure does not block the remaining steps.
     for (const update of plan.notReadyMarks)
       this.check(await this.actions.markNotReady(update), 'status of pods');
+    const isBudgetApplied = this.options.isActive() && (await this.applyBudget(plan, observation));
+    // An outdated budget could allow an eviction in addition to the operator's own deletion of a pod.
+    const mayDelete = isBudgetApplied || observation.budgets?.[0] === undefined;
     // These stages are independent, so that a rejected Service, for example, does not block a rollout.
     const stages = [
-      () => this.applyBudget(plan, observation),
       () => this.prepareReplacement(plan, observation),
       () => this.applySupportingObjects(plan, observation),
-      async () => (await this.applyStatefulSet(plan, observation)) && this.replacePods(plan, observation),
+      async () =>
+        (await this.applyStatefulSet(plan, observation)) && mayDelete && this.replacePods(plan, observation),
       () => this.updateVolumes(plan),
     ];
-    let succeeded = true;
+    let succeeded = isBudgetApplied;
     for (const stage of stages) succeeded = this.options.isActive() && (await stage()) && succeeded;
     return succeeded;
   }

@@ -15,6 +15,8 @@ export const clusterKeySecretField = 'keys';
 export const replaceAnnotation = 'kvorum.dev/replace';
 /** PVC annotation of a temporary worker. The PVC is deleted after the worker has been removed. */
 export const temporaryAnnotation = 'kvorum.dev/temporary';
+/** PVC annotation of a volume that may contain the only copy of some writes, which prevents its deletion. */
+export const reviewAnnotation = 'kvorum.dev/needs-review';
 /** Label of worker pods that will be removed. The scheduler ignores them when it spreads the workers. */
 export const leavingLabel = 'kvorum.dev/leaving';
 export const peerPort = 7_400;

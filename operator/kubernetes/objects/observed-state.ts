@@ -31,6 +31,7 @@ import { creationKey, podFailureReason, type Findings } from './pod-failure-reas
 import {
   clusterObjectNames,
   parsePodOrdinal,
+  reviewAnnotation,
   workerName,
   workerPvcName,
   maxWorkerCount,
@@ -265,4 +266,18 @@ export function replicaHostOrdinals(names: ObjectNames, ring: RingRecord | null)
   }
   const ordinals = [...ids].map((id) => parsePodOrdinal(names, id));
   return new Set(ordinals.filter((ordinal) => ordinal !== null));
+}
+
+/**
+ * Returns whether a worker's volume may contain writes that no replica has: quarantined data that needs a review,
+ * or data whose loss was accepted while the worker was down. A PVC annotation preserves the result while the
+ * worker does not report.
+ */
+export function mayHaveOnlyCopy(
+  { cluster }: ObservedState,
+  { worker, podReady, claim }: ObservedWorker,
+): boolean {
+  if ((worker?.quarantine.retainedCount ?? 0) > 0) return true;
+  if (podReady && (worker?.state === 'ready' || worker?.state === 'draining')) return false;
+  return cluster.spec.acceptDataLoss !== '' || claim?.metadata?.annotations?.[reviewAnnotation] === 'true';
 }

@@ -100,7 +100,7 @@ function containerFailure(status: ContainerStatus, wallMs: number): string {
  * Returns the milliseconds since the pod became unready. The pod's age is not used, because a long-running
  * pod may fail a probe only briefly.
  */
-function unreadyMs(pod: Pod, wallMs: number): number {
+export function unreadyMs(pod: Pod, wallMs: number): number {
   const ready = findPodCondition(pod, 'Ready');
   const since = Date.parse(ready?.lastTransitionTime ?? pod.metadata?.creationTimestamp ?? '');
   return Number.isNaN(since) ? 0 : wallMs - since;

@@ -17,7 +17,7 @@ import { unappliedObjects } from './status-causes.js';
 import { planPvcMetadata, type PvcMetadataPatch } from './plan-pvc-metadata.js';
 import { planDisruptions, type DisruptionPlan } from './plan-disruptions.js';
 import {
-  noReplacement,
+  planNoReplacement,
   planReplacement,
   type Replacement,
   type ReplacementPlan,
@@ -64,7 +64,7 @@ export function planCluster(observation: ObservedState): ClusterPlan {
   // Without a usable cluster key, a new or restarted worker could not start.
   const isBlocked = observation.isSuspended || observation.keyProblem !== '';
   const frozen = paused || cluster.deleted || cluster.problems.length > 0 || isBlocked;
-  const replacement = frozen || hibernate ? noReplacement : planReplacement(observation, view);
+  const replacement = (frozen || hibernate ? planNoReplacement : planReplacement)(observation, view);
   const scale = planScale(observation, view, replacement.minWorkers);
   const vacating = view.workers.filter(({ id, podReady }) => podReady && replacement.vacating.includes(id));
   const rollout = planRollout(observation, view, [...scale.leaving, ...vacating.map(({ id }) => id)]);
@@ -75,13 +75,14 @@ export function planCluster(observation: ObservedState): ClusterPlan {
   if (keepsPods || controller?.settled !== true) rollout.steps = [];
   const { due } = replacement;
   const moving = due?.keepsVolume === true ? due.worker.id : null;
+  const restarting = rollout.shouldHandOver && !frozen ? rollout.restarting : null;
   // The budget is updated even while frozen. Otherwise it could keep blocking evictions after a recovery.
-  const disruptions = planDisruptions(observation, view, frozen ? null : rollout.restarting, moving);
+  const disruptions = planDisruptions(observation, view, restarting, moving);
   const permitted = due !== null && (moving === null || disruptions.stoppable.includes(moving)) ? [due] : [];
   const count = Math.max(view.currentReplicas, scale.replicas, podCount(observation, view));
   const desiredStates =
     frozen || hibernate
-      ? new Map<WorkerId, DesiredWorkerState>()
+      ? new Map(replacement.vacating.map((id) => [id, 'remove' as const]))
       : planWorkerStates({ view, scale, rollout, replacement }, count);
   const workers = cluster.problems.length > 0 ? null : annotated(planStatefulSet(observation, scale));
   const supporting =

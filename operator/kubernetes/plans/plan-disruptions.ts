@@ -117,13 +117,13 @@ function listCandidates(
   down: readonly ObservedWorker[],
   moving: WorkerId | null,
 ): ObservedWorker[] {
-  const hasBegun = (worker: ObservedWorker) =>
+  const hasStarted = (worker: ObservedWorker) =>
     down.some(({ location }) => location.node === worker.location.node);
   const isWaiting = (worker: ObservedWorker) => {
     const node = nodes?.get(worker.location.node);
-    return worker.id === moving || (node ? !isEligible(node, worker.pod?.spec) : hasBegun(worker));
+    return worker.id === moving || (node ? !isEligible(node, worker.pod?.spec) : hasStarted(worker));
   };
-  const rank = (worker: ObservedWorker) => (hasBegun(worker) ? 0 : worker.id === moving ? 1 : 2);
+  const rank = (worker: ObservedWorker) => (hasStarted(worker) ? 0 : worker.id === moving ? 1 : 2);
   return workers.filter((one) => !down.includes(one) && isWaiting(one)).sort((a, b) => rank(a) - rank(b));
 }
 

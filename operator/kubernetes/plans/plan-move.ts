@@ -3,16 +3,18 @@
  * so a move can fail to help. Each attempt is therefore recorded on the StatefulSet until it has succeeded.
  */
 import { createHash } from 'node:crypto';
-import { bestFaultTolerance, groupByDomain, isLessTolerant } from '../../../core/ring/fault-tolerance.js';
+import { bestFaultTolerance, isLessTolerant } from '../../../core/ring/fault-tolerance.js';
 import { commitQuorumSize, type WorkerLocation } from '../../../core/ring/ring-record.js';
 import { nameOf } from '../api/api-objects.js';
 import { canAttach, isEligible, locateNode } from '../objects/nodes.js';
-import type { ObservedState, ObservedWorker } from '../objects/observed-state.js';
+import { mayHaveOnlyCopy, type ObservedState, type ObservedWorker } from '../objects/observed-state.js';
+import { unreadyMs } from '../objects/pod-failure-reason.js';
 
-/** Annotation on the StatefulSet: `<pod UID>/<spread before the move>/<digest of the targets>/<time>`. */
+/** Annotation on the StatefulSet: `<worker>/<pod UID>/<goal>/<digest of the targets>/<first>/<last attempt>`. */
 export const moveAnnotation = 'kvorum.dev/last-move';
-/** Minimum time between unsuccessful moves, in milliseconds. It matters if an autoscaler keeps adding nodes. */
+/** Initial time between unsuccessful moves, in milliseconds. It doubles if an autoscaler keeps adding nodes. */
 const retryMs = 600_000;
+const clockSkewMs = 10_000;
 
 export interface MovePlan {
   move: { worker: ObservedWorker; keepsVolume: boolean; reason: string } | null;
@@ -25,20 +27,52 @@ export function isPlaced({ podReady, hasReplicas, pod }: ObservedWorker): boolea
   return podReady || (hasReplicas && (pod?.spec?.nodeName ?? '') !== '');
 }
 
+/** Returns whether a worker occupies no node, but is expected to do so soon. */
+export function isStarting({ cluster, wallMs }: ObservedState, worker: ObservedWorker): boolean {
+  if (isPlaced(worker)) return false;
+  const { pod, terminating, failure } = worker;
+  return pod === null || terminating
+    ? failure === ''
+    : unreadyMs(pod, wallMs) <= cluster.spec.replacementDelayMs;
+}
+
+/** Returns whether a pod cannot be scheduled because no eligible node can attach its volume. */
+export function isStranded(
+  { nodes }: ObservedState,
+  { pod, volume, unscheduledMs }: ObservedWorker,
+): boolean {
+  if (nodes === null || !volume || unscheduledMs <= 0) return false;
+  return ![...nodes.values()].some((node) => isEligible(node, pod?.spec) && canAttach(node, volume));
+}
+
+/** Returns the highest fault tolerance that a placement on `workers` can reach with all replicas. */
+export function toleranceOf(workers: readonly ObservedWorker[], factor: number) {
+  const locations = workers.map(({ location }) => location);
+  return locations.length < factor ? 'none' : bestFaultTolerance(locations, factor);
+}
+
 /** @param workers - The workers that the spec requests. */
 export function planMove(observation: ObservedState, workers: ObservedWorker[], factor: number): MovePlan {
   const { statefulSet, cluster, wallMs } = observation;
   const last = statefulSet?.metadata?.annotations?.[moveAnnotation] ?? null;
-  const [lastPod, lastSpread, lastTargets, lastAt] = last?.split('/') ?? [];
-  const spread = measureSpread(workers, factor);
-  if (spread > Number(lastSpread)) return { move: null, record: null };
+  const [lastWorker, lastPod, goal, lastTargets, firstAt = wallMs, lastAt] = last?.split('/') ?? [];
+  if (goal === 'zone' || goal === 'node') {
+    const placed = workers.filter(isPlaced);
+    const moved = placed.find(({ id, uid }) => id === lastWorker && uid !== lastPod);
+    const hasHelped = moved !== undefined && countAt(placed, moved.location, goal) <= spareReplicas(factor);
+    if (hasHelped || !isLessTolerant(toleranceOf(placed, factor), goal)) return { move: null, record: null };
+  }
   const move = findMove(observation, workers, factor);
-  if (move === null) return { move, record: workers.every(({ podReady }) => podReady) ? null : last };
-  if (move.worker.uid === lastPod) return { move, record: last };
+  if (move === null || move.worker.uid === lastPod) return { move, record: last };
+  const { id, uid, claim } = move.worker;
   const situation = [cluster.generation, ...move.targets.map(nameOf).sort()].join();
   const targets = createHash('sha256').update(situation).digest('hex').slice(0, 16);
-  if (targets === lastTargets || wallMs - Number(lastAt) < retryMs) return { move: null, record: last };
-  return { move, record: [move.worker.uid, spread, targets, wallMs].join('/') };
+  const retryAt = Number(lastAt) + retryMs + (Number(lastAt) - Number(firstAt));
+  // Replacing a stranded volume cannot repeat unless an unsuccessful move has created that volume.
+  const isOlder = Date.parse(claim?.metadata?.creationTimestamp ?? '') < Number(firstAt) - clockSkewMs;
+  const isExempt = isOlder && !isPlaced(move.worker);
+  if (!isExempt && (targets === lastTargets || wallMs < retryAt)) return { move: null, record: last };
+  return { move, record: [id, uid, move.goal, targets, firstAt, wallMs].join('/') };
 }
 
 /** Returns the number of a partition's replicas that can fail together. */
@@ -46,41 +80,39 @@ function spareReplicas(factor: number): number {
   return factor - commitQuorumSize(factor);
 }
 
-/** Returns a number that grows with each useful move, even if a higher tolerance needs several moves. */
-function measureSpread(workers: readonly ObservedWorker[], factor: number): number {
-  const placed = workers.filter(isPlaced).map(({ location }) => location);
-  const domains = [...groupByDomain(placed, 'zone'), ...groupByDomain(placed, 'node')];
-  return domains.reduce((sum, { length }) => sum + Math.min(length, spareReplicas(factor)), 0);
+function countAt(workers: readonly ObservedWorker[], at: WorkerLocation, level: 'zone' | 'node'): number {
+  return workers.filter(({ location }) => location[level] === at[level]).length;
 }
 
-function findMove({ nodes, cluster }: ObservedState, workers: ObservedWorker[], factor: number) {
-  const { replacementDelayMs, acceptDataLoss } = cluster.spec;
+function findMove(observation: ObservedState, workers: ObservedWorker[], factor: number) {
+  const { nodes, cluster } = observation;
   // Unlike the template, a pod includes the restrictions that admission controllers add.
   const podSpec = workers.find(({ podReady }) => podReady)?.pod?.spec;
-  if (nodes === null || podSpec === undefined || acceptDataLoss !== '') return null;
-  const eligible = [...nodes.values()].filter((node) => isEligible(node, podSpec));
-  const isStranded = ({ volume, unscheduledMs }: ObservedWorker) =>
-    unscheduledMs > replacementDelayMs && !!volume && !eligible.some((node) => canAttach(node, volume));
+  if (nodes === null || podSpec === undefined || cluster.spec.acceptDataLoss !== '') return null;
   // A worker that is about to be scheduled may restore the tolerance by itself.
-  const isAbandoned = (worker: ObservedWorker) => worker.terminating && worker.failure !== '';
-  if (!workers.every((worker) => isPlaced(worker) || isStranded(worker) || isAbandoned(worker))) return null;
+  if (workers.some((worker) => isStarting(observation, worker))) return null;
 
   const spare = spareReplicas(factor);
-  const placed = workers.filter(isPlaced).map(({ location }) => location);
+  const placed = workers.filter(isPlaced);
+  const locations = placed.map(({ location }) => location);
+  // A node that lacks its zone label would count as a separate zone.
+  const needsZone = locations.every(({ zone }) => zone !== '');
+  const eligible = [...nodes.values()].filter(
+    (node) => isEligible(node, podSpec) && (!needsZone || locateNode(node).zone !== ''),
+  );
   const possible = eligible.flatMap((node) => Array.from({ length: spare }, () => locateNode(node)));
-  const goal = bestFaultTolerance([...placed, ...possible], factor);
-  if (goal !== 'zone' && goal !== 'node') return null;
-  if (placed.length >= factor && !isLessTolerant(bestFaultTolerance(placed, factor), goal)) return null;
+  const goal = bestFaultTolerance([...locations, ...possible], factor);
+  if ((goal !== 'zone' && goal !== 'node') || !isLessTolerant(toleranceOf(placed, factor), goal)) return null;
 
-  const countAt = (location: WorkerLocation, level = goal) =>
-    placed.filter((other) => other[level] === location[level]).length;
-  const targets = eligible.filter((node) => countAt(locateNode(node)) < spare);
-  const crowded = workers
-    .filter((worker) => isPlaced(worker) && countAt(worker.location) > spare)
-    .sort((a, b) => countAt(b.location, 'node') - countAt(a.location, 'node') || b.ordinal - a.ordinal);
-  const worker = workers.find(isStranded) ?? crowded[0];
+  const targets = eligible.filter((node) => countAt(placed, locateNode(node), goal) < spare);
+  const sharing = ({ location }: ObservedWorker) => countAt(placed, location, 'node');
+  const crowded = placed
+    .filter(({ location }) => countAt(placed, location, goal) > spare)
+    .sort((a, b) => sharing(b) - sharing(a) || b.ordinal - a.ordinal);
+  const stranded = workers.filter((one) => isStranded(observation, one));
+  const worker = [...stranded, ...crowded].find((one) => !mayHaveOnlyCopy(observation, one));
   const volume = worker?.volume;
-  if (worker === undefined || !volume) return null;
+  if (worker === undefined || !volume || targets.length === 0) return null;
   const keepsVolume = targets.some((node) => canAttach(node, volume));
-  return { worker, keepsVolume, targets, reason: `the cluster cannot tolerate the loss of a ${goal}` };
+  return { worker, keepsVolume, targets, goal, reason: `the cluster cannot tolerate the loss of a ${goal}` };
 }

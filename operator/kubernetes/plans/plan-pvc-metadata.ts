@@ -3,8 +3,13 @@
  * immutable, so new PVCs get the original metadata and are updated immediately afterwards.
  */
 import { nameOf } from '../api/api-objects.js';
-import { temporaryAnnotation } from '../objects/object-names.js';
-import type { ObservedCluster, ObservedState, ObservedWorker } from '../objects/observed-state.js';
+import { reviewAnnotation, temporaryAnnotation } from '../objects/object-names.js';
+import {
+  mayHaveOnlyCopy,
+  type ObservedCluster,
+  type ObservedState,
+  type ObservedWorker,
+} from '../objects/observed-state.js';
 import { omitEmpty } from '../objects/pod-builder.js';
 import { desiredPvcAnnotations, managedPvcAnnotations } from '../objects/pvc-annotations.js';
 import { hasVeleroExcludeLabel, veleroExcludeLabels } from '../objects/velero.js';
@@ -15,27 +20,30 @@ export interface PvcMetadataPatch {
   metadata: { labels?: Record<string, string>; annotations?: Record<string, string | null> };
 }
 
-/** Age up to which the PVC of a temporary worker counts as created for it, and not as retained from a scale-down. */
-const newClaimMs = 60_000;
+/** A PVC that is older than its pod by this many milliseconds was not created for it, but retained earlier. */
+const newClaimMs = 5_000;
 
-/** @param temporary - The worker that exists only for the duration of a replacement. */
+/** @param temporary - The workers that exist only for the duration of a replacement. */
 export function planPvcMetadata(
-  { cluster, claims, wallMs }: ObservedState,
+  observation: ObservedState,
   view: ObservedCluster,
-  temporary?: ObservedWorker,
+  temporary: readonly ObservedWorker[],
 ): PvcMetadataPatch[] {
-  const permanent = new Set(view.workers.slice(0, cluster.spec.workers).map(({ claim }) => claim));
+  const { cluster, claims } = observation;
   return claims.flatMap((claim) => {
     const desired = desiredPvcAnnotations(cluster);
     const { annotations: actual = {}, creationTimestamp = '' } = claim.metadata ?? {};
     const obsolete = managedPvcAnnotations(claim).filter((key) => !Object.hasOwn(desired, key));
-    if (
-      claim === temporary?.claim &&
-      !temporary.hasReplicas &&
-      wallMs - Date.parse(creationTimestamp) < newClaimMs
-    )
-      desired[temporaryAnnotation] = 'true';
-    if (permanent.has(claim) && temporaryAnnotation in actual) obsolete.push(temporaryAnnotation);
+    const worker = view.workers.find((one) => one.claim === claim);
+    if (worker !== undefined) {
+      const podCreatedAt = Date.parse(worker.pod?.metadata?.creationTimestamp ?? '');
+      const isNew = !worker.hasReplicas && podCreatedAt - Date.parse(creationTimestamp) < newClaimMs;
+      if (temporary.includes(worker) && isNew) desired[temporaryAnnotation] = 'true';
+      else if (worker.ordinal < cluster.spec.workers && temporaryAnnotation in actual)
+        obsolete.push(temporaryAnnotation);
+      if (mayHaveOnlyCopy(observation, worker)) desired[reviewAnnotation] = 'true';
+      else if (reviewAnnotation in actual) obsolete.push(reviewAnnotation);
+    }
     const annotations = Object.fromEntries<string | null>([
       ...obsolete.map((key) => [key, null] as const),
       ...Object.entries(desired).filter(([key, value]) => actual[key] !== value),

@@ -9,13 +9,26 @@
  * If the volume can follow the pod to a better node, only the pod is deleted. The current step is derived from
  * the observation, so a replacement is canceled if its cause disappears before step 3.
  */
-import { bestFaultTolerance, isLessTolerant } from '../../../core/ring/fault-tolerance.js';
+import { isLessTolerant } from '../../../core/ring/fault-tolerance.js';
 import { safeReplicationFactor } from '../../../core/ring/replication-factor.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { isTerminating } from '../api/api-objects.js';
 import { leavingLabel, replaceAnnotation } from '../objects/object-names.js';
-import type { ObservedCluster, ObservedState, ObservedWorker } from '../objects/observed-state.js';
-import { isPlaced, moveAnnotation, planMove, type MovePlan } from './plan-move.js';
+import {
+  mayHaveOnlyCopy,
+  type ObservedCluster,
+  type ObservedState,
+  type ObservedWorker,
+} from '../objects/observed-state.js';
+import {
+  isPlaced,
+  isStarting,
+  isStranded,
+  moveAnnotation,
+  planMove,
+  toleranceOf,
+  type MovePlan,
+} from './plan-move.js';
 import { wantedWorkers } from './plan-scale.js';
 
 /** The deletion of a worker's pod and, unless `keepsVolume` is set, of its PVC. */
@@ -30,8 +43,8 @@ export interface Replacement {
 export interface ReplacementPlan {
   /** The number of workers that must not be drained yet, although the spec requests fewer; otherwise 0. */
   minWorkers: number;
-  /** The worker that is added for the duration of the replacement, once the StatefulSet includes it. */
-  temporary?: ObservedWorker | undefined;
+  /** The workers beyond the spec that the replacement needs. */
+  temporary: ObservedWorker[];
   /** The workers whose replicas must move to other workers. */
   vacating: WorkerId[];
   /** The pods whose {@link leavingLabel} must change. */
@@ -42,60 +55,93 @@ export interface ReplacementPlan {
   due: Replacement | null;
   /** The status message; '' if no worker is being replaced and no scale-down is waiting. */
   message: string;
+  /** Whether an automatic move is waiting for capacity while the cluster matches its spec. */
+  isOptional?: boolean;
 }
 
-export const noReplacement: ReplacementPlan = {
-  minWorkers: 0,
-  vacating: [],
-  labels: [],
-  due: null,
-  message: '',
-};
+/** Returns a plan that replaces no worker. */
+export function planNoReplacement(
+  { controller }: ObservedState,
+  { workers }: ObservedCluster,
+): ReplacementPlan {
+  const vacating = controller?.ring ? workers.filter(isDiscarded).map(({ id }) => id) : [];
+  return { minWorkers: 0, temporary: [], vacating, labels: [], due: null, message: '' };
+}
 
 export function planReplacement(observation: ObservedState, view: ObservedCluster): ReplacementPlan {
-  const { controller, statefulSet } = observation;
+  const { controller, statefulSet, nodes } = observation;
   const wanted = wantedWorkers(observation);
-  // In a smaller cluster, a temporary worker would raise the default replication factor permanently.
-  if (!controller?.ring || wanted < safeReplicationFactor || view.currentReplicas < wanted)
-    return noReplacement;
-  const { replicationFactor: factor, members } = controller.ring;
   const [staying, surplus] = [view.workers.slice(0, wanted), view.workers.slice(wanted)];
+  const idle = planNoReplacement(observation, view);
+  // In a smaller cluster, a temporary worker would raise the default replication factor permanently.
+  if (wanted < safeReplicationFactor || view.currentReplicas < wanted) return idle;
+  const [requested, labeled] = [staying.find(isRequested), staying.find(hasLeavingLabel)];
+  // An operator that has just taken over must not reverse a replacement before it has read the ring and the volume.
+  if (labeled && (!controller?.ring || (!requested && nodes !== null && labeled.volume === undefined)))
+    return { ...idle, minWorkers: view.currentReplicas, vacating: [labeled.id] };
+  if (!controller?.ring) return idle;
+  const { replicationFactor: factor, members } = controller.ring;
   const last = statefulSet?.metadata?.annotations?.[moveAnnotation] ?? null;
-  const requested = staying.find(isRequested);
   const { move, record }: MovePlan = requested
     ? { move: { worker: requested, keepsVolume: false, reason: 'it was requested' }, record: last }
     : planMove(observation, staying, factor);
 
   const replaced = move?.keepsVolume === false ? move.worker : null;
-  const others = staying.filter((worker) => worker !== replaced && isPlaced(worker));
-  const standIns = surplus.filter(({ podReady }) => podReady);
-  const tolerance = toleranceOf([...staying.filter(isPlaced), ...standIns], factor);
-  const suffice = (workers: ObservedWorker[]) =>
-    workers.length >= factor && !isLessTolerant(toleranceOf(workers, factor), tolerance);
-  const needsSurplus = (replaced !== null || standIns.length > 0) && !suffice(others);
-  // The scheduler may have had no better node for the temporary worker. Waiting longer would not change that.
-  const hasRoom = suffice([...others, ...standIns]) || others.length + standIns.length >= wanted;
+  const { extra, hasCapacity } = planCapacity(observation, { staying, surplus, replaced }, factor);
   // The old process must not receive replicas again while it shuts down.
   const isVacating = (worker: ObservedWorker) =>
     isDiscarded(worker) ||
-    (worker === replaced && hasRoom) ||
+    (worker === replaced && hasCapacity) ||
     (members[worker.id]?.state === 'draining' && isBeingRecreated(worker));
   const plan: ReplacementPlan = {
-    minWorkers: needsSurplus ? Math.max(view.currentReplicas, wanted + 1) : 0,
-    temporary: needsSurplus && replaced !== null ? surplus[0] : undefined,
+    minWorkers: extra > 0 ? wanted + extra : 0,
+    temporary: extra > 0 && replaced !== null ? surplus : [],
     vacating: staying.filter(isVacating).map(({ id }) => id),
     labels: planLabels(view, (worker) => worker === replaced || surplus.includes(worker)),
     due: null,
-    message: needsSurplus ? describeSurplus(staying, surplus) : '',
+    message: extra > 0 ? describeSurplus(staying, surplus) : '',
     ...(record === null && last !== null ? { record } : {}),
   };
   if (move === null) return plan;
-  const blocker = replaced === null ? '' : findBlocker(replaced, view, hasRoom);
+  const blocker = replaced === null ? '' : findBlocker(observation, replaced, view, hasCapacity);
   const action = `${replaced === null ? 'Moving' : 'Replacing'} ${move.worker.id} because ${move.reason}`;
   plan.message = blocker === '' ? action : `${action}; waiting for ${blocker}`;
+  plan.isOptional = !requested && !hasCapacity && staying.every(({ podReady }) => podReady);
   if (blocker !== '' || plan.labels.length > 0 || !controller.settled) return plan;
   if (move.worker.terminating && (move.keepsVolume || isDiscarded(move.worker))) return plan;
   return record === last ? { ...plan, due: move } : { ...plan, record };
+}
+
+/**
+ * Returns the number of workers beyond the spec that are needed to keep the fault tolerance, and whether the
+ * replicas of `replaced` can move now.
+ */
+function planCapacity(
+  observation: ObservedState,
+  {
+    staying,
+    surplus,
+    replaced,
+  }: Record<'staying' | 'surplus', ObservedWorker[]> & { replaced: ObservedWorker | null },
+  factor: number,
+) {
+  const others = staying.filter((worker) => worker !== replaced && isPlaced(worker));
+  const inUse = surplus.filter(({ podReady, hasReplicas }) => podReady || hasReplicas);
+  const tolerance = toleranceOf([...staying.filter(isPlaced), ...inUse], factor);
+  const suffice = (workers: ObservedWorker[]) =>
+    workers.length >= factor && !isLessTolerant(toleranceOf(workers, factor), tolerance);
+  if (suffice(others)) return { extra: 0, hasCapacity: true };
+  if (replaced === null) return { extra: inUse.length > 0 ? surplus.length : 0, hasCapacity: true };
+  const starting = staying.filter((worker) => worker !== replaced && isStarting(observation, worker)).length;
+  const needed = Math.max(1, factor - others.length - starting);
+  // A PVC that a scale-down has retained can tie a temporary worker to a cordoned node.
+  const unusable = Math.min(factor, surplus.filter((worker) => isStranded(observation, worker)).length);
+  const ready = surplus.filter(({ podReady }) => podReady);
+  return {
+    extra: Math.max(surplus.length, needed + unusable),
+    // The scheduler may have had no better node for a temporary worker. Waiting longer would not change that.
+    hasCapacity: suffice([...others, ...ready]) || (starting === 0 && ready.length >= needed),
+  };
 }
 
 /** Whether the worker's PVC is being deleted and stores no replicas. It must not receive new ones. */
@@ -113,21 +159,27 @@ function isRequested(worker: ObservedWorker): boolean {
   return worker.claim?.metadata?.annotations?.[replaceAnnotation] === 'true';
 }
 
-function toleranceOf(workers: readonly ObservedWorker[], factor: number) {
-  const locations = workers.map(({ location }) => location);
-  return bestFaultTolerance(locations, factor);
+function hasLeavingLabel({ pod }: ObservedWorker): boolean {
+  return pod?.metadata?.labels?.[leavingLabel] !== undefined;
 }
 
 function planLabels({ workers }: ObservedCluster, isLeaving: (worker: ObservedWorker) => boolean) {
   return workers
     .filter(({ pod, terminating }) => pod !== null && !terminating)
-    .filter((worker) => isLeaving(worker) !== (worker.pod?.metadata?.labels?.[leavingLabel] !== undefined))
+    .filter((worker) => isLeaving(worker) !== hasLeavingLabel(worker))
     .map((worker) => ({ pod: worker.id, isLeaving: isLeaving(worker) }));
 }
 
 /** Returns what the deletion of a worker's volume must wait for, or '' if the volume is redundant. */
-function findBlocker(worker: ObservedWorker, view: ObservedCluster, hasRoom: boolean): string {
-  if (!hasRoom) return 'enough other workers to become ready';
+function findBlocker(
+  observation: ObservedState,
+  worker: ObservedWorker,
+  view: ObservedCluster,
+  hasCapacity: boolean,
+): string {
+  if (mayHaveOnlyCopy(observation, worker))
+    return 'a review of its volume, which may have the only copy of some writes';
+  if (!hasCapacity) return 'enough other workers to become ready';
   if (worker.hasReplicas) return `${worker.worker?.replicas ?? 0} replicas to move to other workers`;
   return view.fullyReplicated ? '' : 'all partitions to be fully replicated';
 }

@@ -5,7 +5,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isTerminating, nameOf, uidOf, type VolumeClaim } from '../api/api-objects.js';
 import { parseVolumeBytes } from '../objects/cluster-spec.js';
-import { parsePvcOrdinal, temporaryAnnotation, workerName } from '../objects/object-names.js';
+import {
+  parsePvcOrdinal,
+  reviewAnnotation,
+  temporaryAnnotation,
+  workerName,
+} from '../objects/object-names.js';
 import type { ObservedCluster, ObservedState } from '../objects/observed-state.js';
 import { desiredPvcAnnotations } from '../objects/pvc-annotations.js';
 import { isCreatedFromCurrentStorage } from '../objects/storage-request.js';
@@ -91,6 +96,7 @@ function planDrainedPvcs(observation: ObservedState, view: ObservedCluster): Unu
   return claims.flatMap((claim): UnusedPvc[] => {
     if (storage.whenScaled !== 'Delete' && claim.metadata?.annotations?.[temporaryAnnotation] !== 'true')
       return [];
+    if (claim.metadata?.annotations?.[reviewAnnotation] === 'true') return [];
     const ordinal = parsePvcOrdinal(view.names, nameOf(claim));
     if (ordinal === null || ordinal < Math.max(workers, view.workers.length)) return [];
     const id = workerName(view.names, ordinal);

@@ -151,7 +151,8 @@ function determinePhase(input: StatusSummaryInput): PhaseText {
   }
   if (rollout.stuck) return steadyPhase('UpgradeStalled', rollout.waitingFor);
   if (isUpgrading(rollout)) return progressingPhase('Upgrading', describeUpgrade(input));
-  if (input.replacement.message !== '') return progressingPhase('Replacing', input.replacement.message);
+  const { message: replacing, isOptional = false } = input.replacement;
+  if (replacing !== '' && !isOptional) return progressingPhase('Replacing', replacing);
   if (scale.leaving.length > 0 || scale.shrinks) return drainingPhase(input);
   const degraded = degradedWorkers(observation);
   if (degraded.length > 0) return steadyPhase('Degraded', joinCauses(degraded), 'WorkersDegraded');
@@ -159,6 +160,7 @@ function determinePhase(input: StatusSummaryInput): PhaseText {
   const isScalingUp = view.workers.length < scale.wanted || waitingFor.some(isJoining);
   if (isScalingUp) return waitingPhase('ScalingUp', `${missingWorkers(input)} to become ready`);
   if (counts.underReplicated > 0) return waitingPhase('Repairing', controller.status.waitingFor);
+  if (isOptional) return progressingPhase('Balancing', replacing);
   if (counts.moving > 0) return waitingPhase('Balancing', `${counts.moving} partitions to move`);
   if (waitingFor.length > 0) {
     const message = `All partitions are fully replicated, but these workers are not ready: ${missingWorkers(input)}`;

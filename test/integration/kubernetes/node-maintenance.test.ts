@@ -196,6 +196,9 @@ describe.each([3, 4])('with %i workers on local volumes', (workers) => {
     cluster.workloads.deadNodes.add('c');
     cluster.workloads.addNode('c');
     await cluster.time.run(60_000);
+    setCordon('c', true);
+    await cluster.time.run(3_000);
+    setCordon('c', false);
     restartOperator();
     await cluster.time.run(60_000);
     expect([cluster.status.phase, countEvents('VolumeReplaced')]).toEqual(['Running', 1]);
@@ -223,6 +226,37 @@ it('a replacement keeps the volume while no other worker can take the replicas, 
   requestReplacement(1, 'false');
   await settle();
   expect(claimUids()).toEqual(before);
+});
+
+it('a move skips a temporary worker whose retained volume is on a drained node', async () => {
+  await start(['a', 'b', 'c']);
+  cluster.patchSpec({ workers: 3 });
+  await settle();
+  cluster.workloads.addNode('x');
+  drain('a');
+  await settle();
+  expect([layout(), deletedInUse, claimUids().length]).toEqual(['bcx', [], 4]);
+});
+
+it('two workers on drained nodes move to a new pool, although one replacement was slow', async () => {
+  await start(['a', 'b', 'c'], { workers: 3 });
+  for (const node of 'xyz') cluster.workloads.addNode(node);
+  for (const node of 'abc') drain(node);
+  await reach(() => layout().includes('x'));
+  cluster.workloads.full = true;
+  await cluster.time.run(20_000);
+  cluster.workloads.full = false;
+  await settle();
+  expect([layout(), deletedInUse]).toEqual(['xyz', []]);
+});
+
+it('a cluster stays ready while an automatic move lacks capacity', async () => {
+  await start(['a', 'b'], { workers: 3 });
+  cluster.workloads.full = true;
+  cluster.workloads.addNode('c');
+  await reach(() => layout() === '-aab');
+  await cluster.time.run(130_000);
+  expect([cluster.status.phase, cluster.condition('Ready')]).toEqual(['Balancing', 'True']);
 });
 
 it('a scale-down moves a remaining worker to the node that it would vacate', async () => {

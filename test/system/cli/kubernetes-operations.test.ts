@@ -262,7 +262,7 @@ describe('replace', () => {
   it('--wait succeeds only after the PVC has been replaced', async () => {
     changeSpec({ workers: 3 });
     const [pvcs, name] = ['api/v1/persistentvolumeclaims', 'data-kv-worker-1'];
-    for (const claim of ['data-kv-worker-0', name]) create(pvcs, { metadata: { name: claim } });
+    for (const claim of ['data-kv-worker-0', name]) create(pvcs, { metadata: { name: claim }, spec: {} });
     expect((await run('replace', 'kv-worker-0', '--wait', '--wait-timeout', '1ms')).code).toBe(5);
     api.listen(({ type, object }) => {
       if (type !== 'MODIFIED' || object.metadata.annotations?.[replaceAnnotation] !== 'true') return;

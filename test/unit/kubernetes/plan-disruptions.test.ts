@@ -57,6 +57,11 @@ it.each<[string, Situation, string]>([
     { current: { status: { disruptedPods: { 'kv-worker-1': '' } } }, cordoned: 'abc' },
     '1',
   ],
+  [
+    'any worker after the target of a rollout has returned',
+    { changes: { 3: { ...lost, holds: false } }, mark: 'kv-worker-0/old' },
+    '0123',
+  ],
   ['no worker that has the only replica', { copies: 1, cordoned: 'a' }, ''],
   ['only a lost worker while the cluster is paused', { changes: { 0: lost }, spec: { paused: true } }, '0'],
   ['only workers that are not ready while there is no ring', { changes: { 0: lost }, noRing: true }, '0'],
