@@ -18,6 +18,7 @@ import { list } from './operations/list.js';
  */
 export class KeyvKvorum {
   private assignedNamespace: string | undefined;
+  private isShared = false;
   /** Enables `iterator()` in Keyv 5, which offers it only for a fixed list of dialects. */
   readonly opts: { dialect: string } = { dialect: 'etcd' };
 
@@ -26,27 +27,25 @@ export class KeyvKvorum {
     checkArguments(arguments, { collection: 'Collection' });
   }
 
-  /** The namespace of the entries. Keyv sets it. Changing it afterwards throws an `InvalidRequestError`. */
+  /** The namespace of the entries. Keyv sets it. After a change, ambiguous calls throw an `InvalidRequestError`. */
   get namespace(): string | undefined {
     return this.assignedNamespace;
   }
 
   set namespace(name: string | undefined) {
-    if (name !== (this.assignedNamespace ??= name))
-      throw invalidRequestError(
-        `This adapter already has the namespace "${this.assignedNamespace}"; create one per Keyv instance`,
-      );
+    this.isShared ||= name !== (this.assignedNamespace ?? name);
+    this.assignedNamespace = name;
   }
 
   /** Returns the serialized value of a key, or undefined if the key does not exist. */
   async get(key: string): Promise<string | undefined> {
-    return (await this.entries().get(key))?.value;
+    return (await this.entries(key).get(key))?.value;
   }
 
   /** Returns the serialized values of several keys, in order. */
   async getMany(keys: string[]): Promise<(string | undefined)[]> {
     const reads = keys.map((key) => ({ op: 'get', key }) as const);
-    const results = await batch(this.entries(), reads);
+    const results = await batch(this.entries(keys[0]), reads);
     return results.map((result) => (result.type === 'done' ? result.value : undefined));
   }
 
@@ -63,7 +62,7 @@ export class KeyvKvorum {
   /** Stores a serialized value. `ttl` is in milliseconds; without it, the key does not expire. */
   async set(key: string, value: string, ttl?: number): Promise<boolean> {
     const write = toWrite(key, value, ttl);
-    if (write.op === 'put') await this.entries().put(key, value, { ttl: write.ttl });
+    if (write.op === 'put') await this.entries(key).put(key, value, { ttl: write.ttl });
     else await this.delete(key);
     return true;
   }
@@ -71,18 +70,18 @@ export class KeyvKvorum {
   /** Stores several serialized values, not atomically. */
   async setMany(entries: { key: string; value: string; ttl?: number }[]): Promise<boolean[]> {
     const writes = entries.map(({ key, value, ttl }) => toWrite(key, value, ttl));
-    return (await batch(this.entries(), writes)).map(() => true);
+    return (await batch(this.entries(writes[0]?.key), writes)).map(() => true);
   }
 
   /** Deletes a key, and returns whether it existed. */
   async delete(key: string): Promise<boolean> {
-    return (await this.entries().delete(key)) !== undefined;
+    return (await this.entries(key).delete(key)) !== undefined;
   }
 
   /** Deletes several keys, not atomically, and returns whether all of them existed. */
   async deleteMany(keys: string[]): Promise<boolean> {
     const deletions = keys.map((key) => ({ op: 'delete', key }) as const);
-    return (await batch(this.entries(), deletions)).every(({ type }) => type === 'done');
+    return (await batch(this.entries(keys[0]), deletions)).every(({ type }) => type === 'done');
   }
 
   /** Deletes all keys of the namespace. */
@@ -91,12 +90,15 @@ export class KeyvKvorum {
   }
 
   /** Yields the keys and serialized values of the namespace, in byte order of the keys. */
-  async *iterator(): AsyncGenerator<[string, string], void, undefined> {
-    for await (const { key, value } of list(this.entries())) yield [key, value];
+  async *iterator(namespace = ''): AsyncGenerator<[string, string], void, undefined> {
+    for await (const { key, value } of list(this.entries(`${namespace}:`))) yield [key, value];
   }
 
   /** Returns the collection of the namespace. Escaping keeps the namespace `a/b` out of the namespace `a`. */
-  private entries(): Collection<string> {
+  private entries(key = ''): Collection<string> {
+    // Only the key prefix of Keyv 5 identifies the calling instance. Keyv's test suite shares an adapter that way.
+    if (this.isShared && !key.startsWith(`${this.namespace}:`))
+      throw invalidRequestError('Nothing was applied: the adapter is shared; create one per Keyv instance');
     return this.collection.collection(`${encodeURIComponent(this.namespace ?? '')}/`, text);
   }
 }

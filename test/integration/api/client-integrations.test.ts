@@ -53,9 +53,15 @@ describe('the Keyv adapter', () => {
     expect([await outer.get('b/c'), await inner.get('c')]).toEqual([undefined, 'inner']);
   });
 
-  it('cannot be shared between namespaces', () => {
+  it('rejects ambiguous calls if it is shared between namespaces', async () => {
     const store = new KeyvKvorum(collection());
-    expect(() => ['a', 'b'].map((namespace) => new Keyv({ store, namespace }))).toThrow('namespace "a"');
+    const [first, second] = ['a', 'b'].map(
+      (namespace) => new Keyv({ store, namespace, throwOnErrors: true }),
+    );
+    await second?.set('key', 1);
+    await expect(first?.clear()).rejects.toThrow('the adapter is shared');
+    await expect(store.get('key')).rejects.toThrow('the adapter is shared');
+    expect(await second?.get('key')).toBe(1);
   });
 
   it('rejects a value that is too large', async () => {
