@@ -17,6 +17,8 @@ const checks = {
   /** Unlike other options, it cannot be undefined: `ifMatch: found?.version` must not drop the condition. */
   version: isString,
   number: isNumber,
+  /** For a field of a JSON body, in which an infinite number would become null. */
+  'finite number': Number.isFinite,
   'non-negative number': (value) => typeof value === 'number' && value >= 0,
   boolean: (value) => typeof value === 'boolean',
   function: (value) => typeof value === 'function',
@@ -39,7 +41,7 @@ export const callOptionTypes = { signal: 'AbortSignal', timeoutMs: 'non-negative
 export const writeOptionTypes = {
   ifAbsent: 'boolean',
   ifMatch: 'version',
-  ttl: ['number', '"keep"'],
+  ttl: ['finite number', '"keep"'],
 } as const;
 
 /**

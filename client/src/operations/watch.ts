@@ -160,6 +160,7 @@ export function startWatch<Value>(
       const listed = new Map<string, string>();
       if (mustList) {
         for await (const row of listRows(store, { ...feed.limits, prefix, values: 'true' })) {
+          options.signal?.throwIfAborted();
           listed.set(row.key, row.version ?? '');
           yield await decodedChange(store, row);
         }
@@ -253,6 +254,7 @@ class ChangeFeed {
       const { changes, cursor } = await pollChanges(this.store, query, this.limits, waitSeconds);
       for (const row of changes) {
         const event = await toEvent(row);
+        this.limits.signal?.throwIfAborted();
         // The cursor of a response is the position after all of its changes.
         if (row === changes.at(-1)) this.cursor = cursor;
         if (event !== undefined) yield event;

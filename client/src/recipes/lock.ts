@@ -57,7 +57,7 @@ export interface Lock {
 }
 
 const defaultTtl = 15;
-/** Delay after a failed poll. */
+/** Delay after a failed request. */
 const retryDelayMs = 250;
 /** Maximum duration of one long poll. */
 const maxPollSeconds = 20;
@@ -127,6 +127,11 @@ async function acquireLock(
         if (!(error instanceof ConflictError)) throw error;
         const message = `Timed out waiting for the lock ${JSON.stringify(key)}, which another client holds`;
         throw new LockTimeoutError(message, error);
+      }
+      // After an outage the lock may be free, and its key would then never change.
+      if (isOutage(error)) {
+        await sleep(retryDelayMs, signal);
+        continue;
       }
     }
     cursor = await waitForChange(store, { key: store.prefix + key, since: cursor }, deadline, signal);

@@ -156,7 +156,9 @@ export class Attempt {
     prepared: readonly PreparedWrite[],
     idempotencyKey: string | undefined,
   ): Promise<void> {
-    const conditions = [...(await Promise.all(this.readConditions())), ...this.checks];
+    const all = [...(await Promise.all(this.readConditions())), ...this.checks];
+    // A check often repeats the condition of a read, and the server limits their number.
+    const conditions = [...new Map(all.map((each) => [JSON.stringify(each), each])).values()];
     if (prepared.length + this.checks.length === 0) return this.validateReads();
     const { versions, incrementResults, enqueued } = await sendTransaction(this.root, {
       ...this.callOptions(),

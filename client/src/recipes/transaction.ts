@@ -255,7 +255,7 @@ class TransactionHandle<Value> implements Transaction<Value> {
     checkArguments(arguments, {
       key: 'string',
       by: ['number', 'undefined'],
-      options: { min: 'number', max: 'number', ttl: 'number' },
+      options: { min: 'number', max: 'number', ttl: 'finite number' },
     });
     const { min, max, ttl } = options;
     if (!isValidIncrement(by, min, max)) rejectArgument('by, min and max must be integers');
@@ -263,7 +263,7 @@ class TransactionHandle<Value> implements Transaction<Value> {
   }
 
   enqueue(queue: string, value: Value, options: { delay?: number | undefined } = {}): WriteResult {
-    checkArguments(arguments, { queue: 'string', value: 'any', options: { delay: 'number' } });
+    checkArguments(arguments, { queue: 'string', value: 'any', options: { delay: 'finite number' } });
     return this.write(queue, {
       operation: { op: 'enqueue', delay: options.delay },
       row: encodeRowValue(this.store, value),

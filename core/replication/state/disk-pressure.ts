@@ -126,6 +126,8 @@ export class DiskPressure {
   private emptyInTableBytes = 0;
   /** True if the log must stop retaining entries for lagging workers, which then receive snapshots. */
   isLogTooLarge = false;
+  /** The size above which the log is too large for this disk, in bytes. */
+  logBytesMax = Infinity;
   quarantined: readonly QuarantinedStore[] = [];
   /** Peers that are low on disk space, with the time of their last announcement. */
   private readonly shortPeers = new Map<WorkerId, number>();
@@ -191,7 +193,8 @@ export class DiskPressure {
     this.quarantined = space.quarantined;
     this.emptyInLogBytes = emptyInLogBytes;
     this.emptyInTableBytes = emptyInTableBytes - tableBytesPerEntryByte * unappliedBytes;
-    this.isLogTooLarge = keptInLogBytes > logShareMax * totalBytes;
+    this.logBytesMax = logShareMax * totalBytes;
+    this.isLogTooLarge = keptInLogBytes > this.logBytesMax;
     this.assess();
   }
 

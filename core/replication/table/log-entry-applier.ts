@@ -324,17 +324,18 @@ export class LogEntryApplier {
   }
 
   private shareHistory(): void {
-    const { limits, replicas } = this.context;
+    const { limits, replicas, diskPressure } = this.context;
     const sizes = Array.from(replicas.values(), ({ log }) => log.bytes);
     this.allLogsBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
-    // Stay well below the per-partition limit, because a log that exceeds it loses all its history.
-    const quota = historyQuotaPerLog(sizes, limits.historyBytes);
+    // Stay well below the disk and partition limits, because a log that exceeds one loses all its history.
+    const budget = Math.min(limits.historyBytes, diskPressure.logBytesMax / 2 / (1 + recentHistoryFactor));
+    const quota = historyQuotaPerLog(sizes, budget);
     this.historyBytes = Math.min(quota, limits.maxLogBytesPerPartition / 2);
     const recentSizes = Array.from(replicas.values(), ({ partition, log: { bytes, durable } }) => {
       const recent = durable.lastSeq - Math.max(durable.baseSeq, this.ages.oldSeq(partition));
       return recent > 0 ? (bytes * recent) / (durable.lastSeq - durable.baseSeq) : 0;
     });
-    const recentQuota = historyQuotaPerLog(recentSizes, recentHistoryFactor * limits.historyBytes);
+    const recentQuota = historyQuotaPerLog(recentSizes, recentHistoryFactor * budget);
     this.recentHistoryBytes = Math.min(recentQuota, limits.maxLogBytesPerPartition / 2);
   }
 

@@ -50,7 +50,14 @@ function scenarioProfile(sizes: Map<string, number>): Profile {
     storage: 'model',
     limits,
     network: quietNetwork(),
-    disk: { totalBytes: null, commitMs: 1, commitJitterMs: 0.5, tableMs: 0.5, hangChance: 0, hangMsMax: 0 },
+    disk: {
+      totalBytes: sizes.get('disk') ?? null,
+      commitMs: 1,
+      commitJitterMs: 0.5,
+      tableMs: 0.5,
+      hangChance: 0,
+      hangMsMax: 0,
+    },
     ringStore: quietRingStore(limits),
     clients: {
       count: 1,

@@ -102,3 +102,19 @@ it('an idle watch resumes after a failover despite unrelated writes, until its c
   expect(resumeAfter('crash 1', 'run 5000')).toEqual(['live']);
   expect(resumeAfter('start 1', 'run 90000', 'put 2 other 1', 'run 10000')).toEqual(['gone']);
 });
+
+it('history never grows so large on a small disk that all of it is discarded', () => {
+  scenario = new ScenarioCluster();
+  run('cluster workers=3 partitions=1 factor=3 log=1000000 history=10000 disk=160000', 'put 1 other 0');
+  const worker = present(scenario.cluster.nodes[0]?.run);
+  const watched = [{ text: 'config/', isPrefix: true }];
+  for (let turn = 0; turn < 25; turn += 1) {
+    const { watch } = watchOn(worker, { watched });
+    run('run 1000');
+    const since = new Map(watch.positions());
+    run(`put 1 other ${String(turn).padEnd(1_500, 'x')}`, 'run 4000');
+    const { events } = watchOn(worker, { watched, since });
+    run('run 500');
+    expect([turn, events]).toEqual([turn, ['live']]);
+  }
+});

@@ -1,0 +1,54 @@
+/** Tests the client at the boundaries of its arguments, limits and cancellation. */
+import { afterEach, expect, it, jest } from '@jest/globals';
+import { batch, connect, count, transaction, watch, withLock, type Fetch } from '@kvorum/client';
+import { memoryStore, MemoryStore } from '@kvorum/client/testing';
+
+afterEach(() => void jest.useRealTimers());
+
+it.each([Infinity, -Infinity])('rejects a duration of %d, which JSON would drop', async (seconds) => {
+  const kv = memoryStore();
+  const calls = [
+    () => transaction(kv, (t) => t.enqueue('{q}/', '', { delay: seconds })),
+    () => transaction(kv, (t) => t.put('k', '', { ttl: seconds })),
+    () => transaction(kv, (t) => t.increment('k', 1, { ttl: seconds })),
+    () => batch(kv, [{ op: 'put', key: 'k', value: '', ttl: seconds }]),
+  ];
+  for (const call of calls) await expect(call()).rejects.toThrow('finite number');
+  expect(await count(kv)).toBe(0);
+});
+
+it('counts a condition that repeats a read once toward the limit of a transaction', async () => {
+  const kv = memoryStore();
+  await transaction(kv, async (t) => {
+    const keys = Array.from({ length: 501 }, (_, index) => `{tag}${index}`);
+    await Promise.all(keys.map((key) => t.get(key)));
+    for (const key of keys) t.put(key, '', { ifAbsent: true });
+  });
+  expect(await count(kv)).toBe(501);
+});
+
+it.each([false, true])('delivers no buffered event after an abort (initial: %s)', async (initial) => {
+  const [kv, stopping] = [memoryStore(), new AbortController()];
+  const changes = watch(kv, { initial, signal: stopping.signal });
+  for (const key of ['a', 'b']) await kv.put(key, '');
+  await changes.next();
+  const { cursor } = changes;
+  stopping.abort(new Error('canceled'));
+  await expect(changes.next()).rejects.toThrow('canceled');
+  expect(changes.cursor).toBe(cursor);
+});
+
+it('acquires a free lock after a proxy error without waiting for its key to change', async () => {
+  jest.useFakeTimers();
+  const store = new MemoryStore();
+  let failures = 2;
+  const fetch: Fetch = async (url, init) =>
+    init.method === 'PUT' && (failures -= 1) >= 0
+      ? { status: 404, headers: { get: () => null }, arrayBuffer: () => Promise.resolve(new ArrayBuffer(0)) }
+      : store.fetch(url, init);
+  const work = jest.fn();
+  const locked = withLock(connect('http://store', { fetch }), 'lock', work);
+  await jest.advanceTimersByTimeAsync(2_000);
+  expect(work).toHaveBeenCalled();
+  await locked;
+});
