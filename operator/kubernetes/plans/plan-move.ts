@@ -30,10 +30,11 @@ export function isPlaced({ podReady, hasReplicas, pod }: ObservedWorker): boolea
 /** Returns whether a worker occupies no node, but is expected to do so soon. */
 export function isStarting({ cluster, wallMs }: ObservedState, worker: ObservedWorker): boolean {
   if (isPlaced(worker)) return false;
-  const { pod, terminating, failure } = worker;
-  return pod === null || terminating
-    ? failure === ''
-    : unreadyMs(pod, wallMs) <= cluster.spec.replacementDelayMs;
+  const { pod, failure } = worker;
+  if (pod === null) return failure === '';
+  const deletedAt = pod.metadata?.deletionTimestamp;
+  const downMs = deletedAt === undefined ? unreadyMs(pod, wallMs) : wallMs - Date.parse(deletedAt);
+  return downMs <= cluster.spec.replacementDelayMs;
 }
 
 /** Returns whether a pod cannot be scheduled because no eligible node can attach its volume. */

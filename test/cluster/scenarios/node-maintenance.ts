@@ -1,7 +1,7 @@
 /** Scenarios for node drains, node replacement, worker replacement and hibernation. */
 import { injectFault, run, waitFor } from '../commands.js';
 import { selectTargetNode, waitForNode } from '../fault-targets.js';
-import { isReady, Kubernetes } from '../kubernetes.js';
+import { isReady, Kubernetes, type PodView } from '../kubernetes.js';
 import { checkPlacement } from '../placement-check.js';
 import { Trial } from '../trial.js';
 import { settings, uninstall } from './crd-downgrade.js';
@@ -102,14 +102,26 @@ export function unusedZones(trial: Trial): Promise<void> {
       metadata: { name: `unused-${zone}`, labels: { [zoneLabel]: `zone-${zone}` } },
     }));
     const input = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
-    await kubernetes.kubectl(['label', 'node', ...nodes, `${zoneLabel}=zone-1`]);
+    const before = await kubernetes.get<{ items: Pick<PodView, 'metadata'>[] }>('nodes');
+    // A kubelet restores its own zone label when it starts.
+    const relabel = () =>
+      kubernetes.kubectl(['label', '--overwrite', 'node', ...nodes, `${zoneLabel}=zone-1`]);
     try {
       await kubernetes.kubectl(['apply', '--filename=-'], { input });
       await accessKeys(kubernetes, 'PUT');
-      await powerOffEach(trial);
+      await powerOffEach(trial, relabel);
     } finally {
       await kubernetes.kubectl(['delete', '--filename=-', '--ignore-not-found'], { input });
-      await kubernetes.kubectl(['label', 'node', ...nodes, `${zoneLabel}-`]);
+      for (const { metadata } of before.items) {
+        const zone = metadata.labels[zoneLabel];
+        await kubernetes.kubectl([
+          'label',
+          '--overwrite',
+          'node',
+          metadata.name,
+          zoneLabel + (zone === undefined ? '-' : `=${zone}`),
+        ]);
+      }
     }
   });
 }
@@ -168,8 +180,9 @@ export function hibernation(trial: Trial): Promise<void> {
   });
 }
 
+/** Runs `act` under a load that, like the client library, sends idempotency keys and retries a broken connection. */
 function withoutFailures(trial: Trial, name: string, act: () => Promise<void>): Promise<void> {
-  return trial.underLoad(name, { failsNothing: true, ratePerSecond: 100 }, async () => {
+  return trial.underLoad(name, { failsNothing: true, ratePerSecond: 100, retries: 1 }, async () => {
     const faultAt = performance.now();
     await act();
     return { faultAt };
@@ -206,11 +219,12 @@ async function startNode(kubernetes: Kubernetes, node: string): Promise<void> {
 }
 
 /** Powers off each node in turn, and reads and writes the keys of {@link accessKeys} while it is down. */
-async function powerOffEach(trial: Trial): Promise<void> {
+async function powerOffEach(trial: Trial, prepare?: () => Promise<unknown>): Promise<void> {
   const { kubernetes } = trial;
   trial.resetLoad();
   await checkPlacement(kubernetes);
   for (const node of await nodesByWorkers(kubernetes)) {
+    await prepare?.();
     await kubernetes.waitUntilSettled(timeoutMs);
     await injectFault('NODE_KILL', node);
     try {

@@ -231,3 +231,18 @@ describe('a volume that may have the only copy of some writes', () => {
     expect(plan(1, { 'kvorum.dev/replace': 'true' }).replacement.message).toContain('waiting for a review');
   });
 });
+
+it.each([
+  [1_000, ''],
+  [600_000, 'kv-worker-1'],
+])('%i ms after the deletion of a failing pod, the worker to move is "%s"', (agoMs, expected) => {
+  const state = buildObservedState({
+    workers: [{ node: 'a' }, { node: 'a' }, { node: 'b' }, { pod: 'broken' }],
+    claims: [{ ...claim(1), spec: { volumeName: 'pv' } }],
+    zones: { a: '', b: '', c: '' },
+  });
+  const deletionTimestamp = new Date(state.wallMs - agoMs).toISOString();
+  Object.assign(state.pods[3]?.metadata ?? {}, { deletionTimestamp });
+  const { record } = planCluster({ ...state, volumes: new Map([['pv', {}]]) }).replacement;
+  expect(record?.split('/')[0] ?? '').toBe(expected);
+});
