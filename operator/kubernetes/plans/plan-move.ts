@@ -14,7 +14,8 @@ import { unreadyMs } from '../objects/pod-failure-reason.js';
 export const moveAnnotation = 'kvorum.dev/last-move';
 /** Initial time between unsuccessful moves, in milliseconds. It doubles if an autoscaler keeps adding nodes. */
 const retryMs = 600_000;
-const clockSkewMs = 10_000;
+/** Maximum time between the creation of a PVC and of its first pod, in milliseconds. */
+const creationMs = 5_000;
 
 export interface MovePlan {
   move: { worker: ObservedWorker; keepsVolume: boolean; reason: string } | null;
@@ -46,6 +47,12 @@ export function isStranded(
   return ![...nodes.values()].some((node) => isEligible(node, pod?.spec) && canAttach(node, volume));
 }
 
+/** Returns whether a worker's PVC was created for its current pod. */
+export function hasNewClaim({ pod, claim }: ObservedWorker): boolean {
+  const [podAt, claimAt] = [pod?.metadata?.creationTimestamp, claim?.metadata?.creationTimestamp];
+  return Date.parse(podAt ?? '') - Date.parse(claimAt ?? '') < creationMs;
+}
+
 /** Returns the highest fault tolerance that a placement on `workers` can reach with all replicas. */
 export function toleranceOf(workers: readonly ObservedWorker[], factor: number) {
   const locations = workers.map(({ location }) => location);
@@ -65,13 +72,12 @@ export function planMove(observation: ObservedState, workers: ObservedWorker[], 
   }
   const move = findMove(observation, workers, factor);
   if (move === null || move.worker.uid === lastPod) return { move, record: last };
-  const { id, uid, claim } = move.worker;
+  const { id, uid } = move.worker;
   const situation = [cluster.generation, ...move.targets.map(nameOf).sort()].join();
   const targets = createHash('sha256').update(situation).digest('hex').slice(0, 16);
   const retryAt = Number(lastAt) + retryMs + (Number(lastAt) - Number(firstAt));
-  // Replacing a stranded volume cannot repeat unless an unsuccessful move has created that volume.
-  const isOlder = Date.parse(claim?.metadata?.creationTimestamp ?? '') < Number(firstAt) - clockSkewMs;
-  const isExempt = isOlder && !isPlaced(move.worker);
+  // A move creates a new PVC, so it cannot have stranded a pod on an older one.
+  const isExempt = !isPlaced(move.worker) && !hasNewClaim(move.worker);
   if (!isExempt && (targets === lastTargets || wallMs < retryAt)) return { move: null, record: last };
   return { move, record: [id, uid, move.goal, targets, firstAt, wallMs].join('/') };
 }
@@ -87,8 +93,14 @@ function countAt(workers: readonly ObservedWorker[], at: WorkerLocation, level: 
 
 function findMove(observation: ObservedState, workers: ObservedWorker[], factor: number) {
   const { nodes, cluster } = observation;
+  const isMovable = (worker: ObservedWorker) => !mayHaveOnlyCopy(observation, worker);
+  const stranded = workers.find((worker) => isStranded(observation, worker) && isMovable(worker));
+  // A running worker keeps its volume while another worker cannot get one.
+  if (!stranded && workers.some(({ unscheduledMs, volume }) => unscheduledMs > 0 && volume === null))
+    return null;
   // Unlike the template, a pod includes the restrictions that admission controllers add.
-  const podSpec = workers.find(({ podReady }) => podReady)?.pod?.spec;
+  const podSpec = (stranded ?? workers.find(({ podReady, outdated }) => podReady && outdated !== true))?.pod
+    ?.spec;
   if (nodes === null || podSpec === undefined || cluster.spec.acceptDataLoss !== '') return null;
   // A worker that is about to be scheduled may restore the tolerance by itself.
   if (workers.some((worker) => isStarting(observation, worker))) return null;
@@ -110,8 +122,7 @@ function findMove(observation: ObservedState, workers: ObservedWorker[], factor:
   const crowded = placed
     .filter(({ location }) => countAt(placed, location, goal) > spare)
     .sort((a, b) => sharing(b) - sharing(a) || b.ordinal - a.ordinal);
-  const stranded = workers.filter((one) => isStranded(observation, one));
-  const worker = [...stranded, ...crowded].find((one) => !mayHaveOnlyCopy(observation, one));
+  const worker = stranded ?? crowded.find(isMovable);
   const volume = worker?.volume;
   if (worker === undefined || !volume || targets.length === 0) return null;
   const keepsVolume = targets.some((node) => canAttach(node, volume));

@@ -13,15 +13,13 @@ import {
 import { omitEmpty } from '../objects/pod-builder.js';
 import { desiredPvcAnnotations, managedPvcAnnotations } from '../objects/pvc-annotations.js';
 import { hasVeleroExcludeLabel, veleroExcludeLabels } from '../objects/velero.js';
+import { hasNewClaim } from './plan-move.js';
 
 export interface PvcMetadataPatch {
   claim: string;
   /** A JSON merge patch, in which null removes an annotation. */
   metadata: { labels?: Record<string, string>; annotations?: Record<string, string | null> };
 }
-
-/** A PVC that is older than its pod by this many milliseconds was not created for it, but retained earlier. */
-const newClaimMs = 5_000;
 
 /** @param temporary - The workers that exist only for the duration of a replacement. */
 export function planPvcMetadata(
@@ -32,12 +30,11 @@ export function planPvcMetadata(
   const { cluster, claims } = observation;
   return claims.flatMap((claim) => {
     const desired = desiredPvcAnnotations(cluster);
-    const { annotations: actual = {}, creationTimestamp = '' } = claim.metadata ?? {};
+    const actual = claim.metadata?.annotations ?? {};
     const obsolete = managedPvcAnnotations(claim).filter((key) => !Object.hasOwn(desired, key));
     const worker = view.workers.find((one) => one.claim === claim);
     if (worker !== undefined) {
-      const podCreatedAt = Date.parse(worker.pod?.metadata?.creationTimestamp ?? '');
-      const isNew = !worker.hasReplicas && podCreatedAt - Date.parse(creationTimestamp) < newClaimMs;
+      const isNew = !worker.hasReplicas && hasNewClaim(worker);
       if (temporary.includes(worker) && isNew) desired[temporaryAnnotation] = 'true';
       else if (worker.ordinal < cluster.spec.workers && temporaryAnnotation in actual)
         obsolete.push(temporaryAnnotation);

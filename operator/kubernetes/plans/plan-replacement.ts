@@ -75,7 +75,9 @@ export function planReplacement(observation: ObservedState, view: ObservedCluste
   const idle = planNoReplacement(observation, view);
   // In a smaller cluster, a temporary worker would raise the default replication factor permanently.
   if (wanted < safeReplicationFactor || view.currentReplicas < wanted) return idle;
-  const [requested, labeled] = [staying.find(isRequested), staying.find(hasLeavingLabel)];
+  const refused = staying.filter((worker) => isRequested(worker) && mayHaveOnlyCopy(observation, worker));
+  const requested = staying.find((worker) => isRequested(worker) && !refused.includes(worker));
+  const labeled = staying.find(hasLeavingLabel);
   // An operator that has just taken over must not reverse a replacement before it has read the ring and the volume.
   if (labeled && (!controller?.ring || (!requested && nodes !== null && labeled.volume === undefined)))
     return { ...idle, minWorkers: view.currentReplicas, vacating: [labeled.id] };
@@ -99,13 +101,14 @@ export function planReplacement(observation: ObservedState, view: ObservedCluste
     vacating: staying.filter(isVacating).map(({ id }) => id),
     labels: planLabels(view, (worker) => worker === replaced || surplus.includes(worker)),
     due: null,
-    message: extra > 0 ? describeSurplus(staying, surplus) : '',
+    message: extra > 0 ? describeSurplus(staying, surplus) : refused.map(describeRefused).join('; '),
     ...(record === null && last !== null ? { record } : {}),
   };
   if (move === null) return plan;
-  const blocker = replaced === null ? '' : findBlocker(observation, replaced, view, hasCapacity);
+  const blocker = replaced === null ? '' : findBlocker(replaced, view, hasCapacity);
   const action = `${replaced === null ? 'Moving' : 'Replacing'} ${move.worker.id} because ${move.reason}`;
-  plan.message = blocker === '' ? action : `${action}; waiting for ${blocker}`;
+  const progress = blocker === '' ? action : `${action}; waiting for ${blocker}`;
+  plan.message = [progress, ...refused.map(describeRefused)].join('; ');
   plan.isOptional = !requested && !hasCapacity && staying.every(({ podReady }) => podReady);
   if (blocker !== '' || plan.labels.length > 0 || !controller.settled) return plan;
   if (move.worker.terminating && (move.keepsVolume || isDiscarded(move.worker))) return plan;
@@ -171,14 +174,7 @@ function planLabels({ workers }: ObservedCluster, isLeaving: (worker: ObservedWo
 }
 
 /** Returns what the deletion of a worker's volume must wait for, or '' if the volume is redundant. */
-function findBlocker(
-  observation: ObservedState,
-  worker: ObservedWorker,
-  view: ObservedCluster,
-  hasCapacity: boolean,
-): string {
-  if (mayHaveOnlyCopy(observation, worker))
-    return 'a review of its volume, which may have the only copy of some writes';
+function findBlocker(worker: ObservedWorker, view: ObservedCluster, hasCapacity: boolean): string {
   if (!hasCapacity) return 'enough other workers to become ready';
   if (worker.hasReplicas) return `${worker.worker?.replicas ?? 0} replicas to move to other workers`;
   return view.fullyReplicated ? '' : 'all partitions to be fully replicated';
@@ -190,4 +186,8 @@ function describeSurplus(staying: readonly ObservedWorker[], surplus: readonly O
     ? `waiting for ${missing.id} to become ready`
     : 'move a worker that shares its node or zone with: kubectl kvorum replace WORKER';
   return `Removing ${surplus.map(({ id }) => id).join(', ')} would reduce the fault tolerance; ${remedy}`;
+}
+
+function describeRefused({ id }: ObservedWorker): string {
+  return `The replacement of ${id} is waiting for a review of its volume, which may have the only copy of some writes`;
 }

@@ -136,7 +136,8 @@ function planPodDeletion(worker: ObservedWorker, scope: RolloutScope, plan: Roll
     plan.restarting = null;
     return;
   }
-  plan.shouldHandOver = true;
+  // While the restart waits for another worker, this one must be able to take over that worker's replicas.
+  plan.shouldHandOver = scope.members.every((other) => other === worker || other.podReady);
   if (worker.outdated === null) {
     plan.waitingFor = 'the StatefulSet to observe its updated template';
     return;

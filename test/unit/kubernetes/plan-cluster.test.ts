@@ -227,7 +227,8 @@ describe('a volume that may have the only copy of some writes', () => {
     expect(plan(0, review).replacement.vacating).toEqual(['kv-worker-3']);
   });
 
-  it('blocks a requested replacement', () => {
+  it('blocks its requested replacement, but no other move', () => {
+    expect(plan(1, { 'kvorum.dev/replace': 'true' }).replacement.vacating).toEqual(['kv-worker-2']);
     expect(plan(1, { 'kvorum.dev/replace': 'true' }).replacement.message).toContain('waiting for a review');
   });
 });
@@ -245,4 +246,49 @@ it.each([
   Object.assign(state.pods[3]?.metadata ?? {}, { deletionTimestamp });
   const { record } = planCluster({ ...state, volumes: new Map([['pv', {}]]) }).replacement;
   expect(record?.split('/')[0] ?? '').toBe(expected);
+});
+
+describe('a worker that has been pending for longer than the replacement delay', () => {
+  /** Plans for running workers on the nodes a, a and b, and a pending one that needs node c. */
+  function plan({ isBound = true, claimCreatedAt = '2026-01-01T00:00:00Z', hasFailedMove = false }) {
+    const metadata = { name: 'data-kv-worker-3', creationTimestamp: claimCreatedAt };
+    const state = buildObservedState({
+      spec: { workers: 4, replacementDelaySeconds: 30 },
+      workers: [{ node: 'a' }, { node: 'a' }, { node: 'b' }, { pod: 'unready', holds: false }],
+      claims: [claim(1), ...(isBound ? [{ metadata }] : [])].map((one) => ({
+        ...one,
+        spec: { volumeName: 'pv' },
+      })),
+      zones: { a: '', b: '', c: '', old: '' },
+    });
+    const key = 'kubernetes.io/hostname';
+    Object.assign(state.pods[3] ?? {}, { spec: { nodeSelector: { [key]: 'host-c' } } });
+    const record = `kv-worker-3/earlier/zone/targets/0/${state.wallMs}`;
+    if (hasFailedMove)
+      Object.assign(state.statefulSet?.metadata ?? {}, { annotations: { 'kvorum.dev/last-move': record } });
+    const nodeSelectorTerms = [{ matchExpressions: [{ key, operator: 'In', values: ['host-old'] }] }];
+    const volumes = new Map([['pv', { spec: { nodeAffinity: { required: { nodeSelectorTerms } } } }]]);
+    return planCluster({ ...state, volumes }).replacement.message;
+  }
+
+  it('gets a new volume if its own node selector excludes the old one', () => {
+    expect(plan({})).toContain('Replacing kv-worker-3');
+  });
+
+  it('is replaced despite an unsuccessful move, unless that move left it pending', () => {
+    expect(plan({ hasFailedMove: true })).toContain('Replacing kv-worker-3');
+    expect(plan({ hasFailedMove: true, claimCreatedAt: '2026-01-01T00:59:00Z' })).toBe('');
+  });
+
+  it('prevents the move of running workers while it has no volume', () => {
+    expect(plan({ isBound: false })).toBe('');
+  });
+});
+
+it('the target of a rollout stays in service while another worker is down', () => {
+  const state = buildObservedState({
+    workers: [{ outdated: true }, {}, {}, { pod: 'unready', state: 'unreachable' }],
+    mark: 'kv-worker-0/pod-0',
+  });
+  expect(planCluster(state).expected[0]?.desiredState).toBe('stay');
 });
