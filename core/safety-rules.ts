@@ -14,6 +14,16 @@ export const safetyRules = {
     'A controller uses an epoch only if the compare-and-swap that allocated it reported success.',
   'one-leader-per-epoch':
     'Each reconfiguration attempt allocates a new epoch and selects at most one leader in it.',
+  'reserved-epoch-has-one-owner': 'A controller uses only its own share of the reserved epochs.',
+  'reserved-epoch-used-once': 'A controller uses a reserved epoch at most once for each partition.',
+  'election-keeps-voters': 'A change of voters never uses a reserved epoch.',
+  'election-needs-settled-voters':
+    'A partition uses no reserved epoch while the ring shows a pending reconfiguration of it.',
+  'reservation-needs-confirmed-ring':
+    'Epochs are reserved only after a fence quorum of every partition was compared with the ring.',
+  'merge-keeps-reset': 'Merging two rings never revives a configuration from before an accepted data loss.',
+  'standby-yields':
+    'A controller without the Lease acts only while the workers report no preferred controller.',
   'epochs-follow-clock':
     'A new controller raises the epoch counter to the wall clock, so no version is reused after a restore.',
   'fence-before-selection': 'A leader is selected only after a fence quorum has promised the new epoch.',

@@ -32,8 +32,10 @@ export interface ControllerLogEvent {
 export const idleTickIntervalFactor = 4;
 
 export interface ControllerOptions {
-  /** ID of this controller, unique among the controllers of a cluster. */
+  /** ID of this controller. It determines the owner of reserved epochs, so no other run may ever use it. */
   id: string;
+  /** See `ControllerMachineOptions.reservedEpochs`. */
+  reservedEpochs?: number;
   clusterId: string;
   limits: Limits;
   /** Number of partitions of a new cluster. Ignored once a ring configuration exists. */
@@ -87,6 +89,7 @@ export class Controller implements ControllerInbox {
   readonly log: LogArchiveRunner;
   readonly keyRestores: KeyRestoreRunner;
   private running = false;
+  private hasLease = true;
   private expected: ExpectedWorker[] = [];
   private access: SerializedPolicy | null = null;
   /** Events that arrived while another event was being processed. */
@@ -128,6 +131,7 @@ export class Controller implements ControllerInbox {
    */
   start(): void {
     this.running = true;
+    if (!this.hasLease) this.step({ type: 'lease', isHeld: false });
     this.step({ type: 'expected', workers: this.expected });
     if (this.access !== null) this.step({ type: 'access', policy: this.access });
     this.step({ type: 'tick' });
@@ -139,9 +143,8 @@ export class Controller implements ControllerInbox {
    */
   tick(): 'busy' | 'idle' {
     this.step({ type: 'tick' });
-    if (this.running) this.backups.tick();
-    if (this.running) this.log.tick();
-    if (this.running) this.keyRestores.tick();
+    for (const runner of [this.backups, this.log, this.keyRestores])
+      if (this.running && this.hasLease) runner.tick();
     return this.machine.isIdle ? 'idle' : 'busy';
   }
 
@@ -160,9 +163,23 @@ export class Controller implements ControllerInbox {
    * controller can stop now, because no change of a partition's primary or replicas is unfinished.
    */
   finish(): boolean {
-    this.machine.finish();
-    const { batches, record } = this.controllerView();
-    return batches.length === 0 && record?.partitions.some(({ epoch, attempt }) => attempt > epoch) !== true;
+    return this.machine.finish();
+  }
+
+  /**
+   * Sets whether this controller holds the Lease, which it does by default. Without the Lease, it stops backups and
+   * key restores, and runs failovers only while no other controller does. May be called before `start`.
+   */
+  setLease(isHeld: boolean): void {
+    if (isHeld === this.hasLease) return;
+    this.hasLease = isHeld;
+    if (!isHeld) this.stopRunners();
+    this.step({ type: 'lease', isHeld });
+  }
+
+  /** Whether this controller runs failovers, with or without the Lease. */
+  get isActing(): boolean {
+    return this.machine.isActing;
   }
 
   /**
@@ -170,10 +187,14 @@ export class Controller implements ControllerInbox {
    * progress.
    */
   stop(): void {
+    this.stopRunners();
+    this.running = false;
+  }
+
+  private stopRunners(): void {
     this.backups.stop();
     this.log.stop();
     this.keyRestores.cancel();
-    this.running = false;
   }
 
   status(): ClusterStatus {

@@ -16,7 +16,8 @@ export class AccessPolicyPublisher {
     private readonly requests: Pick<WorkerRequestSender, 'send'>,
   ) {}
 
-  publish(policy: SerializedPolicy, now: number): void {
+  /** Sets the policy to distribute. Null stops the distribution. */
+  publish(policy: SerializedPolicy | null, now: number): void {
     this.policy = policy;
     for (const worker of this.workers.all()) worker.accessSentAt = -Infinity;
     this.tick(now);

@@ -65,6 +65,8 @@ export type ControlEvent =
    */
   | { type: 'cutRequested'; done: (outcome: Exclude<ConsistentCutOutcome, 'waiting'>) => void }
   | { type: 'expected'; workers: ExpectedWorker[] }
+  /** The operator has acquired or lost the Lease. Until this event, a controller acts as its holder. */
+  | { type: 'lease'; isHeld: boolean }
   /** The access policy has changed. */
   | { type: 'access'; policy: SerializedPolicy }
   | ({ type: 'connected'; worker: WorkerId } & WorkerHandshake)

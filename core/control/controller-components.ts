@@ -7,12 +7,14 @@ import { ConsistentCutCoordinator } from '../backup/consistent-cut-coordinator.j
 import type { Limits } from '../limits.js';
 import { AccessPolicyPublisher } from './access-policy-publisher.js';
 import type { EffectEmitter } from './control-event.js';
+import { ControllerRole } from './controller-role.js';
 import type { ReconfigurationOutcome } from './reconfiguration-task.js';
 import { DesiredTopology, type ConfiguredTopology } from './planning/desired-topology.js';
 import { PlanningScheduler } from './planning/planning-scheduler.js';
 import { ActiveReconfigurations } from './reconfiguration/active-reconfigurations.js';
 import { RetryBackoff } from './reconfiguration/retry-backoff.js';
 import { DataFormatUpgradeGate } from './ring/data-format-upgrade-gate.js';
+import { ReservedEpochs } from './ring/reserved-epochs.js';
 import { RingUpdater } from './ring/ring-updater.js';
 import { RingEditor } from './ring/ring-editor.js';
 import { RingInitializer } from './ring/ring-initializer.js';
@@ -30,7 +32,10 @@ import {
 } from './workers/worker-directory.js';
 
 export interface ControllerMachineOptions extends ConfiguredTopology {
+  /** ID of this controller. It determines the owner of reserved epochs, so no other run may ever use it. */
   id: string;
+  /** Number of epochs to reserve for each controller. Tests lower it to exhaust a reservation. Defaults to 16. */
+  reservedEpochs?: number;
   /** ID of the deployment (installation) in which this controller runs. */
   home: string;
   limits: Limits;
@@ -55,6 +60,8 @@ export class ControllerComponents {
   readonly workers = new WorkerDirectory();
   readonly stores: LocalStoreRegistry;
   readonly updater: RingUpdater;
+  readonly reserved: ReservedEpochs;
+  readonly role: ControllerRole;
   readonly topology: DesiredTopology;
   readonly detector: FailureDetector;
   readonly degradation: DegradationDetector = new DegradationDetector(this);
@@ -82,6 +89,8 @@ export class ControllerComponents {
     this.schedule = new PlanningScheduler(limits.heartbeatIntervalMs);
     this.stores = new LocalStoreRegistry(id, home, workers, emit);
     this.updater = new RingUpdater(clusterId, limits, this.stores, emit, this.stats);
+    this.reserved = new ReservedEpochs(id, this.updater, workers, options.reservedEpochs);
+    this.role = new ControllerRole(id, this);
     this.topology = new DesiredTopology(options, this.updater, workers);
     this.detector = new FailureDetector(limits, workers, emit, this.stats);
     this.requests = new WorkerRequestSender(limits, this.updater, workers, emit);
@@ -108,6 +117,7 @@ export class ControllerComponents {
     this.reconfigurations = new ActiveReconfigurations({
       limits,
       updater: this.updater,
+      reserved: this.reserved,
       send: (worker, request) => this.requests.send(worker, request),
       isUp: (identity) => isWorkerUp(workers.get(identity.id), identity),
       isDegraded: (worker) => isDegraded(workers.get(worker)),

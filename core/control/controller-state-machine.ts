@@ -52,13 +52,26 @@ export class ControllerStateMachine {
     return this.components.updater.record;
   }
 
+  /** Whether this controller runs failovers, with or without the Lease. */
+  get isActing(): boolean {
+    return this.components.role.isActing;
+  }
+
   get isIdle(): boolean {
     return this.components.schedule.isIdle && this.cutWaiters.length === 0;
   }
 
-  /** Prepares for shutdown: stops starting work that can wait for the next controller. */
-  finish(): void {
+  /** Prepares for shutdown: stops starting work that can wait for the next controller. Returns whether all is done. */
+  finish(): boolean {
     this.planner.finishing = true;
+    const { reconfigurations, reserved, updater } = this.components;
+    const { record } = updater;
+    if (reconfigurations.batches.length > 0) return false;
+    if (record === null || !this.isActing) return true;
+    return (
+      updater.unrecorded === 0 &&
+      record.partitions.every(({ epoch }, partition) => reserved.latestAttempt(record, partition) === epoch)
+    );
   }
 
   private handleEvent(event: ControlEvent, now: number): void {
@@ -67,6 +80,8 @@ export class ControllerStateMachine {
     switch (event.type) {
       case 'tick':
         return this.tick(now);
+      case 'lease':
+        return this.setLease(event.isHeld, now);
       case 'access':
         return this.components.access.publish(event.policy, now);
       case 'cutRequested':
@@ -91,6 +106,20 @@ export class ControllerStateMachine {
         schedule.planImmediately();
         return detector.probed(event.token, event.worker, event.outcome, now);
     }
+  }
+
+  private setLease(isHeld: boolean, now: number): void {
+    const { role, access, retries, updater, schedule, initializer, workers, requests } = this.components;
+    role.hasLease = isHeld;
+    schedule.planImmediately();
+    if (isHeld) {
+      retries.inheritAgain();
+      return updater.reload(now);
+    }
+    for (const { id, connected } of workers.all()) if (connected) requests.send(id, { type: 'leaseLost' });
+    // The next Lease holder may change the policy, or recover the ring.
+    access.publish(null, now);
+    initializer.found();
   }
 
   private handleRingRead(now: number): void {
@@ -123,6 +152,7 @@ export class ControllerStateMachine {
     const { updater, detector, reconfigurations, requests } = this.components;
     updater.tick(now);
     detector.tick(now);
+    this.components.role.tick(now);
     this.components.degradation.tick(now);
     reconfigurations.tick(now);
     this.components.sweep();
@@ -131,16 +161,16 @@ export class ControllerStateMachine {
   }
 
   private plan(now: number, wall: number): void {
-    const { updater, initializer, schedule } = this.components;
+    const { updater, initializer, schedule, role } = this.components;
     schedule.begin(now);
-    if (updater.absent) this.waitingFor = initializer.step(now, wall);
+    if (updater.absent && role.hasLease) this.waitingFor = initializer.step(now, wall);
     else if (updater.record !== null && updater.trusted) this.planner.plan(updater.record, now);
     else if (updater.unreadable !== '')
       this.waitingFor = `the ring store to become readable: ${updater.unreadable}`;
   }
 
   controllerView(now: number): ControllerStatusInput {
-    const { updater, initializer, reconfigurations, topology, stores, workers } = this.components;
+    const { updater, initializer, reconfigurations, topology, stores, workers, reserved } = this.components;
     const { record } = updater;
     return {
       now,
@@ -152,6 +182,11 @@ export class ControllerStateMachine {
       view: record !== null && updater.trusted ? this.planner.view(record, now) : null,
       workers,
       halted: updater.halted,
+      ringStore: () => ({
+        isFailing: reserved.isStoreFailing,
+        unrecordedPartitions: updater.unrecorded,
+        reservedEpochs: record === null ? 0 : reserved.remaining(record),
+      }),
       waitingFor: this.waitingFor,
       restoreFailure: updater.absent ? initializer.restoreFailure : undefined,
       loss: initializer.loss,

@@ -5,7 +5,8 @@
 import type { ControlRequest } from '../protocol/messages/control-message.js';
 import type { Limits } from '../limits.js';
 import { encodeRing } from '../protocol/wire/ring-codec.js';
-import type { WorkerId } from '../ring/ring-record.js';
+import { epochSum } from '../ring/elections.js';
+import type { RingRecord, WorkerId } from '../ring/ring-record.js';
 import type { EffectEmitter } from './control-event.js';
 import { isRuleEnabled } from '../safety-rules.js';
 import { hasCurrentWorkerAddresses, workerAddresses } from './ring/membership.js';
@@ -16,11 +17,8 @@ import type { WorkerDirectory, WorkerRecord } from './workers/worker-directory.j
 const completeReportHeartbeats = 60;
 
 export class WorkerRequestSender {
-  /**
-   * Version of the latest ring configuration that the controller has broadcast to the workers. A worker that
-   * reports a lower version is sent the configuration again.
-   */
-  publishedVersion = 0;
+  /** Identifies the latest ring that the controller has broadcast to the workers. */
+  private published = { version: 0, epochSum: 0 };
   /**
    * True once the worker addresses in the ring configuration have matched the workers' actual addresses.
    * Until then the configuration is not sent to workers, because it may point to the cluster that this one
@@ -29,7 +27,7 @@ export class WorkerRequestSender {
   private addressesMatched = false;
   /** The worker addresses that the controller last asked to connect to, serialized to detect changes. */
   private connections = '';
-  private payload: { version: number; bytes: Uint8Array } | null = null;
+  private payload: { record: RingRecord; bytes: Uint8Array } | null = null;
 
   constructor(
     private readonly limits: Limits,
@@ -73,12 +71,12 @@ export class WorkerRequestSender {
   }
 
   /**
-   * Asks a worker for the highest epoch that it has promised. This is needed for a worker that is reachable
-   * only through another worker, because its heartbeats do not arrive.
+   * Asks a worker for its ring and the highest epoch that it has promised. This is needed if it has another
+   * controller's elections, or is reachable only through another worker and thus sends no heartbeats.
    */
   requestRing(worker: WorkerRecord, now: number): void {
-    if (now - worker.reportRequestedAt < this.limits.heartbeatIntervalMs) return;
-    worker.reportRequestedAt = now;
+    if (now - worker.ringRequestedAt < this.limits.heartbeatIntervalMs) return;
+    worker.ringRequestedAt = now;
     this.send(worker.id, { type: 'fetchRing', requestId: 0 });
   }
 
@@ -93,19 +91,29 @@ export class WorkerRequestSender {
    */
   publish(now: number): void {
     const { record } = this.updater;
-    if (record === null || record.version <= this.publishedVersion) return;
+    if (record === null || !this.updater.trusted) return;
+    const current = { version: record.version, epochSum: epochSum(record) };
+    if (current.version === this.published.version && current.epochSum === this.published.epochSum) return;
     this.addressesMatched ||=
       hasCurrentWorkerAddresses(record, this.workers) || !isRuleEnabled('addresses-match-deployment');
     if (!this.addressesMatched) return;
-    this.publishedVersion = record.version;
+    this.published = current;
     for (const worker of this.workers.all()) this.sendRing(worker, now);
   }
 
-  /** Resends the ring to workers that have not yet reported its version. */
+  /** Returns whether the worker has reported the published ring or a later one. */
+  hasPublishedRing({ ringVersion, ringEpochSum }: WorkerRecord): boolean {
+    const { published } = this;
+    return ringVersion === published.version
+      ? ringEpochSum >= published.epochSum
+      : ringVersion > published.version;
+  }
+
+  /** Resends the ring to workers that have not yet reported it. */
   republish(now: number): void {
     this.publish(now);
     for (const worker of this.workers.all()) {
-      if (worker.liveness !== 'alive' || worker.ringVersion >= this.publishedVersion) continue;
+      if (worker.liveness !== 'alive' || this.hasPublishedRing(worker)) continue;
       if (now - worker.ringSentAt >= 2 * this.limits.heartbeatIntervalMs) this.sendRing(worker, now);
     }
   }
@@ -113,8 +121,8 @@ export class WorkerRequestSender {
   sendRing(worker: WorkerRecord, now: number): void {
     const { record } = this.updater;
     if (record === null || !this.updater.trusted || worker.liveness === 'dead') return;
-    if (this.payload?.version !== record.version) {
-      this.payload = { version: record.version, bytes: encodeRing(record) };
+    if (this.payload?.record !== record) {
+      this.payload = { record, bytes: encodeRing(record) };
     }
     worker.ringSentAt = now;
     this.send(worker.id, { type: 'ring', payload: this.payload.bytes });

@@ -60,6 +60,8 @@ export class ControllerCommandRouter {
         return access.reportToController(controller);
       case 'degraded':
         return health.announce(request.workers);
+      case 'claim':
+        return heartbeat.claimed(request);
       case 'mark':
         return this.components.writeBarrier.handleRequest(controller, request);
       // These commands are handled outside the state machine.
@@ -68,6 +70,7 @@ export class ControllerCommandRouter {
       case 'backup':
       case 'log':
       case 'keyRestore':
+      case 'leaseLost':
         return undefined;
     }
   }

@@ -2,12 +2,17 @@
  * Worker heartbeats. The first heartbeat to a controller reports all replicas, and later ones only those that
  * changed. Every heartbeat also reports which peers are reachable, and the health signal.
  */
-import type { ReplicaReport } from '../protocol/messages/control-message.js';
+import {
+  maxControllerClaims,
+  type ControllerClaim,
+  type ReplicaReport,
+} from '../protocol/messages/control-message.js';
 import type { HealthMonitor } from './health/health-monitor.js';
 import type { ReplicaContext, ControllerConnectionState } from './state/replica-context.js';
 import type { FollowerProgress } from './state/leader.js';
 import { isServingPrimary } from './primary/read-lease.js';
 import type { Replica } from './state/replica.js';
+import { epochSum } from '../ring/elections.js';
 
 /** Maximum lag, in entries, at which a follower still counts as caught up. */
 const caughtUpLagMax = 4_096;
@@ -43,6 +48,7 @@ export class Heartbeat {
   private dueAt = -Infinity;
   private isWanted = false;
   private reportedDiskPressure = false;
+  private claims: (ControllerClaim & { until: number })[] = [];
 
   constructor(
     private readonly context: ReplicaContext,
@@ -57,6 +63,10 @@ export class Heartbeat {
     // Report a change in disk pressure immediately. Disks tend to fill up together, and a partition must not
     // be moved to another full one.
     const { isHigh } = this.context.diskPressure;
+    if (this.claims.some(({ until }) => now >= until)) {
+      this.claims = this.claims.filter(({ until }) => now < until);
+      this.sendSoon();
+    }
     if (!isDue && !this.isWanted && isHigh === this.reportedDiskPressure) return;
     this.isWanted = false;
     this.reportedDiskPressure = isHigh;
@@ -79,6 +89,13 @@ export class Heartbeat {
       peer.sentPosition = own.position;
       this.context.send(id, own);
     }
+  }
+
+  /** Records a controller's claim, which heartbeats report to all controllers until it expires. */
+  claimed({ id, rank }: ControllerClaim): void {
+    const { now, limits } = this.context;
+    const others = this.claims.filter((claim) => claim.id !== id).slice(1 - maxControllerClaims);
+    this.claims = [...others, { id, rank, until: now + limits.heartbeatTimeoutMs }];
   }
 
   /** Requests a heartbeat on the next tick, for a change that the controller is waiting for. */
@@ -104,6 +121,8 @@ export class Heartbeat {
       bootCount,
       runId,
       ringVersion: context.ring?.version ?? 0,
+      ringEpochSum: epochSum(context.ring),
+      claims: this.claims.map(({ id, rank }) => ({ id, rank })),
       full: state.full,
       replicas,
       deleted: [...context.deleted],

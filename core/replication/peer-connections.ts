@@ -9,6 +9,7 @@ import { isRuleEnabled } from '../safety-rules.js';
 import { PeerFlowControl } from './primary/peer-flow-control.js';
 import type { ReplicaComponents } from './replica-components.js';
 import { isRingMember } from './sender-membership-check.js';
+import { epochSum } from '../ring/elections.js';
 
 export class PeerConnections {
   constructor(private readonly components: ReplicaComponents) {}
@@ -19,7 +20,7 @@ export class PeerConnections {
     const seen = context.peerBoots.of(run.id, run.storeId);
     const distrusted = isBootCountOutOfRange(run, seen);
     const isRemembered = distrusted || seen?.runId === run.runId;
-    const comparison = { isCompared: false, hasCompared: false, sentPosition: -1 };
+    const comparison = { isCompared: false, sentPosition: -1 };
     const trust = { distrusted, isMember: isRingMember(context.ring, run.id) };
     const clock = context.peerClocks.of(run);
     const share = new PeerFlowControl(() => context.queuedTo(run.id));
@@ -36,7 +37,11 @@ export class PeerConnections {
     }
     access.announceToPeer(peer);
     context.diskPressure.connected(run.id);
-    context.send(run.id, { type: 'ringVersion', version: context.ring?.version ?? 0 });
+    context.send(run.id, {
+      type: 'ringVersion',
+      version: context.ring?.version ?? 0,
+      epochSum: epochSum(context.ring),
+    });
     for (const replica of context.replicas.values()) {
       const progress = replica.leader?.peers.get(run.id);
       if (progress === undefined) continue;

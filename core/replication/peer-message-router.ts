@@ -6,6 +6,7 @@ import type { WorkerId } from '../ring/ring-record.js';
 import type { ReplicaComponents } from './replica-components.js';
 import type { ReplicaContext } from './state/replica-context.js';
 import { isTransactionMessage } from '../protocol/messages/transaction-message.js';
+import { epochSum } from '../ring/elections.js';
 
 export class PeerMessageRouter {
   private readonly context: ReplicaContext;
@@ -65,7 +66,8 @@ export class PeerMessageRouter {
       case 'ringVersion': {
         const { ring, eligibility } = this.context;
         // An unverified local store may contain the ring of another cluster, so do not propagate it.
-        if (ring === null || ring.version <= message.version || !eligibility.isConfirmed) return;
+        if (ring === null || ring.version < message.version || !eligibility.isConfirmed) return;
+        if (ring.version === message.version && epochSum(ring) <= message.epochSum) return;
         return this.context.send(from, { type: 'ring', payload: encodeRing(ring) });
       }
       case 'ring':

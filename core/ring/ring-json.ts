@@ -2,13 +2,15 @@
  * JSON encoding of the ring, as persisted by ring stores. Parsing validates everything, because the text may
  * be corrupt or edited by hand. Invalid text is an error, and is never treated as a missing ring.
  */
-import type {
-  ReplicaIdentity,
-  RingMember,
-  PartitionRecord,
-  PrimaryIdentity,
-  RingRecord,
-  WorkerId,
+import {
+  maxReservationOwners,
+  type EpochReservation,
+  type ReplicaIdentity,
+  type RingMember,
+  type PartitionRecord,
+  type PrimaryIdentity,
+  type RingRecord,
+  type WorkerId,
 } from './ring-record.js';
 import { maxEpochNumber } from './epoch-bounds.js';
 import { latestDataFormat, obsoleteFormatMessage, oldestDataFormat } from './data-format.js';
@@ -63,7 +65,8 @@ export function parseRing(text: string): RingRecord {
 /** Validates a parsed JSON value as a ring. @throws RingJsonError */
 export function parseRingJson(document: unknown): RingRecord {
   const formatVersion = dataFormatOf(document);
-  const fields = parseFields(document, 'ring', [
+  const { reservation, ...required } = document as Record<string, unknown>;
+  const fields = parseFields(required, 'ring', [
     'formatVersion',
     'clusterId',
     'version',
@@ -90,7 +93,16 @@ export function parseRingJson(document: unknown): RingRecord {
   partitions.forEach((partition, index) => {
     require(partition.attempt <= epochCounter, `partitions[${index}].attempt is above epochCounter`);
   });
-  return record;
+  return reservation === undefined
+    ? record
+    : { ...record, reservation: parseReservation(reservation, epochCounter) };
+}
+
+function parseReservation(value: unknown, epochCounter: number): EpochReservation {
+  const fields = parseFields(value, 'reservation', ['first', 'last', 'owners']);
+  const last = parseInteger(fields.last, 'reservation.last', epochCounter);
+  const owners = parseList(fields.owners, 'reservation.owners', maxReservationOwners, identifier);
+  return { first: parseInteger(fields.first, 'reservation.first', last), last, owners };
 }
 
 /** Returns the data format. It is checked first, because other formats may have different fields. */

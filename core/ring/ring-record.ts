@@ -1,8 +1,8 @@
 /**
  * The ring configuration: the cluster's workers, and the primary, voters and learners of each partition. A
- * change takes effect only through a compare-and-swap on this record.
+ * change takes effect through a compare-and-swap on this record, unless it is an election (see `elections.ts`).
  *
- * While a partition is being reconfigured, the record shows only that a new epoch is reserved for it (see
+ * While a partition's voters are being changed, the record shows only that a new epoch is allocated for it (see
  * `PartitionRecord.attempt`).
  *
  * `members` holds only the workers' addresses. The disk IDs and start counts that reveal a replaced disk or a
@@ -28,8 +28,8 @@ export interface PrimaryIdentity extends ReplicaIdentity {
 export interface PartitionRecord {
   epoch: number;
   /**
-   * The latest epoch that a controller has reserved for this partition. It is greater than `epoch` while a
-   * reconfiguration, such as a failover, is unfinished. Otherwise the two are equal.
+   * The latest epoch that a controller has allocated for this partition. It is greater than `epoch` while a
+   * reconfiguration other than an election is unfinished. Otherwise the two are equal.
    */
   attempt: number;
   primary: PrimaryIdentity;
@@ -58,13 +58,26 @@ export interface RingMember extends WorkerLocation {
   state: MemberState;
 }
 
+/** Maximum number of controllers that share a reservation. */
+export const maxReservationOwners = 4;
+
+/** A range of epochs that controllers may use without the ring store. Both bounds are inclusive. */
+export interface EpochReservation {
+  first: number;
+  last: number;
+  /** Controller IDs. The one at index i owns every {@link maxReservationOwners}th epoch from `first + i` on. */
+  owners: string[];
+}
+
 export interface RingRecord {
   /** The data format (`data-format.ts`). It only increases, and only when every member supports it. */
   formatVersion: number;
   clusterId: string;
-  /** Incremented with every change of the ring. */
+  /** Incremented with every change of the stored ring. */
   version: number;
   epochCounter: number;
+  /** The latest reservation, if any. It is not sent to workers. */
+  reservation?: EpochReservation;
   partitionCount: number;
   replicationFactor: number;
   members: Record<WorkerId, RingMember>;
@@ -111,6 +124,10 @@ export function hostsAnyReplica({ partitions }: RingRecord, store: ReplicaIdenti
   return partitions.some(
     ({ voters, learners }) => includesReplica(voters, store) || includesReplica(learners, store),
   );
+}
+
+export function hasSameReplicas(a: readonly ReplicaIdentity[], b: readonly ReplicaIdentity[]): boolean {
+  return a.length === b.length && a.every((identity) => includesReplica(b, identity));
 }
 
 export function includesReplica(list: readonly ReplicaIdentity[], wanted: ReplicaIdentity): boolean {

@@ -75,7 +75,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
   private readonly transactionValues: TransactionMemoryBudget;
   private readonly controllers: ControllerRelay;
   private readonly checkpoints: CheckpointScheduler;
-  private ringVersion = 0;
+  private notifiedRing: RingRecord | null = null;
   private onRing: (ring: RingRecord) => void = () => undefined;
   private readonly clockReading: ClockReading = { now: 0, wall: 0 };
   private beforeCut: () => void = () => undefined;
@@ -403,6 +403,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
   controllerRequest(controller: string, request: ControlRequest): void {
     if (request.type === 'relay') return this.controllers.forward(controller, request);
     if (request.type === 'restore') return this.restore(controller, request);
+    if (request.type === 'leaseLost') return this.options.backups?.controllerDisconnected(controller);
     if (request.type === 'backup') return this.options.backups?.handleCommand(controller, request.order);
     if (request.type === 'log') return this.options.backups?.handleLogCommand(controller, request.order);
     if (request.type === 'keyRestore')
@@ -445,8 +446,8 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
 
   private notifyRingChange(): void {
     const ring = this.ring();
-    if (ring === null || ring.version === this.ringVersion) return;
-    this.ringVersion = ring.version;
+    if (ring === null || ring === this.notifiedRing) return;
+    this.notifiedRing = ring;
     this.onRing(ring);
   }
 }

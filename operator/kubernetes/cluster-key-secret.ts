@@ -38,12 +38,15 @@ export class ClusterKeySecret {
   /**
    * Loads the cluster keys from their Secret, and creates the Secret if it is missing. Returns false after a
    * transient failure. After a result of true, either the keys are loaded or `problem` explains why not.
+   *
+   * @param mayCreate - If false, a missing Secret is left to the active operator.
    */
-  async read(cluster: KvorumCluster): Promise<boolean> {
+  async read(cluster: KvorumCluster, mayCreate = true): Promise<boolean> {
     const { timers } = this.options;
     if (timers.now() - this.readAt < rereadMs) return true;
     const name = clusterObjectNames(cluster.name).clusterKey;
     let response = await getObject(this.options, 'secrets', name);
+    if (isNotFound(response, name) && !mayCreate) return true;
     if (isNotFound(response, name)) response = await this.create(cluster, name);
     if (response.type === 'done') this.loadKeys(response.body as Secret, name);
     else if (isPermanentFailure(response))

@@ -2,8 +2,11 @@
  * The reconciliation loop for one KvorumCluster: observe, plan, act. A reconciliation starts after every
  * change and at least once per second. A failed write is not retried directly: the next reconciliation starts
  * from a fresh observation.
+ *
+ * Without the Lease, the loop only keeps the controller configured, and marks pods as not ready if that controller
+ * is running the failovers.
  */
-import { isTerminating, nameOf } from './api/api-objects.js';
+import { isTerminating, nameOf, uidOf } from './api/api-objects.js';
 import { backupHealth } from '../backup/backup-health.js';
 import type { ServingCertificate } from './serving-certificate.js';
 import { PlanExecutor } from './plan-executor.js';
@@ -50,6 +53,8 @@ const backoffMinMs = 100;
 const backoffMaxMs = 5_000;
 
 export class ClusterReconciler {
+  private isRunning = false;
+  /** Whether this operator holds the Lease. */
   private active = false;
   private isReconciling = false;
   private hasChanges = false;
@@ -78,14 +83,23 @@ export class ClusterReconciler {
   }
 
   start(): void {
-    if (this.active) return;
-    this.active = true;
+    this.isRunning = true;
+    this.wake(0);
+  }
+
+  setLease(isHeld: boolean): void {
+    this.active = isHeld;
+    this.options.host.setLease(isHeld);
+    if (!isHeld) return this.inspector.update([]);
     this.executor.reset();
     this.options.source.reset();
+    this.hasChanges = true;
+    this.backoffMs = backoffMinMs;
     this.wake(0);
   }
 
   stop(): void {
+    this.isRunning = false;
     this.active = false;
     this.cancelTimer?.();
     this.cancelTimer = null;
@@ -103,7 +117,7 @@ export class ClusterReconciler {
   private wake(delayMs: number): void {
     const { timers } = this.options;
     const at = timers.now() + delayMs;
-    if (!this.active || at >= this.dueAt) return;
+    if (!this.isRunning || at >= this.dueAt) return;
     this.cancelTimer?.();
     this.dueAt = at;
     this.cancelTimer = timers.after(delayMs, () => {
@@ -113,7 +127,7 @@ export class ClusterReconciler {
   }
 
   private async reconcileOnce(): Promise<void> {
-    if (this.isReconciling || !this.active) return;
+    if (this.isReconciling || !this.isRunning) return;
     this.isReconciling = true;
     this.hasChanges = false;
     const { timers, stats } = this.options;
@@ -127,7 +141,7 @@ export class ClusterReconciler {
         return 'failed';
       },
     );
-    stats.recordReconcile(result, timers.now() - startedAt);
+    if (this.active) stats.recordReconcile(result, timers.now() - startedAt);
     this.backoffMs = result === 'success' ? backoffMinMs : Math.min(2 * this.backoffMs, backoffMaxMs);
     this.isReconciling = false;
     this.wake(result === 'success' || this.wasSuspended ? this.pauseMs() : this.backoffMs);
@@ -171,12 +185,23 @@ export class ClusterReconciler {
 
   /** Runs one reconciliation. Returns whether all of its steps succeeded. */
   private async reconcile(): Promise<boolean> {
-    await this.options.source.refresh();
+    const { active } = this;
+    const isSuperseded = () => !this.isRunning || this.active !== active;
+    await this.options.source.refresh(active);
     const deploymentId = await this.deploymentId.read();
     if (deploymentId === null) return false;
     const { source, watches, host, events, clusterKey, certificate } = this.options;
     const resource = watches.synced ? source.current() : null;
-    if (!this.isStillActive()) return true;
+    if (isSuperseded()) return true;
+    // A failed read is no reason to stop the controller, which could not restart during an API outage.
+    const cached = watches.clusters.get(this.options.cluster);
+    if (
+      resource === null &&
+      cached !== undefined &&
+      !isTerminating(cached) &&
+      uidOf(cached) === this.observed?.uid
+    )
+      return true;
     if (resource === null || isTerminating(resource.object)) {
       // Garbage collection removes the objects of a deleted cluster, and nothing may delay it.
       await this.stopController();
@@ -186,11 +211,11 @@ export class ClusterReconciler {
     const observation = this.observe(deploymentId, resource);
     const { cluster } = observation;
     events.setCluster(cluster);
-    if (!(await clusterKey.read(cluster))) return false;
+    if (!(await clusterKey.read(cluster, active))) return false;
     // Without a valid `issuerRef`, the operator would replace cert-manager's certificate with its own.
     const isTrusted = resource.isComplete && !cluster.hasInvalidClients;
-    if (isTrusted && !(await certificate.reconcile(cluster))) return false;
-    if (!this.isStillActive()) return true;
+    if (active && isTrusted && !(await certificate.reconcile(cluster))) return false;
+    if (isSuperseded()) return true;
     this.observed = cluster;
     this.reportSuspension();
     const problems = { keyProblem: clusterKey.problem, certificateProblem: certificate.problem };
@@ -198,13 +223,17 @@ export class ClusterReconciler {
     if (plan.isHibernating) await this.stopController();
     const runnable =
       clusterKey.canConnect && !plan.isHibernating ? await this.controllerSettings(cluster) : null;
-    if (!this.isStillActive()) return true;
+    if (isSuperseded()) return true;
     if (runnable === null) host.setExpectedWorkers(plan.expected);
     else host.ensure(runnable, plan.expected);
+    if (!active) {
+      if (host.controller?.isActing === true) await this.executor.markNotReady(plan);
+      return true;
+    }
     this.inspector.update(plan.inspections);
     if (observation.nodes !== null) this.volumeCache.update(observation.claims);
     const succeeded = await this.executor.execute(plan, observation);
-    if (!this.isStillActive()) return succeeded;
+    if (isSuperseded()) return succeeded;
     await this.updateStatus(plan, observation, deploymentId);
     return succeeded;
   }
@@ -224,7 +253,7 @@ export class ClusterReconciler {
   /** Stops the controller while the workers shut down, so that it does not treat them as failed. */
   private async stopController(): Promise<void> {
     await this.options.host.writeFinalRestorePoint();
-    if (this.isStillActive()) this.options.host.stop();
+    this.options.host.stop();
   }
 
   private reportSuspension(): void {
@@ -240,10 +269,6 @@ export class ClusterReconciler {
       );
     }
     this.wasSuspended = reason !== '';
-  }
-
-  private isStillActive(): boolean {
-    return this.active;
   }
 
   /** Writes the status if it has changed. `planned` is the observation from which `plan` was computed. */

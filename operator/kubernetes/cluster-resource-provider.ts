@@ -78,14 +78,19 @@ export class ClusterResourceProvider {
     };
   }
 
-  /** Rereads the KvorumCluster. After a failure, the result of the previous read stays in effect. */
-  async refresh(): Promise<void> {
+  /**
+   * Rereads the KvorumCluster. After a failure, the result of the previous read stays in effect.
+   *
+   * @param mayWrite - If false, a missing marker is left to the active operator.
+   */
+  async refresh(mayWrite = true): Promise<void> {
     const { timers, cluster, watch } = this.options;
     const cached = watch.get(cluster);
     if (cached === undefined || isTerminating(cached) || this.isFresh(cached)) return;
     const response = await getObject(this.options, 'kvorumclusters', cluster);
     if (response.type !== 'done') return;
-    const object = await this.ensureMarker(response.body as ApiObject);
+    const found = response.body as ApiObject;
+    const object = mayWrite ? await this.ensureMarker(found) : found;
     this.isMarked = this.hasMarker(object);
     if (this.isMarked) this.markerProblem = '';
     // An unchanged spec is not replaced by a copy in which an outdated CRD may hide fields.

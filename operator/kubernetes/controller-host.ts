@@ -1,5 +1,5 @@
 /**
- * Runs the cluster's controller while this operator is the active one. The controller is replaced when its
+ * Runs the cluster's controller, as a standby unless this operator holds the Lease. The controller is replaced when its
  * limits, the replication factor or the restore source change, or when the KvorumCluster is recreated. The
  * new controller continues from the observed state.
  */
@@ -10,6 +10,7 @@ import type { Limits } from '../../core/limits.js';
 import type { SerializedPolicy } from '../../core/protocol/messages/access-policy-message.js';
 import { writeFinalRestorePoint } from '../backup/final-restore-point.js';
 import { packageVersion } from '../../platform/metrics/process-collector.js';
+import { randomId } from '../../platform/random.js';
 import type { OperatorStats } from '../metrics/operator-stats.js';
 import { Controller, idleTickIntervalFactor, type ControllerLogEvent } from '../controller.js';
 import type {
@@ -72,7 +73,7 @@ export class ControllerHost {
   /** Why the API server rejected the last write of the ring configuration; '' if it did not. */
   ringProblem = '';
   private running: RunningController | null = null;
-  private count = 0;
+  private hasLease = false;
   /** The current `spec.acceptDataLoss` of the KvorumCluster. */
   private confirmedLossToken = '';
   private access: SerializedPolicy | null = null;
@@ -92,8 +93,17 @@ export class ControllerHost {
     if (this.running !== null && this.running.key !== key) this.stop();
     this.running ??= this.start(cluster, limits, key);
     const { target, log } = cluster.spec.backup;
-    this.running.controller.log.configure(target === null ? null : { target, ...log });
+    this.running.controller.log.configure(target === null || !this.hasLease ? null : { target, ...log });
     this.setExpectedWorkers(expected);
+  }
+
+  /** Promotes or demotes the controller. It keeps its connections, its ring and its reserved epochs. */
+  setLease(isHeld: boolean): void {
+    this.hasLease = isHeld;
+    this.controller?.setLease(isHeld);
+    if (isHeld) return;
+    this.access = null;
+    this.controller?.log.configure(null);
   }
 
   setExpectedWorkers(expected: ExpectedWorker[]): void {
@@ -109,6 +119,7 @@ export class ControllerHost {
    * operator starts later.
    */
   publishAccess(document: SerializedPolicy): void {
+    if (!this.hasLease) return;
     if (this.access?.version === document.version && this.access.hash === document.hash) return;
     this.access = document;
     this.controller?.accessChanged(document);
@@ -195,8 +206,8 @@ export class ControllerHost {
 
   private start(cluster: KvorumCluster, limits: Limits, key: string): RunningController {
     const { timers, createConnections, identity, onLogEvent, stats } = this.options;
-    this.count += 1;
-    const id = `${identity}-${this.count}`;
+    // A restarted container has the same identity, but must not inherit its predecessor's reserved epochs.
+    const id = `${identity}-${randomId().slice(0, 8)}`;
     const connections = createConnections(id, cluster, limits, () => controller, this.options.keys);
     const controller: Controller = new Controller({
       id,
@@ -237,6 +248,7 @@ export class ControllerHost {
     };
     wait(limits.tickIntervalMs);
     if (this.access !== null) controller.accessChanged(this.access);
+    controller.setLease(this.hasLease);
     controller.start();
     return running;
   }

@@ -1,6 +1,6 @@
 /**
- * The Kubernetes operator for one cluster. Every replica maintains watch caches and takes part in leader
- * election. The elected replica also runs the controller and the reconcilers.
+ * The Kubernetes operator for one cluster. Every replica maintains watch caches, runs a controller and takes part
+ * in leader election. Only the elected replica changes Kubernetes objects, the placement and the backups.
  */
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import type { ClusterStatus } from '../../core/control/status/cluster-status.js';
@@ -8,7 +8,7 @@ import { replicaHostingWorkers } from '../../core/control/ring/membership.js';
 import type { Limits } from '../../core/limits.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
 import type { ControllerStatusInput } from '../../core/control/status/controller-status-input.js';
-import type { ControllerLogEvent } from '../controller.js';
+import type { Controller, ControllerLogEvent } from '../controller.js';
 import { OperatorStats } from '../metrics/operator-stats.js';
 import { ClusterEvents } from '../events/cluster-events.js';
 import type { ClusterEventSink } from '../events/event-batcher.js';
@@ -91,7 +91,7 @@ export class KubernetesOperator {
   private readonly clusterKey: ClusterKeySecret;
   private readonly reconciler: ClusterReconciler;
   private readonly access: AccessReconciler;
-  /** All reconcilers, in the order in which they are started. They run only while this operator is active. */
+  /** The reconcilers that run only while this operator is active, in the order in which they are started. */
   private readonly reconcilers: readonly { start(): void; stop(): void }[];
   private readonly election: LeaseElection;
   private following = '';
@@ -108,7 +108,7 @@ export class KubernetesOperator {
     const clusterEvents = new ClusterEvents(timers, { counts, shouldReportLoss }, emit);
     const onLogEvent = (event: ControllerLogEvent) => {
       log.info(event.message, event.fields);
-      clusterEvents.handle(event);
+      if (this.acting !== undefined) clusterEvents.handle(event);
       this.reconciler.changed();
     };
     this.clusterKey = new ClusterKeySecret(context);
@@ -132,7 +132,8 @@ export class KubernetesOperator {
       schemaVersion: (listedAt) => schemaVersion('kvorumaccesses', listedAt),
     });
     // Backups, retention and restores wait for a complete spec.
-    const controller = () => (source.current()?.isComplete === true ? host.controller : undefined);
+    const controller = () =>
+      this.isActive && source.current()?.isComplete === true ? host.controller : undefined;
     const backups = new BackupReconciler({
       ...context,
       schemaVersion,
@@ -147,12 +148,13 @@ export class KubernetesOperator {
       restores: () => controller()?.keyRestores ?? null,
       source: () => this.backupSource(),
     });
-    this.reconcilers = [this.reconciler, this.access, backups, restores];
+    this.reconcilers = [this.access, backups, restores];
     this.election = this.createElection(stats);
   }
 
   start(): void {
     this.watches.start();
+    this.reconciler.start();
     this.election.start();
     for (const guard of this.guards.values()) guard.start();
   }
@@ -165,6 +167,7 @@ export class KubernetesOperator {
     try {
       await Promise.all([this.host.writeFinalRestorePoint(), this.host.finish(finishMs)]);
     } finally {
+      this.reconciler.stop();
       for (const reconciler of this.reconcilers) reconciler.stop();
       this.watches.stop();
       for (const guard of this.guards.values()) guard.stop();
@@ -183,17 +186,25 @@ export class KubernetesOperator {
   /** Returns why the operator is not ready, or null if it is. A standby is ready once it could take over. */
   notReady(): string | null {
     if (!this.watches.synced) return 'the objects of the cluster have not been listed yet';
-    return this.election.isActive || this.following !== '' ? null : 'the Lease has not been read yet';
+    return this.isActive || this.acting !== undefined || this.following !== ''
+      ? null
+      : 'the Lease has not been read yet';
   }
 
-  /** Returns the cluster status, or null if this operator is not running the controller. */
+  /** The controller, if it is the one that runs failovers. During an API outage, it does so without the Lease. */
+  private get acting(): Controller | undefined {
+    const { controller } = this.host;
+    return controller?.isActing === true ? controller : undefined;
+  }
+
+  /** Returns the cluster status, or null if this operator is not running the failovers. */
   status(): ClusterStatus | null {
-    return this.host.controller?.status() ?? null;
+    return this.acting?.status() ?? null;
   }
 
   /** Returns the controller's state, or null if another operator is active or the cluster does not exist. */
   controllerView(): ControllerStatusInput | null {
-    return this.host.controller?.controllerView() ?? null;
+    return this.acting?.controllerView() ?? null;
   }
 
   /** Returns the name of the active operator, or '' if it is unknown. */
@@ -202,7 +213,7 @@ export class KubernetesOperator {
   }
 
   ring(): RingRecord | null {
-    return this.host.controller?.ring() ?? null;
+    return this.acting?.ring() ?? null;
   }
 
   /**
@@ -236,12 +247,14 @@ export class KubernetesOperator {
         stats.leaderChanges += 1;
         log.info('became the active operator', { identity });
         emit('Normal', 'Active', `${identity} became the active operator`);
+        this.reconciler.setLease(true);
         for (const reconciler of this.reconcilers) reconciler.start();
         if (mergeEvents !== undefined) void this.events.listPreviousEvents().then(mergeEvents);
       },
       lost: (reason) => {
         log.warn('no longer the active operator', { reason });
         emit('Warning', 'NotActive', `${identity} is no longer the active operator: ${reason}`);
+        this.reconciler.setLease(false);
         for (const reconciler of this.reconcilers) reconciler.stop();
       },
       following: (holder) => {

@@ -69,9 +69,7 @@ export class PlanExecutor {
   /** Executes `plan`, which was computed from `observation`. Returns whether all steps succeeded. */
   async execute(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {
     [this.previouslyRejected, this.rejected] = [this.rejected, new Map<string, string>()];
-    // Marking a pod as not ready is best effort: a failure does not block the remaining steps.
-    for (const update of plan.notReadyMarks)
-      this.check(await this.actions.markNotReady(update), 'status of pods');
+    await this.markNotReady(plan);
     const isBudgetApplied = this.options.isActive() && (await this.applyBudget(plan, observation));
     // An outdated budget could allow an eviction in addition to the operator's own deletion of a pod.
     const mayDelete = isBudgetApplied || observation.budgets?.[0] === undefined;
@@ -114,6 +112,11 @@ export class PlanExecutor {
     if (replacement.record === undefined) return true;
     const outcome = await this.actions.annotateStatefulSet(observation, moveAnnotation, replacement.record);
     return this.check(outcome, `StatefulSet ${view.names.workers}`);
+  }
+
+  /** Marks the pods of failed workers as not ready. This is best effort: a failure blocks no other step. */
+  async markNotReady({ notReadyMarks }: ClusterPlan): Promise<void> {
+    for (const update of notReadyMarks) this.check(await this.actions.markNotReady(update), 'status of pods');
   }
 
   private async applySupportingObjects(plan: ClusterPlan, observation: ObservedState): Promise<boolean> {

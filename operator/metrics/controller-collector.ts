@@ -77,6 +77,8 @@ function takeSample({ controllerView, now }: ControllerMetricsSource): ClusterSa
 function registerCluster(metrics: Metrics, sample: Sampler): void {
   metrics.gauge(clusterMetrics.ringVersion, () => sample().status?.ringVersion ?? 0);
   metrics.gauge(clusterMetrics.epoch, () => sample().status?.epochCounter ?? 0);
+  for (const name of ['reservedEpochs', 'unrecordedPartitions'] as const)
+    metrics.gauge(clusterMetrics[name], () => sample().status?.ringStore?.[name] ?? 0);
   metrics.gauge(clusterMetrics.partitions, () => {
     const counts = sample().status?.partitions;
     return [

@@ -20,7 +20,15 @@ export const reconfigurationKindLabels: Record<ReconfigurationKind, string> = {
 
 export const clusterMetrics = {
   ringVersion: gauge('kvorum_cluster_ring_version', 'Version of the ring. Each change increments it.'),
-  epoch: gauge('kvorum_cluster_epoch', 'Highest epoch that the controller has allocated.'),
+  epoch: gauge('kvorum_cluster_epoch', 'Highest epoch that the controller has allocated or reserved.'),
+  reservedEpochs: gauge(
+    'kvorum_cluster_reserved_epochs',
+    'Further failovers per partition that the controller can run without the ring store.',
+  ),
+  unrecordedPartitions: gauge(
+    'kvorum_cluster_partitions_unrecorded',
+    'Partitions whose current primary the ring store has not recorded yet.',
+  ),
   partitions: gauge(
     'kvorum_cluster_partitions',
     'Partitions by state; the states are mutually exclusive. without_quorum: unavailable, because too ' +

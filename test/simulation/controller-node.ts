@@ -11,9 +11,9 @@ import {
   type WorkerReportOf,
 } from '../../core/protocol/messages/control-message.js';
 import { decode, encode } from '../../core/protocol/wire/wire.js';
+import type { RingRecord } from '../../core/ring/ring-record.js';
 import { Controller } from '../../operator/controller.js';
 import type { WorkerConnections } from '../../operator/ports.js';
-import { fail } from './checkers/protocol-invariants.js';
 import { SimulatedProcess, type Machine } from './machine.js';
 import type { Endpoint, Frame } from './network.js';
 import { WorkerRun } from './worker-node.js';
@@ -50,6 +50,7 @@ export class ControllerRun implements Endpoint {
   readonly reportedPositions = new Map<string, number>();
   /** IDs of the local stores that reported being ineligible to vote. */
   readonly distrusted = new Set<string>();
+  private observedRing: RingRecord | null = null;
   private reportedStateVersion = -1;
   private readonly outbox = new Map<string, ControlRequest[]>();
 
@@ -64,6 +65,7 @@ export class ControllerRun implements Endpoint {
     this.controller = new Controller({
       id: this.name,
       clusterId,
+      reservedEpochs: profile.reservedEpochs,
       deploymentId: world.deploymentId,
       limits: profile.limits,
       partitionCount: profile.partitions,
@@ -87,6 +89,7 @@ export class ControllerRun implements Endpoint {
     this.world.network.attach(this);
     this.process.enter(() => {
       this.reportExpectedWorkers();
+      this.followLease();
       this.controller.start();
     });
     this.tickLater();
@@ -95,6 +98,16 @@ export class ControllerRun implements Endpoint {
   end(): void {
     this.process.kill();
     this.world.network.detach(this, true);
+  }
+
+  /** Gives the Lease to the first running controller while the ring store is up. Each controller notices a change late. */
+  private followLease(): void {
+    const { profile, ringStore, controllers } = this.world;
+    if (profile.leasePollMs === undefined) return;
+    this.controller.setLease(
+      !ringStore.unreachable && controllers.find(({ run }) => run !== null)?.run === this,
+    );
+    this.process.later(profile.leasePollMs, 'lease', () => this.followLease());
   }
 
   private tickLater(): void {
@@ -126,9 +139,8 @@ export class ControllerRun implements Endpoint {
   }
 
   private queue(worker: string, request: ControlRequest): void {
-    // Another controller may own such an epoch and select a different leader in it.
-    if (request.type === 'fence' && !this.world.ringStore.isAllocatedBy(this.process, request.epoch))
-      fail(`${this.name} sent a fence for epoch ${request.epoch}, which it did not allocate`);
+    const { ringStore } = this.world;
+    ringStore.epochs.requestSent(this.name, request, (epoch) => ringStore.isAllocatedBy(this.process, epoch));
     const waiting = this.outbox.get(worker);
     if (waiting === undefined) this.outbox.set(worker, [request]);
     else waiting.push(request);
@@ -189,6 +201,9 @@ export class ControllerRun implements Endpoint {
   }
 
   private flush(): void {
+    const ring = this.controller.ring();
+    if (ring !== null && ring !== this.observedRing) this.world.observeElections(ring);
+    this.observedRing = ring;
     for (const [worker, requests] of this.outbox) {
       const bytes = encode(controlRequestFrameCodec, requests);
       this.world.network.send(this, worker, { bytes, repeatable: true, outlivesRun: true });

@@ -8,6 +8,7 @@ import { noApplications } from './applications/application-profile.js';
 import { clientMutations } from './applications/client-mutations.js';
 import { workloadFaultProfiles } from './workload-fault-profiles.js';
 import { backupFaultProfiles } from './backup-fault-profiles.js';
+import { electionFaultProfiles } from './election-fault-profiles.js';
 import { transactionFaultProfiles } from './transaction-fault-profiles.js';
 import { faults, slowDisks, type FaultProfile, type MutationName } from './fault-profile-builders.js';
 import { inUse, type FaultKind, type TargetedFaultKind, type Profile } from './profile.js';
@@ -27,6 +28,7 @@ function base(profile: Profile): void {
   profile.markEveryMs = 0;
   profile.logEveryMs = 0;
   profile.chaosMs = 10_000;
+  profile.leasePollMs = undefined;
 }
 
 /** Delays, duplicates and reorders messages. */
@@ -121,13 +123,14 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
   ...availabilityFaultProfiles,
   ...workloadFaultProfiles,
   ...backupFaultProfiles,
+  ...electionFaultProfiles,
   ...transactionFaultProfiles,
   // Two controllers compete for the same epoch, and many of their swaps time out.
   'epoch-allocation-confirmed': (profile) => {
     swift(profile);
     slowDisks(profile);
     Object.assign(profile.ringStore, { unknownChance: 0.6, timeoutMs: 15 });
-    profile.controllers = 2;
+    Object.assign(profile, { controllers: 2, reservedEpochs: 0 });
     faults(profile, { kill: 4, isolate: 2 }, 500);
   },
   'one-leader-per-epoch': (profile) => {

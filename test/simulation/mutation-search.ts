@@ -61,6 +61,7 @@ const coveredElsewhere: Partial<Record<MutationName, string>> = {
   'manifest-after-files': 'unit/backup/backup-machine',
   'directory-per-incarnation': 'unit/backup/target-layout',
   'retention-counts-successful': 'unit/backup/retention',
+  'reservation-needs-confirmed-ring': 'unit/control/reserved-epochs',
   'retention-counts-past': 'unit/backup/retention',
   'latest-backup-retained': 'unit/backup/retention',
   'files-outlive-manifest': 'unit/backup/retention',

@@ -84,6 +84,10 @@ export interface Profile extends ClockProfile {
   partitions: number;
   replicationFactor: number;
   controllers: number;
+  /** Interval at which controllers learn who holds the Lease. If it is absent, all of them act as the holder. */
+  leasePollMs?: number;
+  /** Reserved epochs per controller. A small share is reserved sooner and is often exhausted. */
+  reservedEpochs?: number;
   storage: 'model' | 'shipping';
   limits: Limits;
   network: NetworkProfile;
@@ -290,6 +294,8 @@ export function swarmProfile(random: Random): Profile {
     partitions: random.pick([2, 4, 4, 8]),
     replicationFactor,
     controllers: faultless ? 1 : random.pick([1, 1, 2]),
+    leasePollMs: [300, 3_000][random.derive('lease').integer(0, 3)],
+    reservedEpochs: random.derive('reserved epochs').pick([1, 2, 4, 4, 16]),
     storage: random.chance(0.2) ? 'shipping' : 'model',
     limits,
     network,

@@ -9,7 +9,9 @@ import type { World } from './world.js';
  * available and in sync.
  */
 export function findRecoveryObstacle(world: World): string | undefined {
-  const { ring, profile } = world;
+  const { profile } = world;
+  // The ring store must have recorded all elections.
+  const ring = world.ringStore.record;
   if (ring === null) return 'no ring';
   if (world.disaster.abandonedDisks.isPending) return 'a disk loss is pending';
   const down = world.nodes.find((node) => node.run === null);

@@ -7,6 +7,7 @@ import { formatRing, parseRing } from '../../core/ring/ring-json.js';
 import type { RingMetadata } from '../../core/ring/ring-metadata.js';
 import { isDataLossConfirmed, type PartitionRecord, type RingRecord } from '../../core/ring/ring-record.js';
 import type { RingLoadOutcome, RingRevision, RingStore, RingUpdateOutcome } from '../../operator/ports.js';
+import { EpochInvariants } from './checkers/epoch-invariants.js';
 import { present } from './present.js';
 import type { Coverage } from './coverage.js';
 import type { SimulatedProcess } from './machine.js';
@@ -36,12 +37,13 @@ export class SimulatedRingStore {
   record: RingRecord | null = null;
   /** Whether the document was rolled back and has not been recovered yet. */
   isRolledBack = false;
+  readonly epochs = new EpochInvariants();
   private text = '';
   private notes: RingMetadata | null = null;
   /** Earlier versions of the document, oldest first. */
   private readonly backups: (StoredDocument & { version: number })[] = [];
   private revision = 0;
-  private unreachable = false;
+  unreachable = false;
   /** The latest configuration ever stored for each partition. */
   private latest: PartitionRecord[] = [];
   /** The range of epochs by which each swap has raised the epoch counter. */
@@ -73,6 +75,7 @@ export class SimulatedRingStore {
   destroyAll(): void {
     this.lose();
     this.latest = [];
+    this.epochs.reset();
     this.backups.length = 0;
   }
 
@@ -128,6 +131,7 @@ export class SimulatedRingStore {
 
   restore(image: unknown): void {
     Object.assign(this, image);
+    this.epochs.reset();
     this.isRolledBack = false;
     this.backups.length = 0;
     this.revision += 1;
@@ -237,6 +241,7 @@ export class SimulatedRingStore {
     if (isSame && text !== this.text)
       throw new SimulationFailure('ring store', 'two different rings have the same version');
     this.record = after;
+    this.epochs.ringSwapped(after);
     this.text = text;
     this.notes = notes;
     this.backups.push({ version: after.version, text, notes });

@@ -2,6 +2,7 @@
  * The simulated cluster of one seed: workers, controllers, ring store, network and clients on one scheduler.
  * It injects no faults itself; those come from `Nemesis` or a scenario.
  */
+import { mergeElections } from '../../core/ring/elections.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
 import type { QuarantineKind } from '../../node/storage/quarantine.js';
 import type { ExpectedWorker } from '../../operator/ports.js';
@@ -156,8 +157,24 @@ export class World {
     return this.nodes.find((node) => node.id === id);
   }
 
+  /** The stored ring, with the unrecorded elections of the running controllers. */
   get ring(): RingRecord | null {
-    return this.ringStore.record;
+    const { record, isRolledBack } = this.ringStore;
+    if (record === null || isRolledBack) return record;
+    return this.controllers.reduce(
+      (ring, { run }) => mergeElections(ring, run?.controller.ring()?.partitions),
+      record,
+    );
+  }
+
+  /** Reports the elections in a controller's ring to the checkers, before any worker receives it. */
+  observeElections({ partitions }: RingRecord): void {
+    for (const [partition, record] of partitions.entries()) {
+      if (!this.invariants.elected(partition, record)) continue;
+      this.coverage.count(this.ringStore.unreachable ? 'election without the ring store' : 'election');
+      this.note('ring', `p${partition} elected ${record.primary.id} in epoch ${record.epoch}`);
+    }
+    this.transactions.recordCommits();
   }
 
   nextId(): number {
@@ -280,8 +297,11 @@ export class World {
       if (node.desiredState !== 'stay') this.setDesiredState(node, 'stay');
       this.restartLater(node, 100);
     }
-    // Two controllers overlap only briefly, because leader election selects one.
-    this.controllers.forEach((controller, index) => (index === 0 ? controller.start() : controller.stop()));
+    // Two Lease holders overlap only briefly, but a standby stays.
+    const hasStandby = this.profile.leasePollMs !== undefined;
+    this.controllers.forEach((controller, index) =>
+      index === 0 || hasStandby ? controller.start() : controller.stop(),
+    );
     this.note('run', 'healed');
   }
 

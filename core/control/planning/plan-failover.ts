@@ -16,7 +16,7 @@ import {
 import { countPrimaryReachability, hasHealthierQuorum, isPrimaryPartitioned } from './reachability.js';
 import { planEmergencyReplacement } from './plan-voter-replacement.js';
 import type { ReconfigurationTask } from '../reconfiguration-task.js';
-import { isWorkerUp, severityOf } from '../workers/worker-directory.js';
+import { severityOf, type WorkerRecord } from '../workers/worker-directory.js';
 
 export interface FailoverPlan {
   tasks: ReconfigurationTask[];
@@ -40,8 +40,10 @@ export interface FailoverState {
    * controller takes over the reconfiguration.
    */
   graceMs: number;
-  /** The latest ring version that was sent to the workers. */
-  publishedVersion: number;
+  /** Returns the epoch of the partition's latest reconfiguration. If it exceeds the current epoch, that is unfinished. */
+  latestAttempt(partition: number): number;
+  /** Returns whether the worker has the latest ring that was sent to the workers. */
+  hasPublishedRing(worker: WorkerRecord): boolean;
 }
 
 const partitionedMs = 1_000;
@@ -61,7 +63,7 @@ export function planFailovers(view: PlannerInput, state: FailoverState): Failove
       return;
     }
     if (state.isInBackoff(partition) || isForeignAttemptPending(view, partition, record, state)) return;
-    if (shouldWaitForPrimary(view, record)) return;
+    if (state.latestAttempt(partition) === record.epoch && shouldWaitForPrimary(view, record)) return;
     const task = failoverTask(view, partition, record, { ...cause, replacement }, state, loads);
     if (task === null) return;
     plan.tasks.push(task);
@@ -94,7 +96,7 @@ function failoverCause(
     return { reason: `its primary ${id} has a different local store` };
   if (primary.storeId !== '' && primary.bootCount !== bootCount)
     return { reason: `its primary ${id} restarted`, keepPrimary: true };
-  if (hasUnfinishedReconfiguration(view, partition, record))
+  if (state.latestAttempt(partition) > record.epoch)
     return { reason: 'an earlier reconfiguration did not complete', keepPrimary: true };
   if (isPrimaryPartitioned(view, partition) && view.lastsMs(`cutOff ${partition}`) >= partitionedMs)
     return { reason: `its primary ${id} cannot reach a quorum`, avoidPrimary: true };
@@ -105,28 +107,9 @@ function failoverCause(
 
   // Detect a primary that is up and has the current ring, but can no longer lead in its epoch.
   if (primary.liveness !== 'alive' || !primary.complete) return null;
-  if (primary.ringVersion < state.publishedVersion || primary.replicas.get(partition)?.serving === true)
-    return null;
+  if (!state.hasPublishedRing(primary) || primary.replicas.get(partition)?.serving === true) return null;
   if (view.lastsMs(`idle ${partition}`) < 3 * view.limits.heartbeatIntervalMs) return null;
   return { reason: `its primary ${id} is not serving`, keepPrimary: !primary.diskFull };
-}
-
-/**
- * Returns whether a change of the partition's primary or voters was started but not committed. Each change
- * uses a new epoch. A change is therefore unfinished if an epoch above the current one is reserved in the
- * ring configuration, or has been accepted by a live voter.
- */
-function hasUnfinishedReconfiguration(
-  view: PlannerInput,
-  partition: number,
-  record: PartitionRecord,
-): boolean {
-  if (record.attempt > record.epoch) return true;
-  return record.voters.some((voter) => {
-    const worker = view.workers.get(voter.id);
-    if (worker === undefined || !isWorkerUp(worker, voter)) return false;
-    return (worker.replicas.get(partition)?.promisedEpoch ?? 0) > record.epoch;
-  });
 }
 
 /**
@@ -139,9 +122,9 @@ function isForeignAttemptPending(
   record: PartitionRecord,
   state: FailoverState,
 ): boolean {
-  const unfinished = hasUnfinishedReconfiguration(view, partition, record);
-  if (!unfinished || state.isOwnAttempt(partition, record.attempt)) return false;
-  return view.lastsMs(`attempt ${partition} ${record.attempt}`) < state.graceMs;
+  const attempt = state.latestAttempt(partition);
+  if (attempt === record.epoch || state.isOwnAttempt(partition, attempt)) return false;
+  return view.lastsMs(`attempt ${partition} ${attempt}`) < state.graceMs;
 }
 
 /**
@@ -153,12 +136,12 @@ function isForeignAttemptPending(
  * - The controller recently lost contact with all workers, so the fault may be its own. This case ends early
  *   if so many followers report the primary as disconnected that it cannot have a quorum.
  *
- * There is no delay if a reconfiguration of the partition has already started, or if the primary is degraded.
+ * There is no delay if the primary is degraded.
  */
 function shouldWaitForPrimary(view: PlannerInput, record: PartitionRecord): boolean {
   const worker = view.workers.get(record.primary.id);
   if (worker?.lostBy !== 'silence' || worker.liveness !== 'dead') return false;
-  if (record.attempt > record.epoch || worker.degraded !== null) return false;
+  if (worker.degraded !== null) return false;
   const quorum = commitQuorumSize(record.voters.length);
   const { connected, disconnected } = countPrimaryReachability(view, record);
   if (view.now < worker.graceUntil) return record.voters.length - disconnected >= quorum;

@@ -28,8 +28,8 @@ export interface PlannerInput {
   /** The desired placement, or null if no worker is eligible. */
   desired: readonly PartitionPlacement[] | null;
   /**
-   * True if another controller changed the ring configuration recently. Rebalancing is then deferred, but
-   * failovers and the replacement of lost replicas are not.
+   * True if another controller changed the ring recently, the ring store is failing, or this controller is a
+   * standby. Rebalancing is then deferred, but failovers and the replacement of lost replicas are not.
    */
   unsettled: boolean;
   /** Whether an administrator has ever confirmed a data loss in this cluster (see `unsafe-recovery.ts`). */

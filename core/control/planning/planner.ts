@@ -33,21 +33,21 @@ export class Planner {
   }
 
   plan(record: RingRecord, now: number): void {
-    const { edits, formats, stores, updater, retries, requests, health, reconfigurations } = this.components;
-    edits.updateMembers(record);
-    stores.compare(record, updater.knownSince);
-    if (stores.isDue(now)) edits.saveMetadata();
-    if (formats.isDue(record, now)) edits.enableLatestFormat();
+    const { edits, stores, reserved, role, retries, requests, health, reconfigurations } = this.components;
+    if (role.hasLease) this.administer(record, now);
+    else stores.adoptVerdicts();
+    reserved.maintain(record, role.isActing, now);
     const view = this.view(record, now);
     const failovers = planFailovers(view, {
       isOwnAttempt: (partition, attempt) => retries.isOwnAttempt(partition, attempt),
       isInBackoff: (partition) => retries.isInBackoff('failover', partition, now),
       excluded: (partition) => retries.excluded(partition),
       graceMs: retries.graceMs,
-      publishedVersion: requests.publishedVersion,
+      latestAttempt: (partition) => reserved.latestAttempt(record, partition),
+      hasPublishedRing: (worker) => requests.hasPublishedRing(worker),
     });
     health.update(view, failovers.withoutQuorum);
-    edits.acceptLoss(view);
+    if (role.hasLease) edits.acceptLoss(view);
     this.start(failovers.tasks, record, now);
     this.improvedAt ??= now;
     if (!this.finishing && !reconfigurations.hasFailoverPriority(this.improvedAt, now))
@@ -60,16 +60,29 @@ export class Planner {
     view.workers.prune((id) => record.members[id] !== undefined);
   }
 
+  /** Verifies disks, and updates the members, the metadata and the data format. */
+  private administer(record: RingRecord, now: number): void {
+    const { edits, formats, stores, updater } = this.components;
+    edits.updateMembers(record);
+    stores.compare(record, updater.knownSince);
+    if (stores.isDue(now)) edits.saveMetadata();
+    if (formats.isDue(record, now)) edits.enableLatestFormat();
+  }
+
   /**
    * Starts the controller's non-urgent work, after failovers have been planned. It cleans up unused storage,
    * and moves replicas and primary roles toward the desired placement.
    */
   private improve(view: PlannerInput, record: RingRecord, now: number): void {
-    const { edits, requests, retries, reconfigurations } = this.components;
+    const { edits, requests, retries, reconfigurations, role } = this.components;
     this.improvedAt = now;
-    for (const { worker, request } of planStorageCleanup(view)) requests.send(worker, request);
     const isInBackoff = (partition: number) =>
       retries.isInBackoff('move', partition, now) || edits.isChanging(partition);
+    if (!role.hasLease) {
+      if (reconfigurations.canBegin('move')) this.start(planHandovers(view, isInBackoff), record, now);
+      return;
+    }
+    for (const { worker, request } of planStorageCleanup(view)) requests.send(worker, request);
     const replacements = planReplacements(view, isInBackoff, edits.count);
     for (const change of replacements.changes) edits.changeLearner(record, change);
     if (reconfigurations.canBegin('move')) this.start(planHandovers(view, isInBackoff), record, now);
@@ -79,14 +92,32 @@ export class Planner {
     }
   }
 
+  /** Starts the tasks that the controller's role allows. Elections get their own batch, which never waits for the ring store. */
   private start(tasks: readonly ReconfigurationTask[], record: RingRecord, now: number): void {
-    const { updater, stats, reconfigurations, schedule, workers } = this.components;
+    const { updater, reserved, role, schedule } = this.components;
+    if (!role.isActing) return;
+    const allowed = tasks.filter(
+      ({ kind, replacement }) => role.hasLease || (kind !== 'first' && replacement === null),
+    );
+    const others = allowed.filter((task) => !reserved.covers(record, task));
+    this.startBatch(
+      allowed.filter((task) => reserved.covers(record, task)),
+      record,
+      now,
+    );
+    const kind = others[0]?.kind;
+    if (kind === undefined || updater.unreadable !== '') return;
+    if (updater.epochs.canAllocate(record.epochCounter, kind === 'move' || kind === 'replace'))
+      this.startBatch(others, record, now);
+    else schedule.planImmediately();
+  }
+
+  private startBatch(tasks: readonly ReconfigurationTask[], record: RingRecord, now: number): void {
+    const { stats, reconfigurations, workers } = this.components;
     const free = reconfigurations.startable(tasks);
     const [first] = free;
     if (first === undefined) return;
     const { kind, reason } = first;
-    if (!updater.epochs.canAllocate(record.epochCounter, kind === 'move' || kind === 'replace'))
-      return schedule.planImmediately();
     const fields = { event: 'reconfiguration_started', kind, partitions: free.length, reason } as const;
     this.components.logEvent('reconfiguration started', fields);
     stats.tasksStarted(free, record, workers, now);
@@ -94,7 +125,8 @@ export class Planner {
   }
 
   view(record: RingRecord, now: number): PlannerInput {
-    const { updater, limits, reconfigurations, retries, stores, health, workers } = this.components;
+    const { updater, limits, reconfigurations, retries, stores, health, workers, reserved, role } =
+      this.components;
     const { othersChanges } = updater;
     return {
       now,
@@ -102,7 +134,7 @@ export class Planner {
       record,
       workers,
       desired: this.desired.of(record, workers, othersChanges.count, now),
-      unsettled: now - othersChanges.at < othersPauseMs,
+      unsettled: now - othersChanges.at < othersPauseMs || reserved.isStoreFailing || !role.hasLease,
       hasLoss: stores.hasLoss,
       moveFailures: (partition) => retries.moveFailures(partition),
       isBusy: (partition) => reconfigurations.isReconfiguring(partition),

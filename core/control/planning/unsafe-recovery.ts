@@ -271,7 +271,8 @@ export function applyConfirmedDataLoss(
     const current = record.partitions[partition];
     if (current === undefined || !isSamePartitionConfig(current, seen)) return null;
     const primary = { id: voters[0]?.id ?? '', storeId: code, bootCount: 0 };
-    next[partition] = { epoch: 0, attempt: current.attempt, primary, voters, learners: [] };
+    // The lost disks may have taken part in an unrecorded election, in any epoch up to the counter.
+    next[partition] = { epoch: 0, attempt: record.epochCounter, primary, voters, learners: [] };
   }
   return { ...record, partitions: next };
 }

@@ -8,6 +8,7 @@
 import {
   includesReplica,
   type PartitionRecord,
+  type ReplicaIdentity,
   type RingRecord,
   type WorkerId,
 } from '../../ring/ring-record.js';
@@ -81,15 +82,32 @@ export function withCommittedConfigurations(
     const current = partitions[item.task.partition];
     if (current === undefined || item.chosen === null || !canCommitConfiguration(item, current, epoch))
       continue;
-    const { voters, base, leaderBootCount } = item;
-    const primary = { id: item.chosen.id, storeId: item.chosen.storeId, bootCount: leaderBootCount };
-    const learners = base.learners.filter((learner) => !includesReplica(voters, learner));
-    partitions[item.task.partition] = { epoch, attempt: epoch, primary, voters, learners };
+    partitions[item.task.partition] = newConfiguration(item, item.chosen, epoch);
     changed = true;
   }
   if (!changed) return null;
   if (isRuleEnabled('boot-count-in-record')) return { ...record, partitions };
   return { ...record, partitions: withReportedBootCounts(partitions, bootCountOf) };
+}
+
+/** Returns the records that result from an election, indexed by partition. */
+export function electedConfigurations(
+  items: readonly PartitionReconfiguration[],
+  epoch: number,
+): PartitionRecord[] {
+  const partitions: PartitionRecord[] = [];
+  for (const item of items)
+    if (item.chosen !== null) partitions[item.task.partition] = newConfiguration(item, item.chosen, epoch);
+  return partitions;
+}
+
+function newConfiguration(
+  { voters, base, leaderBootCount }: PartitionReconfiguration,
+  { id, storeId }: ReplicaIdentity,
+  epoch: number,
+): PartitionRecord {
+  const learners = base.learners.filter((learner) => !includesReplica(voters, learner));
+  return { epoch, attempt: epoch, primary: { id, storeId, bootCount: leaderBootCount }, voters, learners };
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The state of one partition during a reconfiguration, and the task that it carries out. */
 import {
   commitQuorumSize,
+  hasSameReplicas,
   includesReplica,
   isSameReplicaIdentity,
   type ReplicaIdentity,
@@ -77,13 +78,9 @@ export function isSamePartitionConfig(a: PartitionRecord, b: PartitionRecord): b
     a.epoch === b.epoch &&
     isSameReplicaIdentity(a.primary, b.primary) &&
     a.primary.bootCount === b.primary.bootCount &&
-    sameIdentities(a.voters, b.voters) &&
-    sameIdentities(a.learners, b.learners)
+    hasSameReplicas(a.voters, b.voters) &&
+    hasSameReplicas(a.learners, b.learners)
   );
-}
-
-function sameIdentities(a: readonly ReplicaIdentity[], b: readonly ReplicaIdentity[]): boolean {
-  return a.length === b.length && a.every((identity) => includesReplica(b, identity));
 }
 
 /**

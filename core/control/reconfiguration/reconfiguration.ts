@@ -4,6 +4,9 @@
  *
  * It can be interrupted at any step. The old configuration remains in the ring until the commit, and an
  * unfinished attempt is redone with a higher epoch.
+ *
+ * The allocation and the commit are compare-and-swaps, except in an election: it takes a reserved epoch, and commits
+ * in memory.
  */
 import type { ControlRequest, WorkerReportOf } from '../../protocol/messages/control-message.js';
 import type { Limits } from '../../limits.js';
@@ -24,6 +27,7 @@ import {
 import {
   isPlannedConfigurationCurrent,
   canCommitConfiguration,
+  electedConfigurations,
   withAllocatedEpoch,
   withCommittedConfigurations,
 } from './configuration-change.js';
@@ -42,12 +46,14 @@ import {
   recordSyncProgress,
   type PartitionReconfiguration,
 } from './partition-reconfiguration.js';
+import type { ReservedEpochs } from '../ring/reserved-epochs.js';
 import type { RingChangeOutcome, RingUpdater } from '../ring/ring-updater.js';
 
 /** The controller services that a reconfiguration uses. */
 export interface ReconfigurationDependencies {
   limits: Limits;
   updater: RingUpdater;
+  reserved: ReservedEpochs;
   /** Sends a request, directly or relayed by another worker. */
   send(worker: WorkerId, request: ControlRequest): void;
   /** Returns whether the worker is believed to be alive with this local store. */
@@ -78,6 +84,7 @@ export class Reconfiguration {
   private pausedSince: number | null = null;
   private allocations = 0;
   private allocating = false;
+  private isElection = false;
   private fencesSentAt = -Infinity;
   private leadsSentAt = -Infinity;
   private leadDue = false;
@@ -111,7 +118,7 @@ export class Reconfiguration {
 
   tick(now: number): void {
     this.expirePause(now);
-    this.allocate();
+    this.allocate(now);
     this.chooseReady(now);
     this.expireSteps(now);
     this.sendFences(now);
@@ -162,16 +169,31 @@ export class Reconfiguration {
    * can announce it. Does nothing while any of the partitions is still waiting for its primary to pause
    * writes.
    */
-  private allocate(): void {
-    if (this.allocating || this.inState('pausing').length > 0) return;
+  private allocate(now: number): void {
+    const { updater, reserved } = this.dependencies;
     const items = this.inState('allocating');
-    if (items.length === 0) return;
+    if (items.length === 0 || this.inState('pausing').length > 0) return;
+    if (this.allocating) {
+      // A planned change must not occupy its partitions during an outage, because they may need a failover.
+      if (updater.unreadable !== '' && (this.kind === 'move' || this.kind === 'replace'))
+        this.abandon('the ring store is unavailable', now);
+      return;
+    }
+    const ring = updater.record;
+    const epoch =
+      ring &&
+      reserved.take(
+        ring,
+        items.map(({ task }) => task),
+      );
+    this.isElection = epoch !== null;
+    if (ring !== null && epoch !== null) return this.allocated('swapped', epoch, ring, now);
     this.allocating = true;
     let tried = 0;
-    this.dependencies.updater.queue({
+    updater.queue({
       allocates: true,
       apply: (record) => {
-        tried = this.dependencies.updater.epochs.next(record.epochCounter);
+        tried = updater.epochs.next(record.epochCounter);
         return withAllocatedEpoch(record, items, tried);
       },
       done: (outcome, record, now) => this.allocated(outcome, tried, record, now),
@@ -201,11 +223,15 @@ export class Reconfiguration {
   }
 
   private sendFences(now: number): void {
-    const items = this.inState('fencing');
     const { record } = this.dependencies.updater;
+    for (const item of this.inState('fencing')) {
+      // The request carries the latest ring version, so that version must still have the fenced configuration.
+      if (record?.partitions[item.task.partition]?.epoch !== item.base.epoch)
+        this.fail(item, 'another controller changed the partition', now);
+    }
+    const items = this.inState('fencing');
     if (items.length === 0 || record === null || now - this.fencesSentAt < resendMs) return;
     this.fencesSentAt = now;
-    // Use the latest ring version. If a partition's record differs in it, the commit will fail anyway.
     const head = { requestId: this.fenceId, ringVersion: record.version, epoch: this.epoch };
     this.sendAll(buildFenceRequests(items, head, this.dependencies));
   }
@@ -363,7 +389,10 @@ export class Reconfiguration {
     if (ready.length < open.length && now < this.commitAt) return;
     this.commitAt = null;
     for (const item of ready) item.state = 'committing';
-    this.queueCommit(ready);
+    if (!this.isElection) return this.queueCommit(ready);
+    const { updater } = this.dependencies;
+    updater.elected(electedConfigurations(ready, this.epoch));
+    if (updater.record !== null) this.committed('swapped', ready, updater.record, now);
   }
 
   private queueCommit(items: PartitionReconfiguration[]): void {
@@ -385,7 +414,8 @@ export class Reconfiguration {
       const current = record.partitions[item.task.partition];
       if (item.state !== 'committing' || current === undefined) continue;
       if (current.epoch === this.epoch) this.finish(item, now);
-      else if (outcome !== 'void' && canCommitConfiguration(item, current, this.epoch)) again.push(item);
+      else if (outcome !== 'void' && !this.isElection && canCommitConfiguration(item, current, this.epoch))
+        again.push(item);
       else this.fail(item, 'another controller changed the partition', now);
     }
     if (again.length > 0) this.queueCommit(again);

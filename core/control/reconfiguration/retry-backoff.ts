@@ -83,6 +83,11 @@ export class RetryBackoff {
     });
   }
 
+  /** Makes the next call of `inherit` take effect, because this controller has acquired the Lease. */
+  inheritAgain(): void {
+    this.inherited = null;
+  }
+
   isOwnAttempt(partition: number, attempt: number): boolean {
     return attempt <= (this.inherited ?? -1) || this.ownAttempts.get(partition) === attempt;
   }

@@ -16,7 +16,7 @@ import {
   isEpochInRange,
   epochWrapSize,
 } from '../../ring/epoch-bounds.js';
-import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
+import { maxReservationOwners, type RingRecord, type WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 
 /**
@@ -26,12 +26,14 @@ import { isRuleEnabled } from '../../safety-rules.js';
  */
 export const maxEpochsAheadOfClock = 1_024;
 const plannedLeadMax = epochsPerSecond;
+/** Number of elections per partition that one reservation allows each controller. */
+export const reservedEpochsPerController = 16;
 /**
  * Margin used when a lost ring configuration is rebuilt from the workers' reports. It is added to the highest
  * reported epoch and ring version, because the previous controller may have allocated higher values that no
- * worker received.
+ * worker received, including a whole reservation.
  */
-export const recoveryEpochSafetyMargin = 64;
+export const recoveryEpochSafetyMargin = 64 + maxReservationOwners * reservedEpochsPerController;
 
 type Counters = Pick<RingRecord, 'version' | 'epochCounter'>;
 
@@ -106,9 +108,22 @@ export class EpochClock {
    * @param isPlanned - True for a handover or voter replacement, which has a stricter limit than a failover.
    */
   canAllocate(counter: number, isPlanned: boolean): boolean {
+    return this.leadOf(counter) <= (isPlanned ? plannedLeadMax : maxEpochsAheadOfClock);
+  }
+
+  /**
+   * Returns whether `count` epochs can be reserved now. The clock must have passed all of them, so that a
+   * reservation never causes a version to be reused after a restore.
+   */
+  canReserve(counter: number, count: number): boolean {
+    return this.leadOf(counter) + count - 1 <= 0;
+  }
+
+  /** Returns by how much the next epoch is ahead of the clock. */
+  private leadOf(counter: number): number {
     const { epoch, now } = this.ensureStarted(counter);
     const passed = ((this.now - now) / 1_000) * epochsPerSecond;
-    return this.next(counter) - epoch <= passed + (isPlanned ? plannedLeadMax : maxEpochsAheadOfClock);
+    return this.next(counter) - epoch - passed;
   }
 
   /**

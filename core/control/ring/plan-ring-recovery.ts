@@ -100,11 +100,13 @@ export function planRingRecovery({ holders, expected, home, outdated }: RingReco
     home !== '' && holder.home !== '' && holder.home !== home;
   const isMoved = holders.some(isElsewhere) && !holders.some((holder) => home !== '' && holder.home === home);
   const counted = isMoved ? holders : holders.filter((holder) => !isElsewhere(holder));
-  const known = newestFirst(counted, outdated);
+  const copies = [...counted.map(({ ring }) => ring), outdated]
+    .filter((ring) => ring !== null)
+    .sort((a, b) => b.version - a.version);
   const homes = isMoved ? [...new Set(holders.map((holder) => holder.home))].filter((id) => id !== '') : [];
   let best: RingRecoveryPlan | null = null;
-  for (const candidate of known) {
-    const ring = withNewest(candidate, known);
+  for (const candidate of distinctVersions(copies)) {
+    const ring = withNewest(candidate, copies);
     const own = counted.filter((holder) => holder.ring !== null && isRelated(holder.ring, ring));
     const others = holders.filter((holder) => holder.ring !== null && !own.includes(holder));
     const hasMajority = own.length > others.length + unreported.length && !(isMoved && unreported.length > 0);
@@ -124,10 +126,9 @@ function lostVoters({ partitions }: RingRecord, holders: readonly RingRecoveryRe
   return voters.filter((voter) => !includesReplica(holders, voter)).map(({ id }) => id);
 }
 
-function newestFirst(holders: readonly RingRecoveryResponse[], outdated: RingRecord | null): RingRecord[] {
-  const rings = [...holders.map(({ ring }) => ring), outdated].filter((ring) => ring !== null);
+function distinctVersions(rings: readonly RingRecord[]): RingRecord[] {
   const found: RingRecord[] = [];
-  for (const ring of rings.sort((a, b) => b.version - a.version)) {
+  for (const ring of rings) {
     const isKnown = found.some((other) => other.version === ring.version && isRelated(other, ring));
     if (!isKnown) found.push(ring);
   }

@@ -38,6 +38,7 @@ export class RingEditor {
   private readonly changingLearners = new Set<number>();
   private membersChanging = false;
   private isRaisingFormat = false;
+  private isSavingMetadata = false;
 
   constructor(
     private readonly topology: Pick<ClusterTopology, 'replicationFactor'>,
@@ -111,7 +112,9 @@ export class RingEditor {
 
   /** Persists the ring metadata without changing the ring. */
   saveMetadata(): void {
-    this.updater.queue({ apply: (current) => current, done: () => undefined });
+    if (this.isSavingMetadata) return;
+    this.isSavingMetadata = true;
+    this.updater.queue({ apply: (current) => current, done: () => (this.isSavingMetadata = false) });
   }
 
   changeLearner(record: RingRecord, change: LearnerChange): void {

@@ -139,7 +139,7 @@ export class RingRecovery {
    * Fills in `response.replicas` with the worker's replica states, for ring recovery. Does nothing until the
    * worker has sent a full heartbeat after the response.
    *
-   * The states are copied only once. Later changes do not matter, because no partition can be reconfigured
+   * The states are copied only once. Later changes do not matter, because no partition can change its voters
    * while the persisted ring configuration is missing.
    */
   private takeReplicas(response: WorkerResponse): void {
@@ -179,6 +179,8 @@ export class RingRecovery {
     const epochs = [...this.responses.values()].map((response) => response.highestEpoch);
     return {
       ...newest,
+      // A reservation is valid only with the voters of the ring version that contained it.
+      reservation: undefined,
       version: Math.max(newest.version, version, seen.version),
       epochCounter: Math.max(newest.epochCounter, epochCounter, seen.epoch, ...epochs),
     };

@@ -11,7 +11,8 @@
  */
 import type { Limits } from '../../limits.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import type { RingRecord } from '../../ring/ring-record.js';
+import { mergeElections } from '../../ring/elections.js';
+import type { PartitionRecord, RingRecord } from '../../ring/ring-record.js';
 import type { LocalStoreRegistry } from '../workers/local-store-registry.js';
 import type { WorkerRecord } from '../workers/worker-directory.js';
 import type { EffectEmitter, RingLoadOutcome, RingUpdateOutcome } from '../control-event.js';
@@ -62,7 +63,9 @@ const staleReadsMax = 3;
 const staleRereadMs = 700;
 
 export class RingUpdater {
+  /** The stored ring, merged with the elections that the ring store has not recorded yet. */
   record: RingRecord | null = null;
+  private stored: RingRecord | null = null;
   /** True if the persisted ring configuration is missing or is known to be outdated. */
   absent = false;
   /**
@@ -140,6 +143,22 @@ export class RingUpdater {
   /** Whether no read or update of the persisted ring is in progress. */
   get quiet(): boolean {
     return this.loading === null && this.swapping === null;
+  }
+
+  /** Number of partitions whose latest election is not in the ring store. */
+  get unrecorded(): number {
+    const { record, stored } = this;
+    return record?.partitions.filter(({ epoch }, at) => epoch !== stored?.partitions[at]?.epoch).length ?? 0;
+  }
+
+  /** Adopts completed elections immediately. The next compare-and-swap records them. */
+  elected(partitions: readonly PartitionRecord[]): void {
+    this.record &&= mergeElections(this.record, partitions);
+  }
+
+  private setStored(stored: RingRecord | null): void {
+    this.stored = stored;
+    this.record = stored && mergeElections(stored, this.record?.partitions);
   }
 
   queue(change: RingChange): void {
@@ -242,9 +261,7 @@ export class RingUpdater {
 
   tick(now: number): void {
     if (this.loading !== null && now >= this.loading.giveUpAt) {
-      this.stats.ringStoreFailures += 1;
-      this.loading = null;
-      this.loadAt = now + loadRetryMs;
+      this.loaded(this.loading.token, { status: 'failed', reason: 'the read timed out' }, now);
       this.extendTimeouts();
     }
     if (this.swapping !== null && now >= this.swapping.giveUpAt) {
@@ -301,8 +318,10 @@ export class RingUpdater {
       if (known !== null) this.othersChanges = { at: now, count: this.othersChanges.count + 1 };
       this.epochs.restart();
       this.promisedSkipped = '';
+      // Reads that merely trail the writes of another controller do not show a rollback.
+      this.staleReads = 0;
     }
-    this.record = outcome.status === 'loaded' ? outcome.record : null;
+    this.setStored(outcome.status === 'loaded' ? outcome.record : null);
     this.confirmedAt = this.readAt;
     if (outcome.status === 'loaded') this.metadata.inherit(outcome.notes);
     if (this.record !== null && this.record.clusterId !== this.clusterId) {
@@ -335,7 +354,7 @@ export class RingUpdater {
       this.epochs.restart();
     }
     this.absent = false;
-    this.record = swap.record;
+    this.setStored(swap.record);
     this.revision = outcome.revision;
     this.confirmedAt = swap.startedAt;
     this.metadata.saved(now);
@@ -365,7 +384,7 @@ export class RingUpdater {
     }
     if (changes.length > 0) {
       // A change that returns the ring unchanged only writes the metadata, so the version stays the same.
-      const version = record === start ? start.version : start.version + 1;
+      const version = record === this.stored ? start.version : start.version + 1;
       this.startSwap(this.revision, { ...record, version }, changes, now);
     }
     for (const change of idle) change.done('void', start, now);

@@ -30,7 +30,7 @@ import {
   type UnconfirmedDataLoss,
   type LostPartition,
 } from '../planning/unsafe-recovery.js';
-import type { ControllerStatusInput } from './controller-status-input.js';
+import type { ControllerStatusInput, RingStoreStatus } from './controller-status-input.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 import type { PartitionStateCounts, WorkerOverview } from '../../status-snapshot/cluster-snapshot.js';
 
@@ -78,6 +78,8 @@ export interface ClusterStatus {
   workers: WorkerStatus[];
   partitions: PartitionCounts;
   faultTolerance: FaultToleranceStatus;
+  /** Absent while the controller has no usable ring. */
+  ringStore?: RingStoreStatus;
   unconfirmedDataLoss: DataLossStatus | null;
   /** The earliest release to which the cluster can be rolled back, or null if there is no ring. */
   minRollbackVersion: string | null;
@@ -312,7 +314,10 @@ export function buildClusterStatus(controllerView: ControllerStatusInput): Clust
   const summary = phaseOf(view, partitions, workers);
   const unconfirmedDataLoss = lossStatus(findUnconfirmedDataLoss(view));
   summary.waitingFor = withLossConfirmation(summary.waitingFor, unconfirmedDataLoss);
-  const topology = { ringVersion, epochCounter, partitionCount, replicationFactor };
+  const ringStore = controllerView.ringStore();
+  if (ringStore.isFailing)
+    summary.message += `; the ring store is failing (${formatPartitionCount(ringStore.unrecordedPartitions)} unrecorded, reserved epochs left: ${ringStore.reservedEpochs})`;
+  const topology = { ringVersion, epochCounter, partitionCount, replicationFactor, ringStore };
   const faultTolerance = assessFaultTolerance(view, partitions.withoutQuorum === 0);
   const status = { ...topology, ...summary, workers, partitions, faultTolerance, unconfirmedDataLoss };
   return { ...status, minRollbackVersion: minRollbackVersion(record), ...rejectionsOf(view.workers) };

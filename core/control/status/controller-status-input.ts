@@ -9,6 +9,15 @@ import type { PlannerInput } from '../planning/planner-input.js';
 import type { Reconfiguration } from '../reconfiguration/reconfiguration.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 
+export interface RingStoreStatus {
+  /** Whether the controller cannot read the ring store, or cannot record elections or reserve epochs in it. */
+  isFailing: boolean;
+  /** Number of partitions whose current primary the ring store has not recorded yet. */
+  unrecordedPartitions: number;
+  /** Number of further failovers per partition that the controller can run without the ring store. */
+  reservedEpochs: number;
+}
+
 export interface ControllerStatusInput {
   now: number;
   /**
@@ -35,6 +44,7 @@ export interface ControllerStatusInput {
    */
   view: PlannerInput | null;
   workers: WorkerDirectory;
+  ringStore: () => RingStoreStatus;
   /** Reason why the controller has halted until an administrator intervenes, or '' if it is running. */
   halted: string;
   /**

@@ -46,6 +46,7 @@ interface Dependencies {
   workers: WorkerDirectory;
   requests: Pick<WorkerRequestSender, 'send'>;
   schedule: PlanningScheduler;
+  role: { isActing: boolean };
   logEvent(message: string, fields: LogFields): void;
 }
 
@@ -118,7 +119,8 @@ export class DegradationDetector {
   /** Repeats the current decision to a worker, on which it would otherwise expire. */
   remind({ id }: WorkerRecord): void {
     const workers = this.list();
-    if (workers.length > 0) this.components.requests.send(id, { type: 'degraded', workers });
+    if (workers.length > 0 && this.components.role.isActing)
+      this.components.requests.send(id, { type: 'degraded', workers });
   }
 
   private observeProcess(worker: WorkerRecord, now: number): void {
@@ -165,7 +167,7 @@ export class DegradationDetector {
         worker: id,
         suspect: fault.suspect,
       });
-    this.announce();
+    if (this.components.role.isActing) this.announce();
   }
 
   private announce(): void {

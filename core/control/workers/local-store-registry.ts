@@ -106,7 +106,7 @@ export class LocalStoreRegistry {
 
   /**
    * Adds a partition to `losses` if its record shows that an administrator has confirmed a data loss. The
-   * entry stores `record.attempt`, the epoch of the latest reconfiguration attempt.
+   * entry stores `record.attempt`, an upper bound on the partition's earlier epochs.
    *
    * Call this in the ring update that confirms the loss, because later updates overwrite `record.attempt`
    * with a higher epoch.
@@ -200,6 +200,12 @@ export class LocalStoreRegistry {
       const result = { storeId, runId, distrustReason, isOfAnotherCluster, losses: this.recentLosses() };
       this.emit({ type: 'send', worker: worker.id, via: null, request: { type: 'compared', ...result } });
     }
+  }
+
+  /** Adopts the Lease holder's verdicts as the workers report them. A standby calls this instead of `compare`. */
+  adoptVerdicts(): void {
+    for (const worker of this.workers.all())
+      worker.distrustReason = worker.store?.report.distrustReason ?? '';
   }
 
   /** Checks a worker's local store, and records either its boot or the reason why it is not trusted. */
@@ -303,11 +309,11 @@ export class LocalStoreRegistry {
 }
 
 /**
- * Returns whether the workers' reports prove that no newer ring configuration than `record` exists. For each
+ * Returns whether the workers' reports prove that `record` has the latest voters. For each
  * partition, a quorum of voters must have had their promised epochs compared with `record`. Any later
- * reconfiguration would have left a higher promised epoch on at least one voter in that quorum.
+ * change of voters would have left a higher promised epoch on at least one voter in that quorum.
  */
-function isConfirmedByVoters(record: RingRecord, workers: WorkerDirectory): boolean {
+export function isConfirmedByVoters(record: RingRecord, workers: WorkerDirectory): boolean {
   return record.partitions.every(({ voters }) => {
     const checked = voters.filter((voter) => arePromisedEpochsVerified(workers.get(voter.id), voter));
     return checked.length >= fenceQuorumSize(voters.length);

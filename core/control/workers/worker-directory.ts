@@ -4,7 +4,11 @@
  */
 import type { ConfigurationKind } from '../../protocol/model/configuration-kind.js';
 import type { Delay, HealthReport, Suspect } from '../../protocol/model/degradation.js';
-import type { ReplicaReport, WorkerReportOf } from '../../protocol/messages/control-message.js';
+import type {
+  ControllerClaim,
+  ReplicaReport,
+  WorkerReportOf,
+} from '../../protocol/messages/control-message.js';
 import type { ReplicaIdentity, WorkerId } from '../../ring/ring-record.js';
 import type { ExpectedWorker } from '../control-event.js';
 
@@ -39,7 +43,11 @@ export interface WorkerRecord {
   /** The value of `lastSeenAt` when the worker's current process replaced the previous one. */
   previousBootSeenAt: number;
   ringVersion: number;
+  ringEpochSum: number;
   ringSentAt: number;
+  ringRequestedAt: number;
+  /** The controllers' claims in the latest heartbeat, or null if there was no heartbeat. */
+  claims: readonly ControllerClaim[] | null;
   /** The access policy that the worker last reported, or null if it has not reported one. */
   access: { version: number; hash: string } | null;
   /** Time at which the access policy was last sent to the worker's current process. */
@@ -117,6 +125,8 @@ function initialBootState() {
   return {
     runId: '',
     ringVersion: 0,
+    ringEpochSum: 0,
+    claims: null,
     access: null,
     accessSentAt: -Infinity,
     rejectedConfiguration: [],
@@ -147,6 +157,7 @@ function createWorkerRecord(id: WorkerId, now: number): WorkerRecord {
     lastSeenAt: now,
     previousBootSeenAt: now,
     ringSentAt: -Infinity,
+    ringRequestedAt: -Infinity,
     completeReports: 0,
     reportRequestedAt: -Infinity,
     peersAt: -Infinity,
@@ -258,6 +269,8 @@ export function mergeHeartbeat(
   for (const replica of heartbeat.replicas) worker.replicas.set(replica.partition, replica);
   for (const partition of heartbeat.deleted) worker.replicas.delete(partition);
   worker.ringVersion = heartbeat.ringVersion;
+  worker.ringEpochSum = heartbeat.ringEpochSum;
+  worker.claims = heartbeat.claims;
   worker.leaving = heartbeat.leaving;
   if (heartbeat.diskFull && !worker.diskFull) worker.diskFullSince = now;
   worker.diskFull = heartbeat.diskFull;

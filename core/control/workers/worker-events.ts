@@ -2,7 +2,10 @@
  * Handles events about workers: changes to the expected set, opened and closed connections, and reports. It
  * routes each event to the relevant components, and the next planning pass acts on the result.
  */
-import type { WorkerReport } from '../../protocol/messages/control-message.js';
+import type { WorkerReport, WorkerReportOf } from '../../protocol/messages/control-message.js';
+import { decodeRing } from '../../protocol/wire/ring-codec.js';
+import { WireError } from '../../protocol/wire/wire.js';
+import { epochSum } from '../../ring/elections.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import type { ExpectedWorker, WorkerHandshake } from '../control-event.js';
 import type { ControllerComponents } from '../controller-components.js';
@@ -42,7 +45,7 @@ export class WorkerEventHandler {
     this.handleContact(worker, null, now);
     schedule.planImmediately();
     requests.requestFullReport(worker, now);
-    if (worker.ringVersion < requests.publishedVersion) requests.sendRing(worker, now);
+    if (!requests.hasPublishedRing(worker)) requests.sendRing(worker, now);
   }
 
   private handleContact(workerRecord: WorkerRecord, via: WorkerId | null, now: number): void {
@@ -75,7 +78,9 @@ export class WorkerEventHandler {
         // Plan on the next tick, so that changes from several workers are handled together.
         if (mergeHeartbeat(worker, report, now)) schedule.planWithNextTick();
         requests.refreshReport(worker, now);
-        this.components.degradation.remind(worker);
+        this.remind(worker);
+        if (worker.ringVersion === updater.record?.version && worker.ringEpochSum > epochSum(updater.record))
+          requests.requestRing(worker, now);
         return updater.observeReplicas(worker, now);
       case 'store':
         if (stores.recordReport(worker, report, now)) updater.reload(now);
@@ -89,7 +94,8 @@ export class WorkerEventHandler {
         worker.rejectedConfiguration = report.rejected;
         return;
       case 'fenced':
-        updater.observePromises(worker, 0, report.items, now);
+        if (updater.observePromises(worker, 0, report.items, now))
+          for (const item of report.items) this.components.reserved.spend(item.partition, item.promisedEpoch);
         if (!stores.isUnverifiedAndStale(worker, report)) reconfigurations.handleResponse(id, report, now);
         break;
       case 'leading':
@@ -112,15 +118,37 @@ export class WorkerEventHandler {
         recordWorkerIdentity(worker, report.storeId, report.bootCount);
         // A worker that is reached only through a relay sends no heartbeats.
         recordHealth(worker, report.health, now);
-        this.components.degradation.remind(worker);
+        this.remind(worker);
         if (via !== null && !worker.compared) requests.requestRing(worker, now);
         break;
       case 'ringReply':
         initializer.handleResponse(id, report);
+        this.adoptElections(worker, report);
         updater.observeHighestPromise(worker, report.highestEpoch, now);
         schedule.planImmediately();
         break;
     }
     this.components.sweep();
+  }
+
+  /** Repeats the announcements that would otherwise expire on the worker. */
+  private remind(worker: WorkerRecord): void {
+    this.components.degradation.remind(worker);
+    this.components.role.claim(worker);
+  }
+
+  /** Merges the elections in a worker's ring, unless its disk may come from a clone of this cluster. */
+  private adoptElections(worker: WorkerRecord, { storeId, payload }: WorkerReportOf<'ringReply'>): void {
+    const { updater, stores } = this.components;
+    const { record } = updater;
+    if (record === null || payload === null || worker.store?.report.storeId !== storeId) return;
+    if (worker.runId === '' || worker.distrustReason !== '' || !stores.isEvidence(worker, record)) return;
+    try {
+      const ring = decodeRing(payload);
+      if (ring.version === record.version) updater.elected(ring.partitions);
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error;
+      this.components.logEvent('received a malformed ring', { worker: worker.id, reason: error.message });
+    }
   }
 }

@@ -125,7 +125,7 @@ const resumeWrites = struct({ items: partitionListCodec({ epoch: safeIntegerCode
 
 const ring = struct({ payload: bytes(messageBytesMax) });
 const probe = struct({ nonce: safeIntegerCodec });
-/** Requests the worker's latest ring, for ring recovery. */
+/** Requests the worker's latest ring, for ring recovery or to learn another controller's elections. */
 const fetchRing = struct({ requestId: safeIntegerCodec });
 /** Requests a full report in the next heartbeat. */
 const reportAll = struct({});
@@ -179,6 +179,12 @@ const trustBoots = struct({
 /** An encoded request to forward unchanged to a worker that the controller cannot reach directly. */
 const relay = struct({ worker: identifierCodec, payload: bytes(messageBytesMax) });
 
+/** A controller's claim to be the one that runs failovers. See `core/control/controller-role.ts`. */
+const claim = struct({ id: identifierCodec, rank: u16 });
+export type ControllerClaim = CodecValue<typeof claim>;
+/** Maximum number of controllers whose claims a worker keeps. */
+export const maxControllerClaims = 16;
+
 /** Codec for controller requests. Message kinds are numbered by position, so add new kinds at the end. */
 export const controlRequestCodec = taggedUnion({
   fence,
@@ -204,6 +210,9 @@ export const controlRequestCodec = taggedUnion({
   keyRestore: struct({ order: keyRestoreCommandCodec }),
   /** The complete list of degraded workers. */
   degraded: struct({ workers: list(struct({ id: identifierCodec, suspect: stringEnum(suspects) }), 1_024) }),
+  claim,
+  /** The controller has lost the Lease, so the worker releases its backup sessions as if it had disconnected. */
+  leaseLost: struct({}),
 });
 /** Codec for the payload of a frame from the controller. */
 export const controlRequestFrameCodec = list(controlRequestCodec, 65_536);
@@ -243,6 +252,10 @@ const health = struct({
 const heartbeat = struct({
   ...bootIdentityFields,
   ringVersion: safeIntegerCodec,
+  /** See `epochSum` in `core/ring/elections.ts`. */
+  ringEpochSum: safeIntegerCodec,
+  /** The claims that the worker has received within the heartbeat timeout. */
+  claims: list(claim, maxControllerClaims),
   /**
    * If true, `replicas` lists all replicas of the worker. Otherwise it lists those that changed since the
    * previous heartbeat on this connection.

@@ -285,7 +285,7 @@ const alive = struct({});
  * Message that announces the version of the sender's ring configuration. If the receiver has a newer
  * configuration, it sends that configuration back.
  */
-const ringVersion = struct({ version: safeIntegerCodec });
+const ringVersion = struct({ version: safeIntegerCodec, epochSum: safeIntegerCodec });
 const ring = struct({ payload: entryBytesCodec });
 
 /**

@@ -5,7 +5,7 @@
  */
 import type { ControlRequestOf } from '../../protocol/messages/control-message.js';
 import { WireError } from '../../protocol/wire/wire.js';
-import { decodeRing } from '../../protocol/wire/ring-codec.js';
+import { decodeRing, encodeRing } from '../../protocol/wire/ring-codec.js';
 import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import { highestRingVersionOrEpoch } from '../../ring/epoch-bounds.js';
 import {
@@ -24,6 +24,7 @@ import type { Leadership } from './leadership.js';
 import type { LeaderState } from '../state/leader.js';
 import { maxRetainedEpochStarts } from '../state/partition-log.js';
 import type { Replica } from '../state/replica.js';
+import { epochSum, mergeElections } from '../../ring/elections.js';
 
 export class RingReconciler {
   constructor(
@@ -32,7 +33,7 @@ export class RingReconciler {
   ) {}
 
   /**
-   * Adopts an encoded ring configuration if it is newer than the current one. If it comes from the
+   * Adopts an encoded ring if it is newer, and keeps the latest elections of both copies. If it comes from the
    * controller, the worker also starts to trust the peer addresses in it.
    */
   offer(payload: Uint8Array, from: 'controller' | 'peer'): void {
@@ -55,11 +56,16 @@ export class RingReconciler {
       context.addressesKnown = true;
       if (ring.version === known) this.connect(ring);
     }
-    if (context.ring !== null && ring.version <= known) return;
-    context.submit({ type: 'ring', version: ring.version, bytes: payload.slice() });
-    this.adopt(ring);
+    const merged =
+      context.ring === null || ring.version > known
+        ? mergeElections(ring, context.ring?.partitions)
+        : mergeElections(context.ring, ring.partitions);
+    if (merged === context.ring) return;
+    const { version } = merged;
+    context.submit({ type: 'ring', version, bytes: merged === ring ? payload.slice() : encodeRing(merged) });
+    this.adopt(merged);
     for (const peer of context.peers.keys())
-      context.send(peer, { type: 'ringVersion', version: ring.version });
+      context.send(peer, { type: 'ringVersion', version, epochSum: epochSum(merged) });
   }
 
   adopt(ring: RingRecord): void {

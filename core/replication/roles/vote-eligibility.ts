@@ -38,6 +38,11 @@ export class VoteEligibility {
    */
   private home = '';
   private isVerified = false;
+  /**
+   * The store IDs of the peers that have checked this boot for a rollback and found none. An approval outlasts
+   * the connection, because this worker's vote is needed most when that peer fails.
+   */
+  private readonly approvals = new Map<WorkerId, string>();
   /** Why the local store is distrusted, or '' if it is not. */
   distrustReason = '';
   /**
@@ -88,15 +93,12 @@ export class VoteEligibility {
    * back.
    */
   private isComparedByVoters(partition: number): boolean {
-    const { ring, self, peers } = this.context;
+    const { ring, self } = this.context;
     const voters = ring?.partitions[partition]?.voters ?? [];
     const isVoter = voters.some(({ id, storeId }) => id === self.id && storeId === self.storeId);
     // A sole voter can be verified only by the controller.
     if (!isVoter || voters.length === 1) return false;
-    return voters.every(({ id, storeId }) => {
-      const peer = peers.get(id);
-      return id === self.id || (peer?.run.storeId === storeId && peer.hasCompared);
-    });
+    return voters.every(({ id, storeId }) => id === self.id || this.approvals.get(id) === storeId);
   }
 
   /** Returns whether a command addresses the current boot of this local store. */
@@ -117,7 +119,7 @@ export class VoteEligibility {
     if (!this.isAddressed(answer)) return;
     const peer = this.context.peers.get(from);
     if (answer.distrustReason !== '') this.distrust(answer.distrustReason);
-    else if (peer !== undefined) peer.hasCompared = true;
+    else if (peer !== undefined) this.approvals.set(from, peer.run.storeId);
   }
 
   /**

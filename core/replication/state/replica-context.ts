@@ -55,8 +55,6 @@ export interface PeerState {
   isRemembered: boolean;
   /** True if this worker has checked the peer's disk for a rollback and has sent the peer the result. */
   isCompared: boolean;
-  /** True if the peer has checked this worker's disk for a rollback and found none. */
-  hasCompared: boolean;
   /**
    * The value of this worker's disk write counter that was last sent to the peer, or -1 if none was sent. The
    * peer uses the counter to detect a rollback of this worker's disk.

@@ -295,7 +295,8 @@ export class LogState implements LogTransaction {
   }
 
   saveRing(version: number, bytes: Uint8Array): void {
-    if (version <= this.storeRow.ringVersion) return;
+    // An election changes the ring without changing its version.
+    if (version < this.storeRow.ringVersion) return;
     this.rows.dataFormat = Math.max(this.rows.dataFormat, readRingDataFormat(bytes));
     // Copy the bytes, which may be a view into another buffer. They are rewritten whenever the row changes.
     this.changeStore({ ringVersion: version, ring: new Uint8Array(bytes) });

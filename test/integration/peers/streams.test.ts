@@ -22,7 +22,7 @@ import { until } from '../../support/until.js';
 
 afterEach(closeAll);
 
-const ringVersion = (version: number): PeerMessage => ({ type: 'ringVersion', version });
+const ringVersion = (version: number): PeerMessage => ({ type: 'ringVersion', epochSum: 0, version });
 
 function versionsFrom(worker: StartedWorker): number[] {
   return worker.inbox.messages.flatMap(({ message }) =>

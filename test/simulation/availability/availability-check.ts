@@ -50,15 +50,21 @@ export class AvailabilityCheck {
     earlier?.begin();
     await this.pass(warmUpMs);
     if (chosen.ending === 'rebuild') await this.waitFor('rebuild', () => earlier?.difference());
+    if (chosen.controlPlane === 'outage')
+      await this.waitFor('reservation', () =>
+        (this.controller.status().ringStore?.reservedEpochs ?? 0) > 0 ? undefined : 'no epochs are reserved',
+      );
     const healthy = this.partitions().flatMap((record, index) => (fault.sparesQuorum(record) ? [index] : []));
     const options = this.probeOptions(healthy);
     const tasks = [world.applications.spawn('probe', ({ fetch }) => this.probe(present(fetch), options))];
-    if (options.available.length === world.profile.partitions)
+    if (options.available.length === world.profile.partitions && chosen.controlPlane !== 'outage')
       tasks.push(world.applications.spawn('backup', () => this.backUp()));
     let unfinished: string | undefined = 'a probe has not returned';
     void Promise.all(tasks).then(() => (unfinished = undefined));
     await this.pass(this.random.between(500, 500 + backupEveryMs));
+    world.ringStore.setUnreachable(chosen.controlPlane === 'outage');
     await this.hold(healthy);
+    world.ringStore.setUnreachable(false);
     if (chosen.ending === 'rebuild') await this.awaitRebuild();
     this.isProbing = false;
     for (const client of world.clients) client.start(0);
@@ -166,6 +172,8 @@ export class AvailabilityCheck {
       blamed.run?.worker.unfitReason() === null
     )
       this.fail('eviction', `${blamed.id} reports that it is ready`);
+    if (this.world.controllers[1]?.run?.controller.isActing === true)
+      this.fail('standby', 'two controllers are acting');
     if (second !== undefined) this.fail('false eviction', 'both ends of the link are evicted');
     const mayLead = definition.reports.includes('healthy') && this.chosen.fault !== 'crashLoop';
     const led = healthy.find((partition) => this.partitions()[partition]?.primary.id === blamed.id);

@@ -11,6 +11,8 @@ export interface AvailabilityCase {
   workers: number;
   /** Whether another worker is already down when the fault begins. */
   isAnotherDown: boolean;
+  /** `standby` adds a second controller. `outage` also takes the ring store and the Lease away when the fault begins. */
+  controlPlane: 'single' | 'standby' | 'outage';
   /** The last check: the faulty worker's replicas are rebuilt, or it regains primaries once the fault ends. */
   ending: 'rebuild' | 'return' | 'none';
 }
@@ -25,8 +27,12 @@ export function availabilityProfile(fixed: Partial<AvailabilityCase> = {}): Faul
       workers: random.integer(3, 5),
       isAnotherDown: random.chance(0.25),
       ending: random.pick(['rebuild', 'return', 'none', 'none']),
+      controlPlane: random.derive('control plane').pick(['single', 'standby', 'outage']),
       ...fixed,
     };
+    // Without the ring store, a restarted worker needs the approval of all other voters.
+    if (availability.isAnotherDown && availability.fault === 'crashLoop')
+      availability.controlPlane = 'standby';
     const { workers, ending, fault } = availability;
     // Allocating the default row cache would slow down every seed.
     const limits = {
@@ -42,7 +48,9 @@ export function availabilityProfile(fixed: Partial<AvailabilityCase> = {}): Faul
       // Every worker is a primary.
       partitions: workers > 4 ? 8 : 4,
       replicationFactor: 3,
-      controllers: 1,
+      controllers: availability.controlPlane === 'single' ? 1 : 2,
+      leasePollMs: 2_000,
+      reservedEpochs: undefined,
       storage: 'model',
       network: quietNetwork(),
       disk: { ...profile.disk, commitJitterMs: 2, hangChance: 0 },
@@ -58,7 +66,14 @@ export function availabilityProfile(fixed: Partial<AvailabilityCase> = {}): Faul
 }
 
 function withFault(fault: PermanentFault, more: Partial<AvailabilityCase> = {}): FaultProfile {
-  return availabilityProfile({ fault, workers: 4, isAnotherDown: false, ending: 'none', ...more });
+  return availabilityProfile({
+    fault,
+    workers: 4,
+    isAnotherDown: false,
+    ending: 'none',
+    controlPlane: 'single',
+    ...more,
+  });
 }
 
 /** The case that detects the mutation of each availability rule. */
@@ -70,5 +85,6 @@ export const availabilityFaultProfiles = {
   'all-disk-queues-measured': withFault('stalledTable'),
   'only-outliers-degraded': withFault('allDisksSlow'),
   'busy-worker-not-degraded': withFault('hotPartition'),
+  'standby-yields': withFault('parted', { controlPlane: 'standby' }),
   'rejoin-after-delay': withFault('flapping'),
 };

@@ -115,14 +115,21 @@ export class ProtocolInvariants {
     for (const [partition, record] of after.partitions.entries()) {
       if (record.epoch === 0 || before?.partitions[partition]?.epoch === record.epoch) continue;
       // A ring recovered from workers may contain a superseded configuration. The ring store checks that this
-      // is safe.
-      const isAdopted = before === null && this.canonicalLog(partition).configurations.has(record.epoch);
-      if (isAdopted) continue;
+      // is safe. An election was checked when it took effect.
+      if (this.canonicalLog(partition).configurations.has(record.epoch)) continue;
       const known = before?.partitions[partition];
       if (known !== undefined && isDataLossConfirmed(known))
         forgetLost(this.canonicalLog(partition), record.epoch);
       this.configured(partition, record);
     }
+  }
+
+  /** Checks a record in a controller's ring. Returns whether it is a new election. */
+  elected(partition: number, record: PartitionRecord): boolean {
+    const { configurations, startPosition } = this.canonicalLog(partition);
+    if (record.epoch <= startPosition || configurations.has(record.epoch)) return false;
+    this.configured(partition, record);
+    return true;
   }
 
   private configured(partition: number, record: PartitionRecord): void {
@@ -132,7 +139,8 @@ export class ProtocolInvariants {
     canonicalLog.configurations.set(epoch, record);
     const starts = canonicalLog.starts.get(epoch);
     const seq = canonicalLog.committedSeq;
-    if (seq > 0) {
+    // A slow controller can complete an election after a later one. `advance` checks that it commits nothing.
+    if (seq > 0 && epoch === Math.max(...canonicalLog.configurations.keys())) {
       const everyone = record.voters.map(({ storeId }) => canonicalLog.held.get(epoch)?.get(storeId) ?? -1);
       const holders = everyone.filter((held) => held >= seq).length;
       if (holders < Math.floor(record.voters.length / 2) + 1) {

@@ -1,5 +1,6 @@
 /** Checks that each change from one ring version to the next is valid. */
 import {
+  hasSameReplicas,
   includesReplica,
   isDataLossConfirmed,
   type PartitionRecord,
@@ -17,9 +18,7 @@ export function checkRingChange(before: RingRecord | null, after: RingRecord): F
     if (after.partitions.length !== before.partitions.length) return 'the number of partitions changed';
   }
   for (const [partition, record] of after.partitions.entries()) {
-    const problem =
-      checkRecord(record, after) ??
-      checkChange(before?.partitions[partition], record, before?.epochCounter ?? 0);
+    const problem = checkRecord(record, after) ?? checkChange(before?.partitions[partition], record, before);
     if (problem !== undefined) return `ring version ${after.version}, partition ${partition}: ${problem}`;
   }
   return undefined;
@@ -40,13 +39,18 @@ function checkRecord(record: PartitionRecord, ring: RingRecord): Finding {
 function checkChange(
   before: PartitionRecord | undefined,
   after: PartitionRecord,
-  counterBefore: number,
+  ring: RingRecord | null,
 ): Finding {
-  if (before === undefined) return undefined;
-  if (isDataLossConfirmed(after) && after.attempt === before.attempt) return undefined;
+  if (before === undefined || ring === null) return undefined;
+  if (isDataLossConfirmed(after) && after.attempt >= before.attempt) return undefined;
   if (after.epoch < before.epoch) return `epoch decreased from ${before.epoch} to ${after.epoch}`;
   if (after.attempt < before.attempt) return `attempt decreased from ${before.attempt} to ${after.attempt}`;
-  if (after.attempt !== before.attempt && after.attempt <= counterBefore) {
+  // `EpochInvariants` checks the epoch of an election, which is recorded in one step.
+  const isElection =
+    before.epoch > 0 && after.epoch > before.epoch && hasSameReplicas(before.voters, after.voters);
+  // A recovered ring has no reservation, but a worker may still have an earlier election.
+  if (isElection && after.epoch <= (ring.reservation?.last ?? ring.epochCounter)) return undefined;
+  if (after.attempt !== before.attempt && after.attempt <= ring.epochCounter) {
     return `attempt ${after.attempt} was allocated before`;
   }
   if (after.epoch !== before.epoch) {

@@ -3,6 +3,7 @@
  * output contains no times, so that a transcript changes only when the behavior does.
  *
  *   cluster workers=3 partitions=1 factor=3    create a cluster and wait until it is ready
+ *           [controllers=2 lease=MS]           with a standby; the Lease is polled at this interval
  *   put W KEY VALUE [if VERSION|if absent] [request ID]
  *   get W KEY [eventual|atleast VERSION]
  *   delete W KEY                               prefix a request with `&` to run it in the background
@@ -46,7 +47,8 @@ function scenarioProfile(sizes: Map<string, number>): Profile {
     zones: 1,
     partitions: sizes.get('partitions') ?? 1,
     replicationFactor: sizes.get('factor') ?? 3,
-    controllers: 1,
+    controllers: sizes.get('controllers') ?? 1,
+    leasePollMs: sizes.get('lease'),
     storage: 'model',
     limits,
     network: quietNetwork(),

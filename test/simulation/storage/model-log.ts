@@ -160,7 +160,7 @@ export class ModelLog implements LogTransaction {
   }
 
   saveRing(version: number, bytes: Uint8Array): void {
-    if (version <= this.ringVersion) return;
+    if (version < this.ringVersion) return;
     this.ringVersion = version;
     this.ring = bytes.slice();
   }

@@ -14,6 +14,7 @@ class Cluster {
   private readonly detector = new DegradationDetector({
     limits: defaultLimits,
     workers: this.workers,
+    role: { isActing: true },
     requests: { send: () => undefined },
     schedule: new PlanningScheduler(defaultLimits.heartbeatIntervalMs),
     logEvent: () => undefined,

@@ -23,6 +23,7 @@ import { newFakeReplica, type FakeReplica, type Lead } from './fake-replica.js';
 import { replicaReportOf } from './fake-replica-report.js';
 import { FakeStore } from './fake-store.js';
 import { dataFormatCapability } from '../../../core/protocol/model/negotiation.js';
+import { epochSum, mergeElections } from '../../../core/ring/elections.js';
 
 export class FakeWorker {
   storeId: string;
@@ -208,9 +209,14 @@ export class FakeWorker {
     theirs.grantUntil = this.cluster.now + 800;
   }
 
-  private takeRing(ring: RingRecord): void {
-    if (ring.formatVersion > this.readsFormat) return;
-    if (this.ring !== null && this.ring.version >= ring.version) return;
+  private takeRing(offered: RingRecord): void {
+    if (offered.formatVersion > this.readsFormat) return;
+    const known = this.ring;
+    const ring =
+      known === null || offered.version > known.version
+        ? mergeElections(offered, known?.partitions)
+        : mergeElections(known, offered.partitions);
+    if (ring === known) return;
     this.ring = ring;
     this.heldEpochs.clear();
   }
@@ -378,6 +384,8 @@ export class FakeWorker {
       ...this.identity(),
       runId,
       ringVersion,
+      ringEpochSum: epochSum(this.ring),
+      claims: [],
       full,
       replicas,
       deleted,

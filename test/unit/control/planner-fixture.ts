@@ -12,6 +12,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import type { ReplicaReport } from '../../../core/protocol/messages/control-message.js';
 import type { PartitionRecord, RingRecord } from '../../../core/ring/ring-record.js';
 import { oldestDataFormat } from '../../../core/ring/data-format.js';
+import { latestReportedAttempt } from '../../../core/control/ring/reserved-epochs.js';
 
 const now = 1_000_000;
 const epoch = 5;
@@ -140,7 +141,8 @@ export class PlannerFixture {
       isInBackoff: () => false,
       excluded: () => new Set(),
       graceMs: 2_000,
-      publishedVersion: this.publishedVersion,
+      latestAttempt: (partition) => latestReportedAttempt(this.view().record, this.workers, partition),
+      hasPublishedRing: ({ ringVersion }) => ringVersion >= this.publishedVersion,
     };
   }
 }

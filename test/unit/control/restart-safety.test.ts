@@ -12,7 +12,16 @@ const shape = { clusterId: 'cluster', partitionCount: 1, replicationFactor: 3 };
 function safetyOf(change?: (fixture: PlannerFixture) => void): RestartSafety[] {
   const view = new PlannerFixture(change).view();
   const { now, record, workers } = view;
-  const rest = { isAbsent: false, life: '', branch: 0, halted: '', waitingFor: '', loss: null, batches: [] };
+  const rest = {
+    isAbsent: false,
+    life: '',
+    branch: 0,
+    halted: '',
+    waitingFor: '',
+    loss: null,
+    ringStore: () => ({ isFailing: false, unrecordedPartitions: 0, reservedEpochs: 16 }),
+    batches: [],
+  };
   return assessRestartSafety({ now, topology: shape, record, view, workers, ...rest });
 }
 

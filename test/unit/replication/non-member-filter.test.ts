@@ -60,7 +60,7 @@ describe('a worker that is not a member of the ring configuration', () => {
 
   it('can still fetch the ring configuration from a member', () => {
     const { a, ring } = settled();
-    a.from('x', { type: 'ringVersion', version: 0 });
+    a.from('x', { type: 'ringVersion', epochSum: 0, version: 0 });
     expect(a.take('x', 'ring')).toHaveLength(1);
     const fresh = new ScriptedWorker();
     fresh.worker.peerConnected(nonMember);

@@ -32,6 +32,7 @@ function healthOf(
     halted: '',
     waitingFor: '',
     loss: null,
+    ringStore: () => ({ isFailing: false, unrecordedPartitions: 0, reservedEpochs: 16 }),
     batches: [],
     ...change,
   };

@@ -40,6 +40,7 @@ function setUp() {
       halted: '',
       waitingFor: '',
       loss: null,
+      ringStore: () => ({ isFailing: false, unrecordedPartitions: 0, reservedEpochs: 16 }),
       batches: [],
     };
   };

@@ -1,0 +1,66 @@
+/**
+ * Decides which controller runs failovers, without depending on the Kubernetes API server.
+ *
+ * The acting controller answers each heartbeat with a claim, and workers report the recent claims to all
+ * controllers. The Lease holder always acts. A standby acts only while most workers report no preferred claim.
+ * Safety does not depend on this. It prevents controllers with different views from undoing each other's decisions.
+ */
+import type { ControllerClaim } from '../protocol/messages/control-message.js';
+import { isRuleEnabled } from '../safety-rules.js';
+import type { ControllerComponents } from './controller-components.js';
+import type { WorkerRecord } from './workers/worker-directory.js';
+
+/** A `blocked` controller has neither the ring store nor a reserved epoch for every partition. */
+const ranks = { blocked: 0, standby: 1, leaseHolder: 2 } as const;
+
+export class ControllerRole {
+  /** Whether this controller may also change the placement, verify disks and create the ring. */
+  hasLease = true;
+  private isSubstitute = false;
+  private standbyRank: number = ranks.standby;
+
+  constructor(
+    private readonly id: string,
+    private readonly components: ControllerComponents,
+  ) {}
+
+  /** Whether this controller runs failovers and announces degraded workers. */
+  get isActing(): boolean {
+    return this.hasLease || this.isSubstitute;
+  }
+
+  /** Repeats this controller's claim to a worker. A controller with an outdated ring lets its claim expire. */
+  claim({ id }: WorkerRecord): void {
+    const { requests, updater } = this.components;
+    const rank = this.hasLease ? ranks.leaseHolder : this.standbyRank;
+    if (this.isActing && updater.trusted) requests.send(id, { type: 'claim', id: this.id, rank });
+  }
+
+  tick(now: number): void {
+    const { workers, limits, reserved, updater, schedule } = this.components;
+    const { record } = updater;
+    const isBlocked = record === null || (reserved.isStoreFailing && reserved.remaining(record) === 0);
+    this.standbyRank = isBlocked ? ranks.blocked : ranks.standby;
+    const live = workers.all().filter(({ liveness }) => liveness !== 'dead');
+    const unclaimed = live.filter(
+      ({ claims, peersAt }) =>
+        claims !== null &&
+        now - peersAt <= limits.heartbeatTimeoutMs &&
+        !claims.some((claim) => this.yieldsTo(claim)),
+    );
+    const wasActing = this.isActing;
+    this.isSubstitute = record !== null && 2 * unclaimed.length > live.length;
+    if (this.isActing === wasActing) return;
+    this.components.logEvent(
+      this.isActing ? 'running failovers without the Lease' : 'leaving failovers to another controller',
+      {},
+    );
+    schedule.planImmediately();
+  }
+
+  /** Returns whether another claim is preferred. Among equal ranks, the incumbent wins, and then the lower ID. */
+  private yieldsTo({ id, rank }: ControllerClaim): boolean {
+    if (id === this.id || !isRuleEnabled('standby-yields')) return false;
+    return rank === this.standbyRank ? !this.isSubstitute || id < this.id : rank > this.standbyRank;
+  }
+}
