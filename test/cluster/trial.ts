@@ -43,6 +43,8 @@ export interface Expectation {
   unavailableMsMax?: number;
   /** Maximum number of retries after a connection error. */
   retries?: number;
+  /** The endpoints to which the load is sent. Defaults to the Service. */
+  targets?: LoadPlan['targets'];
 }
 
 /** An additional source of faults that runs concurrently with a scenario. */
@@ -188,6 +190,7 @@ export class Trial {
       const load = await this.loadOnSomeNode();
       const { retries, ratePerSecond = loadPlan.ratePerSecond } = expectation;
       const plan = { ...(await this.plan(retries)), ratePerSecond };
+      plan.targets = expectation.targets ?? plan.targets;
       await load.start(plan);
       try {
         await this.execute(row, plan, expectation, act, load);

@@ -27,6 +27,7 @@ import { helmTest, install, pastedCommands, reinstall } from './installation.js'
 import { readmeInstall } from './readme-install.js';
 import { helmTemplate, namespaceAdministrator, subchart } from './installation-methods.js';
 import { restrictedPlatform } from './restricted-platform.js';
+import { apiOutage } from './api-outage.js';
 import { networkPartition, permanentNodeLoss, powerLoss, powerLossWithOperator } from './node-loss.js';
 import {
   concurrentDrains,
@@ -95,6 +96,7 @@ export const scenarios: Scenario[] = [
   { name: 'stalled-disk', needs: ['NODE_EXEC'], run: stalledDisk },
   { name: 'broken-pair', needs: ['NODE_EXEC'], run: brokenPair },
   { name: 'control-plane-down', needs: ['API_STOP', 'API_START'], run: controlPlaneDown },
+  { name: 'api-outage', needs: ['API_STOP', 'API_START', 'NODE_EXEC'], run: apiOutage },
   {
     name: 'permanent-node-loss',
     needs: ['NODE_KILL', 'NODE_DELETE', 'NODE_START'],

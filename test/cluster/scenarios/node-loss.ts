@@ -3,7 +3,7 @@ import { injectFault, pause, waitFor } from '../commands.js';
 import { selectWorker, selectTargetNode, waitForNode } from '../fault-targets.js';
 import { isSuccessful, type LoadCall } from '../load-history.js';
 import { Load } from '../load.js';
-import { operatorLossMsMax, type Trial } from '../trial.js';
+import type { Trial } from '../trial.js';
 
 const nodeLossMsMax = 5_000;
 const downMs = 40_000;
@@ -13,7 +13,7 @@ export function powerLoss(trial: Trial): Promise<void> {
 }
 
 export function powerLossWithOperator(trial: Trial): Promise<void> {
-  const expectation = { unavailableMsMax: operatorLossMsMax };
+  const expectation = { unavailableMsMax: nodeLossMsMax };
   return trial.underLoad('node power loss, with active operator', expectation, () => losePower(trial, true));
 }
 

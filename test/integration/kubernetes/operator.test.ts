@@ -346,6 +346,39 @@ describe('operator', () => {
     expect(isBetween()).toBe(false);
   });
 
+  it('fails over during an API outage, also after the active operator has died, and records it afterwards', async () => {
+    const { cluster, operator } = await created();
+    const standby = cluster.startOperator();
+    await cluster.time.run(20_000);
+    const controllers = [...cluster.controllers.keys()];
+    expect(standby.operator.status()).toBeNull();
+    operator.transport.down = standby.transport.down = true;
+    await cluster.time.run(60_000);
+    expect([...cluster.controllers.keys()]).toEqual(controllers);
+    expect(operator.operator.isActive).toBe(false);
+
+    operator.kill();
+    cluster.workloads.killNode(cluster.pods()[1]?.spec?.nodeName ?? '');
+    expect(cluster.lostWrites()).not.toEqual([]);
+    await reached(cluster, () => cluster.lostWrites().length === 0, 5_000);
+    expect(standby.operator.status()?.message).toContain('the ring store is failing');
+    expect(standby.operator.ring()?.partitions).not.toEqual(cluster.ring()?.partitions);
+    standby.transport.down = false;
+    await reached(cluster, () => standby.operator.status()?.ringStore?.unrecordedPartitions === 0);
+    expect(standby.operator.ring()?.partitions).toEqual(cluster.ring()?.partitions);
+  });
+
+  it('fails over and marks pods before the Lease of an operator on a failed node expires', async () => {
+    const { cluster, operator } = await created();
+    const standby = cluster.startOperator();
+    await cluster.time.run(20_000);
+    operator.kill();
+    cluster.workloads.killNode(cluster.pods()[1]?.spec?.nodeName ?? '');
+    const isMarked = () => !cluster.pods().every((pod) => isPodReady(pod));
+    await reached(cluster, () => cluster.lostWrites().length === 0 && isMarked(), 5_000);
+    expect(standby.operator.isActive).toBe(false);
+  });
+
   it('steps down when it cannot renew its Lease, and resumes when it can', async () => {
     const { cluster, operator } = await created();
     operator.transport.down = true;

@@ -40,6 +40,7 @@ export class FakeWorker {
   replicas = new Map<number, FakeReplica>();
   private readonly leads = new Map<number, Lead>();
   private readonly heldEpochs = new Map<number, number>();
+  private readonly claims = new Map<string, { id: string; rank: number }>();
   private reported = new Map<number, string>();
   private all = true;
   store = new FakeStore(this);
@@ -128,6 +129,12 @@ export class FakeWorker {
   receive(controller: string, request: ControlRequest): void {
     if (!this.alive) return;
     switch (request.type) {
+      case 'claim':
+        this.claims.set(request.id, request);
+        return this.cluster.after(
+          1_500,
+          () => this.claims.get(request.id) === request && this.claims.delete(request.id),
+        );
       case 'ring':
         return this.takeRing(decodeRing(request.payload));
       case 'reportAll':
@@ -385,7 +392,7 @@ export class FakeWorker {
       runId,
       ringVersion,
       ringEpochSum: epochSum(this.ring),
-      claims: [],
+      claims: [...this.claims.values()],
       full,
       replicas,
       deleted,

@@ -255,9 +255,9 @@ describe('two concurrent controllers', () => {
     cluster.run(180_000);
     const { swaps, document } = cluster;
     cluster.run(60_000);
-    // Each controller saves its metadata about the local stores once a minute.
-    expect(cluster.swaps).toBeLessThanOrEqual(swaps + 2);
-    expect(cluster.document?.partitions).toEqual(document?.partitions);
+    // Each controller saves its metadata about the local stores once a minute, and one may retry a conflict.
+    expect(cluster.swaps).toBeLessThanOrEqual(swaps + 3);
+    expect(cluster.document).toEqual(document);
     expectFullyReplicated(cluster);
   }, 300_000);
 

@@ -8,6 +8,8 @@ interface Targets {
   victim: Host;
   /** The other workers or members. */
   peers: Host[];
+  /** The Kvorum controller, whose disk holds the ring store. */
+  controller?: Host;
   /** The peers, the controller and the clients. */
   others: NetworkNode[];
 }
@@ -55,6 +57,12 @@ export const singleFaults = {
 const extraFaults = {
   'table-stall': { title: 'Stalled table writes', inject: disk(stallMs), diskCalls: ['write', '/table.db'] },
   'read-stall': { title: 'Stalled reads', inject: disk(stallMs), diskCalls: ['read', '.db'] },
+  'ring-down-handover': ringStoreFault('Ring store down, graceful restart', stallMs, (victim) =>
+    victim.signal('SIGTERM'),
+  ),
+  'ring-down-crash': ringStoreFault('Ring store down, crash', stallMs, (victim) => victim.stop()),
+  // A ring update syncs twice.
+  'ring-slow-crash': ringStoreFault('Ring update takes 2.4 s, crash', 1_200, (victim) => victim.stop()),
   'all-disks-200ms': {
     title: 'Control: all syncs take 200 ms',
     inject: ({ victim, peers }) => [victim, ...peers].forEach((host) => host.setDiskFault(200)),
@@ -69,6 +77,14 @@ export const catalog: Record<FaultName, Fault> = { ...singleFaults, ...extraFaul
 
 function disk(effect: number): Fault['inject'] {
   return ({ victim }) => victim.setDiskFault(effect);
+}
+
+function ringStoreFault(title: string, syncMs: number, disturb: (victim: Host) => void): Fault {
+  const inject = ({ controller, victim }: Targets) => {
+    controller?.setDiskFault(syncMs);
+    disturb(victim);
+  };
+  return { title, inject };
 }
 
 function lose(match: string): Fault['inject'] {

@@ -29,6 +29,7 @@ export interface StateChange {
 
 export interface ProbedCluster {
   servers: Host[];
+  controller?: Host;
   /** Returns the current primary of a probed key, or the current etcd leader. */
   findVictim(): Promise<Host | undefined>;
   keys: string[];
@@ -69,6 +70,10 @@ export async function startKvorum(bed: TestBed, workers: number): Promise<Probed
       ? spreadKeys(servers, await fetchPrimaries(controller.url))
       : null,
   );
+  await bed.processes.waitUntilReady('reserved epochs', async () => {
+    const { ringStore } = await getJson<Status>(controller.url, '/v1/status');
+    return (ringStore?.reservedEpochs ?? 0) > 0 || null;
+  });
   const stateChanges: StateChange[] = [];
   void followStatus(controller, servers, stateChanges);
   const paths = {
@@ -82,7 +87,7 @@ export async function startKvorum(bed: TestBed, workers: number): Promise<Probed
     const primary = primaryOf(roundRobin(keys, 1), await fetchPrimaries(controller.url));
     return servers.find(({ name }) => name === primary);
   };
-  return { servers, findVictim, keys, paths, stateChanges, evictions };
+  return { servers, controller, findVictim, keys, paths, stateChanges, evictions };
 }
 
 export async function startEtcd(bed: TestBed): Promise<ProbedCluster> {

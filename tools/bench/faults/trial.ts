@@ -62,7 +62,7 @@ export async function runTrial(options: TrialOptions): Promise<Measurement> {
   mkdirSync(logDirectory, { recursive: true });
   const bed = await TestBed.create(options, diskCalls);
   const cluster = await (options.system === 'etcd' ? startEtcd(bed) : startKvorum(bed, options.workers));
-  const { servers } = cluster;
+  const { servers, controller } = cluster;
   await bed.processes.waitUntilReady('the Service', () =>
     Promise.resolve(servers.every(isInService) || null),
   );
@@ -81,11 +81,12 @@ export async function runTrial(options: TrialOptions): Promise<Measurement> {
   stalls.enable();
   const [faultMs, startedAt] = [performance.now(), new Date().toISOString()];
   const others = [...bed.hosts.filter((host) => host !== victim), clientNode];
-  inject({ victim, peers: servers.filter((host) => host !== victim), others });
+  inject({ victim, controller, peers: servers.filter((host) => host !== victim), others });
   await sleep((durationMs + target.deadlineMs) / 1_000);
   if (stalls.max / 1e6 > maxStallMs)
     throw new Error(`the probe stalled for ${Math.round(stalls.max / 1e6)} ms`);
-  if (victim.hasUnusedDiskFault()) throw new Error('the disk fault did not affect any system call');
+  if (victim.hasUnusedDiskFault() || controller?.hasUnusedDiskFault() === true)
+    throw new Error('the disk fault did not affect any system call');
 
   const history = calls.map((call) => ({
     ...call,

@@ -20,6 +20,7 @@ export interface Status {
   controller: { pid: number };
   workers: { id: string; url: string; pid: number; state: string; suspect?: string }[];
   partitions: { total: number; fullyReplicated: number };
+  ringStore?: { reservedEpochs: number };
 }
 
 interface ClusterOptions {

@@ -17,11 +17,10 @@ export const controlAlerts: AlertGroup = {
       expr:
         `count by (${clusterLabels}) (${select('kvorum_primaries')}) ` +
         `unless on (${clusterLabels}) ${select('kvorum_controller_leader')} == 1`,
-      meaning: 'workers are up but no controller is active, so failover is unavailable',
+      meaning: 'workers are up but no controller is active, so repairs wait and failover may be unavailable',
       summary: `${clusterTemplate} has no active controller`,
       description:
-        '{{ $value }} workers are still serving requests, but a worker failure would not trigger a ' +
-        'failover.',
+        '{{ $value }} workers are still serving requests, but repairs wait, and failover needs a running operator.',
     },
     {
       name: 'KvorumControllerHalted',
@@ -49,7 +48,8 @@ export const controlAlerts: AlertGroup = {
       name: 'KvorumWorkersFlapping',
       severity: 'warning',
       holdsFor: '0s',
-      expr: `${increaseOf('kvorum_controller_workers_declared_dead_total', '', '1h')} > 4`,
+      // Every controller counts the same failures.
+      expr: `max by (${clusterLabels}) (increase(${select('kvorum_controller_workers_declared_dead_total')}[1h])) > 4`,
       meaning: 'workers were declared dead more than four times in an hour',
       summary: `Workers of ${clusterTemplate} are flapping`,
       description: 'Workers were declared dead {{ $value | humanize }} times in the last hour.',
@@ -89,11 +89,31 @@ export const controlAlerts: AlertGroup = {
       severity: 'critical',
       holdsFor: '5m',
       expr: `${increaseOf('kvorum_controller_ring_store_failures_total', '', '2m')} > 0`,
-      meaning: 'reads or writes of the ring store fail or time out, which blocks failover',
+      meaning: 'reads or writes of the ring store fail or time out, which blocks repairs',
       summary: `The controller of ${clusterTemplate} cannot write the ring`,
       description:
         '{{ $value | humanize }} ring store requests failed in the last 2 minutes. Failover ' +
-        'requires a ring write.',
+        'continues while reserved epochs remain.',
+    },
+    {
+      name: 'KvorumRingStoreBehind',
+      severity: 'warning',
+      holdsFor: '2m',
+      expr: `max by (${clusterLabels}) (${select('kvorum_cluster_partitions_unrecorded')}) > 0`,
+      meaning: 'failovers or handovers have not been recorded in the ring store',
+      summary: `The stored ring of ${clusterTemplate} is behind`,
+      description: 'The ring store has not recorded the current primary of {{ $value }} partitions.',
+    },
+    {
+      name: 'KvorumReservedEpochsLow',
+      severity: 'warning',
+      holdsFor: '2m',
+      expr:
+        `max by (${clusterLabels}) (${select('kvorum_cluster_reserved_epochs')}) < 6 ` +
+        `and max by (${clusterLabels}) (${select('kvorum_cluster_ring_version')}) > 0`,
+      meaning: 'fewer than six further failovers are possible without the ring store',
+      summary: `${clusterTemplate} has few reserved epochs left`,
+      description: 'After {{ $value }} more failovers of a partition, its failover waits for the ring store.',
     },
     {
       name: 'KvorumReconcileFailing',

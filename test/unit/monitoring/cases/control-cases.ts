@@ -15,6 +15,8 @@ const failed = seriesName('kvorum_controller_reconfigurations_total', {
 const known = seriesName('kvorum_ring_version', { component: 'worker', instance: 'kv-worker-0' });
 const latest = seriesName('kvorum_cluster_ring_version', controller);
 const ringFailures = seriesName('kvorum_controller_ring_store_failures_total', controller);
+const unrecorded = seriesName('kvorum_cluster_partitions_unrecorded', controller);
+const reserved = (labels: { instance: string }) => seriesName('kvorum_cluster_reserved_epochs', labels);
 const conflicts = seriesName('kvorum_controller_ring_writes_total', { result: 'conflict', ...controller });
 const passes = (result: string) =>
   seriesName('kvorum_controller_reconciles_total', { result, ...controller });
@@ -32,7 +34,8 @@ export const controlCases: Record<string, AlertCases> = {
       },
       at: '2m',
       summary: 'shop/kv has no active controller',
-      description: '2 workers are still serving requests, but a worker failure would not trigger a failover.',
+      description:
+        '2 workers are still serving requests, but repairs wait, and failover needs a running operator.',
     },
     silent: {
       series: {
@@ -121,9 +124,31 @@ export const controlCases: Record<string, AlertCases> = {
       series: { [ringFailures]: growing(1), [conflicts]: growing(9) },
       at: '11m',
       summary: 'The controller of shop/kv cannot write the ring',
-      description: '2 ring store requests failed in the last 2 minutes. Failover requires a ring write.',
+      description:
+        '2 ring store requests failed in the last 2 minutes. Failover continues while reserved epochs remain.',
     },
     silent: { series: { [ringFailures]: '0 100 200+0x30', [conflicts]: growing(9) }, at: '6m' },
+  },
+  KvorumRingStoreBehind: {
+    fires: {
+      series: { [unrecorded]: steady(64) },
+      at: '3m',
+      summary: 'The stored ring of shop/kv is behind',
+      description: 'The ring store has not recorded the current primary of 64 partitions.',
+    },
+    silent: { series: { [unrecorded]: '0 64 0 8 0' }, at: '3m' },
+  },
+  KvorumReservedEpochsLow: {
+    fires: {
+      series: { [reserved(controller)]: steady(5), [latest]: steady(40) },
+      at: '3m',
+      summary: 'shop/kv has few reserved epochs left',
+      description: 'After 5 more failovers of a partition, its failover waits for the ring store.',
+    },
+    silent: {
+      series: { [reserved(controller)]: steady(6), [reserved(other)]: steady(0), [latest]: steady(40) },
+      at: '3m',
+    },
   },
   KvorumReconcileFailing: {
     fires: {
