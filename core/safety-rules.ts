@@ -22,6 +22,9 @@ export const safetyRules = {
   'reservation-needs-confirmed-ring':
     'Epochs are reserved only after a fence quorum of every partition was compared with the ring.',
   'merge-keeps-reset': 'Merging two rings never revives a configuration from before an accepted data loss.',
+  'unverified-boots-tracked': 'A controller tracks the position of a disk that only its peers have approved.',
+  'approval-needs-earlier-boot':
+    'A worker approves the disk of a peer only if it knows a position from an earlier boot.',
   'standby-yields':
     'A controller without the Lease acts only while the workers report no preferred controller.',
   'epochs-follow-clock':

@@ -10,8 +10,8 @@ import { isRuleEnabled } from '../safety-rules.js';
 import type { ControllerComponents } from './controller-components.js';
 import type { WorkerRecord } from './workers/worker-directory.js';
 
-/** A `blocked` controller has neither the ring store nor a reserved epoch for every partition. */
-const ranks = { blocked: 0, standby: 1, leaseHolder: 2 } as const;
+/** Without the ring store, an `exhausted` controller cannot fail over some partitions, and a `blocked` one none. */
+const ranks = { blocked: 0, exhausted: 1, standby: 2, leaseHolder: 3 } as const;
 
 export class ControllerRole {
   /** Whether this controller may also change the placement, verify disks and create the ring. */
@@ -36,26 +36,38 @@ export class ControllerRole {
     if (this.isActing && updater.trusted) requests.send(id, { type: 'claim', id: this.id, rank });
   }
 
-  tick(now: number): void {
-    const { workers, limits, reserved, updater, schedule } = this.components;
+  /** Decides whether to act. Call it on every tick, and before planning. */
+  update(now: number): void {
+    const { workers, limits, updater, schedule } = this.components;
     const { record } = updater;
-    const isBlocked = record === null || (reserved.isStoreFailing && reserved.remaining(record) === 0);
-    this.standbyRank = isBlocked ? ranks.blocked : ranks.standby;
+    this.standbyRank = this.assessRank();
     const live = workers.all().filter(({ liveness }) => liveness !== 'dead');
-    const unclaimed = live.filter(
+    // A controller on the minority side of a network partition would report the majority as failed.
+    const reachesHalf = record !== null && 2 * live.length >= Object.keys(record.members).length;
+    // A worker that is reached through a relay sends no heartbeats.
+    const direct = live.filter(({ via }) => via === null);
+    const unclaimed = direct.filter(
       ({ claims, peersAt }) =>
         claims !== null &&
         now - peersAt <= limits.heartbeatTimeoutMs &&
         !claims.some((claim) => this.yieldsTo(claim)),
     );
     const wasActing = this.isActing;
-    this.isSubstitute = record !== null && 2 * unclaimed.length > live.length;
+    this.isSubstitute = reachesHalf && 2 * unclaimed.length > direct.length;
     if (this.isActing === wasActing) return;
     this.components.logEvent(
       this.isActing ? 'running failovers without the Lease' : 'leaving failovers to another controller',
       {},
     );
     schedule.planImmediately();
+  }
+
+  private assessRank(): number {
+    const { reserved, updater } = this.components;
+    const { record } = updater;
+    if (!reserved.isStoreFailing) return ranks.standby;
+    if (!updater.trusted || record?.reservation?.owners.includes(this.id) !== true) return ranks.blocked;
+    return reserved.remaining(record) === 0 ? ranks.exhausted : ranks.standby;
   }
 
   /** Returns whether another claim is preferred. Among equal ranks, the incumbent wins, and then the lower ID. */

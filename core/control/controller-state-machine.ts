@@ -120,6 +120,7 @@ export class ControllerStateMachine {
     // The next Lease holder may change the policy, or recover the ring.
     access.publish(null, now);
     initializer.found();
+    updater.cancelWaiting(now);
   }
 
   private handleRingRead(now: number): void {
@@ -152,7 +153,7 @@ export class ControllerStateMachine {
     const { updater, detector, reconfigurations, requests } = this.components;
     updater.tick(now);
     detector.tick(now);
-    this.components.role.tick(now);
+    this.components.role.update(now);
     this.components.degradation.tick(now);
     reconfigurations.tick(now);
     this.components.sweep();
@@ -162,6 +163,7 @@ export class ControllerStateMachine {
 
   private plan(now: number, wall: number): void {
     const { updater, initializer, schedule, role } = this.components;
+    role.update(now);
     schedule.begin(now);
     if (updater.absent && role.hasLease) this.waitingFor = initializer.step(now, wall);
     else if (updater.record !== null && updater.trusted) this.planner.plan(updater.record, now);

@@ -7,6 +7,7 @@ import type { ReplicaComponents } from './replica-components.js';
 import type { ReplicaContext } from './state/replica-context.js';
 import { isTransactionMessage } from '../protocol/messages/transaction-message.js';
 import { epochSum } from '../ring/elections.js';
+import { isRuleEnabled } from '../safety-rules.js';
 
 export class PeerMessageRouter {
   private readonly context: ReplicaContext;
@@ -110,8 +111,8 @@ export class PeerMessageRouter {
 
   /**
    * Checks whether a peer's disk was rolled back, and sends the peer the result. The peer's boot history is
-   * compared with the write position that it reported earlier. Nothing is sent if this worker has no earlier
-   * report for that disk.
+   * compared with the write position that it reported earlier. Nothing is sent if this worker has no report
+   * from an earlier boot of that disk.
    */
   private compare(from: WorkerId, { storeId, runId, position, runs }: PeerMessageOf<'ownStore'>): void {
     const { peerBoots } = this.context;
@@ -121,6 +122,12 @@ export class PeerMessageRouter {
     if (distrustReason === '') peerBoots.recordPosition(from, storeId, { bootCount, runId, position });
     const peer = this.context.peers.get(from);
     if (lastKnown === undefined || peer === undefined || peer.isCompared) return;
+    if (
+      distrustReason === '' &&
+      lastKnown.firstRunId === runId &&
+      isRuleEnabled('approval-needs-earlier-boot')
+    )
+      return;
     peer.isCompared = true;
     this.context.send(from, { type: 'compared', storeId, runId, distrustReason });
   }

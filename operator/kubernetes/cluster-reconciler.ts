@@ -43,6 +43,8 @@ export interface ClusterReconcilerOptions extends ClusterContext {
   source: ClusterResourceProvider;
   watches: ClusterWatches;
   host: ControllerHost;
+  /** Returns whether this operator is responsible for failed workers, even without the Lease. */
+  isActing: () => boolean;
   events: EventRecorder;
   stats: OperatorStats;
 }
@@ -227,7 +229,7 @@ export class ClusterReconciler {
     if (runnable === null) host.setExpectedWorkers(plan.expected);
     else host.ensure(runnable, plan.expected);
     if (!active) {
-      if (host.controller?.isActing === true) await this.executor.markNotReady(plan);
+      if (this.options.isActing()) await this.executor.markNotReady(plan);
       return true;
     }
     this.inspector.update(plan.inspections);

@@ -124,7 +124,11 @@ export class KubernetesOperator {
     const { source, watches, host, events, clusterKey } = this;
     const components = { ...context, source, watches, host, events, clusterKey };
     const certificate = new ServingCertificate({ ...context, accesses: () => watches.accesses.all() });
-    this.reconciler = new ClusterReconciler({ ...components, certificate });
+    this.reconciler = new ClusterReconciler({
+      ...components,
+      certificate,
+      isActing: () => this.acting !== undefined,
+    });
     const schemaVersion = (resource: Resource, listedAt: number) =>
       this.guards.get(resource)?.schemaVersion(listedAt) ?? null;
     this.access = new AccessReconciler({
@@ -191,10 +195,13 @@ export class KubernetesOperator {
       : 'the Lease has not been read yet';
   }
 
-  /** The controller, if it is the one that runs failovers. During an API outage, it does so without the Lease. */
+  /**
+   * The controller, if it runs the failovers and no other operator is renewing the Lease. Only then does this
+   * operator report the status and mark pods, so that two sides of a network partition never mark each other.
+   */
   private get acting(): Controller | undefined {
     const { controller } = this.host;
-    return controller?.isActing === true ? controller : undefined;
+    return controller?.isActing === true && !this.election.isRenewedByOther ? controller : undefined;
   }
 
   /** Returns the cluster status, or null if this operator is not running the failovers. */

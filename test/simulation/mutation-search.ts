@@ -62,6 +62,8 @@ const coveredElsewhere: Partial<Record<MutationName, string>> = {
   'directory-per-incarnation': 'unit/backup/target-layout',
   'retention-counts-successful': 'unit/backup/retention',
   'reservation-needs-confirmed-ring': 'unit/control/reserved-epochs',
+  'unverified-boots-tracked': 'simulation/scenarios/unverified-disks',
+  'approval-needs-earlier-boot': 'simulation/scenarios/unverified-disks',
   'retention-counts-past': 'unit/backup/retention',
   'latest-backup-retained': 'unit/backup/retention',
   'files-outlive-manifest': 'unit/backup/retention',

@@ -363,7 +363,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has no active controller"
-          description: "{{ $value }} workers are still serving requests, but a worker failure would not trigger a failover."
+          description: "{{ $value }} workers are still serving requests, but repairs wait, and failover needs a running operator."
           runbook_url: docs/runbooks/KvorumControllerDown.md
       - alert: KvorumControllerHalted
         expr: |-
@@ -387,7 +387,7 @@ groups:
           runbook_url: docs/runbooks/KvorumMultipleActiveControllers.md
       - alert: KvorumWorkersFlapping
         expr: |-
-          sum by (namespace, cluster) (increase(kvorum_controller_workers_declared_dead_total{cluster!=""}[1h])) > 4
+          max by (namespace, cluster) (increase(kvorum_controller_workers_declared_dead_total{cluster!=""}[1h])) > 4
         labels:
           severity: warning
         annotations:
@@ -431,8 +431,28 @@ groups:
           severity: critical
         annotations:
           summary: The controller of {{ $labels.namespace }}/{{ $labels.cluster }} cannot write the ring
-          description: "{{ $value | humanize }} ring store requests failed in the last 2 minutes. Failover requires a ring write."
+          description: "{{ $value | humanize }} ring store requests failed in the last 2 minutes. Failover continues while reserved epochs remain."
           runbook_url: docs/runbooks/KvorumRingStoreFailing.md
+      - alert: KvorumRingStoreBehind
+        expr: |-
+          max by (namespace, cluster) (kvorum_cluster_partitions_unrecorded{cluster!=""}) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The stored ring of {{ $labels.namespace }}/{{ $labels.cluster }} is behind
+          description: The ring store has not recorded the current primary of {{ $value }} partitions.
+          runbook_url: docs/runbooks/KvorumRingStoreBehind.md
+      - alert: KvorumReservedEpochsLow
+        expr: |-
+          max by (namespace, cluster) (kvorum_cluster_reserved_epochs{cluster!=""}) < 6 and max by (namespace, cluster) (kvorum_cluster_ring_version{cluster!=""}) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has few reserved epochs left"
+          description: After {{ $value }} more failovers of a partition, its failover waits for the ring store.
+          runbook_url: docs/runbooks/KvorumReservedEpochsLow.md
       - alert: KvorumReconcileFailing
         expr: |-
           sum by (namespace, cluster) (increase(kvorum_controller_reconciles_total{cluster!="",result="failed"}[5m])) > 0

@@ -296,6 +296,12 @@ export class Reconfiguration {
   private choose(item: PartitionReconfiguration, now: number): void {
     const choice = selectLeader(this.selectionInput(item));
     if (choice.type === 'chosen') return this.startSync(item, choice.response, now);
+    const lacksOnlyResponses = choice.type === 'noQuorum' && choice.present === item.responses.size;
+    if (lacksOnlyResponses && this.isElection && this.dependencies.reserved.isStoreFailing) {
+      // Keep fencing in this epoch, because retries would use up a reservation that cannot be renewed.
+      item.deadline = now + this.dependencies.limits.fenceTimeoutMs;
+      return;
+    }
     item.lostData = choice.type === 'lostCommitted' || choice.lostData;
     this.fail(item, explainNoLeader(choice), now);
   }

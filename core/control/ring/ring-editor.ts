@@ -75,7 +75,8 @@ export class RingEditor {
    * nothing unless an administrator has supplied the confirmation token that matches the current data loss.
    */
   acceptLoss(view: PlannerInput): void {
-    const loss = this.isAcceptingLoss ? null : findUnconfirmedDataLoss(view);
+    const loss =
+      this.isAcceptingLoss || this.updater.unreadable !== '' ? null : findUnconfirmedDataLoss(view);
     if (loss === null || !matchesDataLossToken(loss, this.dependencies.confirmedLossToken())) return;
     this.isAcceptingLoss = true;
     this.updater.assumeLatest();

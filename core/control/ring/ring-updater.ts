@@ -161,6 +161,12 @@ export class RingUpdater {
     this.record = stored && mergeElections(stored, this.record?.partitions);
   }
 
+  /** Discards the queued changes, whose reasons may be obsolete by the time the ring store returns. */
+  cancelWaiting(now: number): void {
+    const { record } = this;
+    if (record !== null) for (const change of this.waiting.splice(0)) change.done('void', record, now);
+  }
+
   queue(change: RingChange): void {
     this.waiting.push(change);
   }

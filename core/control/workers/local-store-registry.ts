@@ -34,6 +34,11 @@ const saveEveryMs = 60_000;
 
 export class LocalStoreRegistry {
   private stores: WorkerDiskRecord[] = [];
+  /**
+   * By worker, the latest state of a known disk that no controller has verified since it restarted. With the approval
+   * of its peers, it acknowledges writes throughout a ring store outage. These records are not persisted.
+   */
+  private readonly unverified = new Map<string, WorkerDiskRecord>();
   private homes: string[] = [];
   /**
    * Whether `homes`, the list of deployments (Kvorum installations) in which this cluster has run, is
@@ -154,7 +159,25 @@ export class LocalStoreRegistry {
     if (report.distrustReason !== '') worker.distrustReason = report.distrustReason;
     else if (report.retirement !== '') worker.retirement = report.retirement;
     if (report.votes) this.rememberReported(worker.id, report);
+    else this.trackUnverified(worker.id, report);
     return isFirst && !report.votes;
+  }
+
+  private trackUnverified(
+    id: string,
+    { storeId, bootCount, runId, position, runs, home, distrustReason }: StoreReport,
+  ): void {
+    if (this.find(id, storeId) === undefined || distrustReason !== '' || !this.isOwnDeployment(home)) return;
+    if (this.findRollback(id, storeId, runs) === '' && isRuleEnabled('unverified-boots-tracked'))
+      this.unverified.set(id, { id, storeId, bootCount, runId, position });
+  }
+
+  /** Returns how a disk's boot history contradicts the records, or '' if it does not. */
+  private findRollback(id: string, storeId: string, runs: StoreReport['runs']): string {
+    const reasons = [this.find(id, storeId), this.unverified.get(id)].map((known) =>
+      known?.storeId === storeId ? detectStaleDisk(known, runs) : '',
+    );
+    return reasons.find((reason) => reason !== '') ?? '';
   }
 
   /**
@@ -167,13 +190,13 @@ export class LocalStoreRegistry {
   ): boolean {
     if (!isRuleEnabled('no-vote-until-verified')) return false;
     const report = store?.report.runId === runId ? store.report : undefined;
-    const known = this.find(id, storeId);
-    if (known === undefined || report?.votes === true) return false;
+    if (report?.votes === true) return false;
     // A worker that is reached through a relay sends no boot history, so only its current boot can be checked.
-    return detectStaleDisk(known, report?.runs ?? [{ bootCount, runId, startPosition: 0 }]) !== '';
+    return this.findRollback(id, storeId, report?.runs ?? [{ bootCount, runId, startPosition: 0 }]) !== '';
   }
 
   private rememberReported(id: string, { storeId, bootCount, runId, position }: StoreReport): void {
+    this.unverified.delete(id);
     this.remember({ id, storeId, bootCount, runId, position });
   }
 
@@ -228,7 +251,7 @@ export class LocalStoreRegistry {
       if (store === null || distrustReason === '' || !includesReplica(named, { id, storeId: worker.storeId }))
         return [];
       const { storeId, bootCount, runId, position } = store.report;
-      this.remember({ id, storeId, bootCount, runId, position });
+      this.rememberReported(id, store.report);
       if (store.report.distrustReason === '') worker.distrustReason = '';
       return [{ id, storeId, bootCount, runId, position }];
     });
@@ -245,9 +268,8 @@ export class LocalStoreRegistry {
     const { storeId, home, runs } = report;
     if (!this.isOwnDeployment(home)) return 'it belongs to a clone of this cluster';
     if (home !== '' && home !== this.home && !this.homes.includes(home)) this.homes.unshift(home);
-    const known = this.find(id, storeId);
     if (this.isLeftOver(worker, record)) return 'it was left over from an earlier cluster';
-    return known === undefined ? '' : detectStaleDisk(known, runs);
+    return this.findRollback(id, storeId, runs);
   }
 
   /**

@@ -10,14 +10,20 @@ import type { LocalStoreId, WorkerId } from '../../ring/ring-record.js';
 /** Maximum number of local stores tracked per worker. The most recently seen are kept. */
 export const maxTrackedLocalStores = 4;
 
+interface PeerPosition extends LastKnownBoot {
+  storeId: LocalStoreId;
+  /** The first boot of this local store that reported a position to this process. */
+  firstRunId: string;
+}
+
 export class PeerBootHistory {
   /** The latest boot of each local store, by worker. The most recently seen is last. */
   private readonly runs = new Map<WorkerId, PeerBootRecord[]>();
 
   /** The write position that each worker last reported for its current local store. This is not persisted. */
-  private readonly positions = new Map<WorkerId, LastKnownBoot & { storeId: LocalStoreId }>();
+  private readonly positions = new Map<WorkerId, PeerPosition>();
 
-  positionOf(id: WorkerId, storeId: LocalStoreId): LastKnownBoot | undefined {
+  positionOf(id: WorkerId, storeId: LocalStoreId): PeerPosition | undefined {
     const known = this.positions.get(id);
     return known?.storeId === storeId ? known : undefined;
   }
@@ -26,7 +32,7 @@ export class PeerBootHistory {
     const before = this.positionOf(id, storeId);
     // Ignore a message that arrived out of order.
     if (before?.runId === run.runId && before.position > run.position) return;
-    this.positions.set(id, { storeId, ...run });
+    this.positions.set(id, { storeId, ...run, firstRunId: before?.firstRunId ?? run.runId });
   }
 
   remember(run: PeerBootRecord): void {

@@ -64,6 +64,12 @@ export class LeaseElection {
 
   constructor(private readonly options: LeaseElectionOptions) {}
 
+  /** Whether another operator was seen to renew the Lease within the last few retry periods. */
+  get isRenewedByOther(): boolean {
+    const { identity, timers, retryMs } = this.options;
+    return this.holder !== '' && this.holder !== identity && timers.now() - this.seen.at < 2.5 * retryMs;
+  }
+
   start(): void {
     if (!this.stopped) return;
     this.stopped = false;

@@ -379,6 +379,17 @@ describe('operator', () => {
     expect(standby.operator.isActive).toBe(false);
   });
 
+  it('reports nothing as a standby while the Lease is renewed, even if it runs failovers', async () => {
+    const { cluster } = await created();
+    const [active = ''] = cluster.controllers.keys();
+    const standby = cluster.startOperator();
+    await cluster.time.run(10_000);
+    // The active operator no longer receives anything from the workers.
+    cluster.controllers.delete(active);
+    await reached(cluster, () => cluster.log.some((line) => line.includes('operator-2 running failovers')));
+    expect(standby.operator.status()).toBeNull();
+  });
+
   it('steps down when it cannot renew its Lease, and resumes when it can', async () => {
     const { cluster, operator } = await created();
     operator.transport.down = true;

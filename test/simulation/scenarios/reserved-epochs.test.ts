@@ -87,6 +87,26 @@ it.each(['up', 'down'])(
   },
 );
 
+it('keeps a standby passive on the minority side of a network partition', () => {
+  start('workers=3 partitions=4');
+  for (const id of ['w2', 'w3']) scenario.cluster.network.block(id, 'c2');
+  run('isolate 1', 'run 15000');
+  expect(controller(1).isActing).toBe(false);
+});
+
+it('fails over without the Lease while most workers are reached through a relay', () => {
+  start();
+  scenario.cluster.controllers[1]?.stop();
+  run('store down', 'partition c|1,2', 'run 12000', 'crash 3');
+  expectAvailable(4);
+});
+
+it('spends no further epochs on a failover whose quorum may not vote yet', () => {
+  start('workers=3 partitions=4');
+  run('store down', 'run 12000', 'crash 1', 'run 3000', 'crash 2', 'start 2', 'run 60000');
+  expect(controller(0).status()).toMatchObject({ phase: 'unavailable', ringStore: { reservedEpochs: 15 } });
+});
+
 it('waits for the ring store once the reserved epochs are exhausted', () => {
   start('workers=3 partitions=1');
   const crashPrimary = () => {

@@ -3,6 +3,7 @@ import type { Limits } from '../../../core/limits.js';
 
 export interface FakeClusterOptions {
   workers?: number;
+  reservedEpochs?: number;
   partitionCount?: number;
   /** Null leaves the replication factor unspecified, so that the controller picks it. */
   replicationFactor?: number | null;

@@ -196,6 +196,7 @@ export class FakeCluster {
   startController(name = 'c1'): Controller {
     const controller: Controller = new Controller({
       id: name,
+      reservedEpochs: this.options.reservedEpochs,
       clusterId: 'cluster',
       deploymentId: '',
       limits: this.limits,

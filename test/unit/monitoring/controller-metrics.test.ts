@@ -31,7 +31,7 @@ describe('the failover duration', () => {
   });
 
   it('includes the time for which the failover was blocked', async () => {
-    const cluster = settledCluster();
+    const cluster = settledCluster({ reservedEpochs: 0 });
     cluster.unreadable = 'EIO';
     cluster.run(11_000);
     cluster.worker('w1').kill();
@@ -45,7 +45,7 @@ describe('the failover duration', () => {
 it.each([{ unreadable: 'EIO' }, { swapLatencyMs: 60_000 }])(
   'keeps counting failures of a ring store with %j, and reports the unavailable partitions',
   async (fault) => {
-    const cluster = settledCluster();
+    const cluster = settledCluster({ reservedEpochs: 0 });
     const failures = () => scrape(cluster, 'kvorum_controller_ring_store_failures_total');
     expect(await failures()).toBe(0);
     Object.assign(cluster, fault);
@@ -58,6 +58,16 @@ it.each([{ unreadable: 'EIO' }, { swapLatencyMs: 60_000 }])(
     expect(await failures()).toBeGreaterThan(before);
   },
 );
+
+it('reports the remaining epochs and the unrecorded failovers during a ring store outage', async () => {
+  const cluster = settledCluster();
+  cluster.unreadable = 'EIO';
+  cluster.run(11_000);
+  cluster.worker('w1').kill();
+  cluster.run(5_000);
+  expect(await scrape(cluster, 'kvorum_cluster_reserved_epochs')).toBe(15);
+  expect(await scrape(cluster, 'kvorum_cluster_partitions_unrecorded')).toBeGreaterThan(0);
+});
 
 it('names a degraded worker and its suspect', async () => {
   const cluster = settledCluster();

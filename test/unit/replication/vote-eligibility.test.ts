@@ -45,9 +45,9 @@ describe('when no controller is available to check a restarted worker for a roll
     expect(votes(a)).toBe(false);
     send(a, 'c');
     expect(votes(a)).toBe(true);
-    // Validations from a closed connection are discarded.
+    // An approval applies to this boot, so it outlasts the connection.
     connect(a);
-    expect(votes(a)).toBe(false);
+    expect(votes(a)).toBe(true);
   });
 
   it('the worker does not take part in leader election until its peers have confirmed that its disk is current', () => {

@@ -1,0 +1,42 @@
+/** Rolls back a disk during a ring store outage, in which no controller can verify it. */
+import { afterEach, expect, it } from '@jest/globals';
+import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+import { present } from '../present.js';
+import { ScenarioCluster } from './scenario-cluster.js';
+
+let scenario: ScenarioCluster;
+afterEach(() => {
+  enableAllRules();
+  scenario.end();
+});
+
+const run = (...commands: string[]) => commands.flatMap((command) => scenario.execute(command));
+
+/** Workers 3 (the primary) and 1 acknowledge a write. Both lose power, and 1 returns without that write. */
+function rollBack(afterwards: string[]): string | undefined {
+  scenario = new ScenarioCluster();
+  run('cluster workers=3', 'run 8000', 'store down', 'crash 1', 'start 1', 'run 5000');
+  run('put 3 key old', 'run 2000', 'partition 2|1,3', 'run 5000');
+  const world = scenario.cluster;
+  const { engine } = present(world.node('w1')).disk;
+  const image = engine.image();
+  expect(run('put 3 key new')[0]).toMatch(/^applied/);
+  run('run 3000', 'power 1 3');
+  world.invariants.storeRestored(engine.storeId);
+  world.lostStores.add(engine.storeId);
+  engine.restore(image);
+  run('run 1000', 'heal', 'partition 2|3', ...afterwards, 'run 20000');
+  return run('heal', 'store up', 'run 20000', 'get 2 key').at(-1);
+}
+
+it.each([
+  // After its second restart, both peers know an earlier boot of worker 1.
+  ['unverified-boots-tracked', ['start 1 3', 'run 3000', 'crash 1', 'start 1']],
+  // Through a relay, the controller receives no boot history.
+  ['approval-needs-earlier-boot', ['partition c|1', 'start 1 3']],
+] as const)('keeps an acknowledged write, unless `%s` is disabled', (rule, afterwards) => {
+  expect(rollBack([...afterwards])).toMatch(/^new/);
+  scenario.end();
+  disableRule(rule);
+  expect(() => rollBack([...afterwards])).toThrow('committed');
+});
