@@ -163,7 +163,7 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     faults(profile, {});
   },
   'commit-checks-attempt': (profile) => {
-    profile.controllers = 2;
+    Object.assign(profile, { controllers: 2, reservedEpochs: 0 });
     profile.ringStore.delayMs = 60;
   },
   'boot-count-in-record': (profile) => faults(profile, { kill: 5, drain: 1 }, 400),

@@ -110,7 +110,9 @@ export class ProtocolInvariants {
   }
 
   ringSwapped(before: RingRecord | null, after: RingRecord): void {
-    const problem = checkRingChange(before, after);
+    const problem = checkRingChange(before, after, (partition, epoch) =>
+      this.canonicalLog(partition).configurations.has(epoch),
+    );
     if (problem !== undefined) fail(problem);
     for (const [partition, record] of after.partitions.entries()) {
       if (record.epoch === 0 || before?.partitions[partition]?.epoch === record.epoch) continue;

@@ -8,7 +8,12 @@ import {
 } from '../../../core/ring/ring-record.js';
 import type { Finding } from './history.js';
 
-export function checkRingChange(before: RingRecord | null, after: RingRecord): Finding {
+/** @param isElected - Returns whether a configuration took effect before it was stored. */
+export function checkRingChange(
+  before: RingRecord | null,
+  after: RingRecord,
+  isElected: (partition: number, epoch: number) => boolean = () => false,
+): Finding {
   if (before !== null) {
     if (after.version !== before.version + 1)
       return `ring version went from ${before.version} to ${after.version}`;
@@ -18,7 +23,14 @@ export function checkRingChange(before: RingRecord | null, after: RingRecord): F
     if (after.partitions.length !== before.partitions.length) return 'the number of partitions changed';
   }
   for (const [partition, record] of after.partitions.entries()) {
-    const problem = checkRecord(record, after) ?? checkChange(before?.partitions[partition], record, before);
+    const problem =
+      checkRecord(record, after) ??
+      checkChange(
+        before?.partitions[partition],
+        record,
+        before?.epochCounter ?? 0,
+        isElected(partition, record.epoch),
+      );
     if (problem !== undefined) return `ring version ${after.version}, partition ${partition}: ${problem}`;
   }
   return undefined;
@@ -39,18 +51,22 @@ function checkRecord(record: PartitionRecord, ring: RingRecord): Finding {
 function checkChange(
   before: PartitionRecord | undefined,
   after: PartitionRecord,
-  ring: RingRecord | null,
+  counterBefore: number,
+  isElected: boolean,
 ): Finding {
-  if (before === undefined || ring === null) return undefined;
+  if (before === undefined) return undefined;
   if (isDataLossConfirmed(after) && after.attempt >= before.attempt) return undefined;
   if (after.epoch < before.epoch) return `epoch decreased from ${before.epoch} to ${after.epoch}`;
   if (after.attempt < before.attempt) return `attempt decreased from ${before.attempt} to ${after.attempt}`;
   // `EpochInvariants` checks the epoch of an election, which is recorded in one step.
-  const isElection =
-    before.epoch > 0 && after.epoch > before.epoch && hasSameReplicas(before.voters, after.voters);
-  // A recovered ring has no reservation, but a worker may still have an earlier election.
-  if (isElection && after.epoch <= (ring.reservation?.last ?? ring.epochCounter)) return undefined;
-  if (after.attempt !== before.attempt && after.attempt <= ring.epochCounter) {
+  if (
+    isElected &&
+    before.epoch > 0 &&
+    after.epoch > before.epoch &&
+    hasSameReplicas(before.voters, after.voters)
+  )
+    return undefined;
+  if (after.attempt !== before.attempt && after.attempt <= counterBefore) {
     return `attempt ${after.attempt} was allocated before`;
   }
   if (after.epoch !== before.epoch) {
