@@ -86,7 +86,7 @@ const loadPod = 'load';
 /**
  * Time allowed for a standby operator to detect the loss of the active one, take over, and complete its work.
  */
-export const operatorLossMsMax = 15_000;
+const operatorLossMsMax = 15_000;
 
 export const insecureClientValues = [
   '--set',
