@@ -48,6 +48,7 @@ export class Heartbeat {
   private dueAt = -Infinity;
   private isWanted = false;
   private reportedDiskPressure = false;
+  private reportedVotes = false;
   private claims: (ControllerClaim & { until: number })[] = [];
 
   constructor(
@@ -84,8 +85,10 @@ export class Heartbeat {
   reportToPeers(): void {
     const { peers, eligibility } = this.context;
     const own = eligibility.ownStore();
+    const hasGainedVote = own.votes && !this.reportedVotes;
+    this.reportedVotes = own.votes;
     for (const [id, peer] of peers) {
-      if (peer.sentPosition >= own.position) continue;
+      if (peer.sentPosition >= own.position && !hasGainedVote) continue;
       peer.sentPosition = own.position;
       this.context.send(id, own);
     }

@@ -111,23 +111,22 @@ export class PeerMessageRouter {
 
   /**
    * Checks whether a peer's disk was rolled back, and sends the peer the result. The peer's boot history is
-   * compared with the write position that it reported earlier. Nothing is sent if this worker has no report
-   * from an earlier boot of that disk.
+   * compared with the write position that it reported earlier. An approval needs a report from an earlier
+   * boot that could vote, because any other boot may itself have started from the rolled-back disk.
    */
-  private compare(from: WorkerId, { storeId, runId, position, runs }: PeerMessageOf<'ownStore'>): void {
+  private compare(
+    from: WorkerId,
+    { storeId, runId, position, runs, votes }: PeerMessageOf<'ownStore'>,
+  ): void {
     const { peerBoots } = this.context;
     const lastKnown = peerBoots.positionOf(from, storeId);
     const distrustReason = lastKnown === undefined ? '' : detectStaleDisk(lastKnown, runs);
     const bootCount = runs.at(-1)?.bootCount ?? 0;
-    if (distrustReason === '') peerBoots.recordPosition(from, storeId, { bootCount, runId, position });
+    if (distrustReason === '') peerBoots.recordPosition(from, storeId, { bootCount, runId, position }, votes);
     const peer = this.context.peers.get(from);
     if (lastKnown === undefined || peer === undefined || peer.isCompared) return;
-    if (
-      distrustReason === '' &&
-      lastKnown.firstRunId === runId &&
-      isRuleEnabled('approval-needs-earlier-boot')
-    )
-      return;
+    const hasBaseline = lastKnown.firstVotingRunId !== null && lastKnown.firstVotingRunId !== runId;
+    if (distrustReason === '' && !hasBaseline && isRuleEnabled('approval-needs-earlier-boot')) return;
     peer.isCompared = true;
     this.context.send(from, { type: 'compared', storeId, runId, distrustReason });
   }

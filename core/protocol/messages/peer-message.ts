@@ -243,13 +243,15 @@ const trace = struct({ id: safeIntegerCodec, traceparent: shortTextCodec });
 
 /**
  * Reports the sender's recent boots (process starts) and disk write position, so that the receiver can detect
- * a rollback of the sender's disk. Sent on connecting, and with a heartbeat when the position has advanced.
+ * a rollback of the sender's disk. Sent on connecting, and with a heartbeat when the report has changed.
  */
 const ownStore = struct({
   storeId: identifierCodec,
   runId: identifierCodec,
   position: safeIntegerCodec,
   runs: bootHistoryCodec,
+  /** Whether this boot has passed the rollback check for all of the sender's partitions. */
+  votes: boolean,
 });
 /**
  * Message that tells a peer the result of checking its disk for a rollback. `distrustReason` describes the

@@ -24,7 +24,7 @@ import type {
   RecoveredLocalStore,
   BootRecord,
 } from '../../protocol/messages/log-writer-command.js';
-import type { WorkerId } from '../../ring/ring-record.js';
+import { includesReplica, type WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { Replica } from '../state/replica.js';
@@ -138,7 +138,7 @@ export class VoteEligibility {
         this.distrustReason = '';
         this.confirm();
       } else if (context.peerBoots.of(run.id, run.storeId)?.runId !== run.runId) {
-        context.peerBoots.recordPosition(run.id, run.storeId, { ...run, position });
+        context.peerBoots.recordPosition(run.id, run.storeId, { ...run, position }, true);
         context.peerBoots.remember(run);
         context.submit({ type: 'peerRun', run });
       }
@@ -254,7 +254,15 @@ export class VoteEligibility {
   /** Builds the report on this local store that is sent to peers. */
   ownStore(): PeerMessageOf<'ownStore'> {
     const { storeId, runId } = this.context.self;
-    return { type: 'ownStore', storeId, runId, position: this.position(), runs: [...this.runs] };
+    const votes = this.isConfirmed || this.isApprovedEverywhere;
+    return { type: 'ownStore', storeId, runId, position: this.position(), runs: [...this.runs], votes };
+  }
+
+  private get isApprovedEverywhere(): boolean {
+    const { ring, self } = this.context;
+    const own =
+      ring?.partitions.flatMap(({ voters }, at) => (includesReplica(voters, self) ? [at] : [])) ?? [];
+    return own.length > 0 && own.every((partition) => this.mayVote(partition));
   }
 
   report(): WorkerReportOf<'store'> {

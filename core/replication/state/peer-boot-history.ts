@@ -12,8 +12,8 @@ export const maxTrackedLocalStores = 4;
 
 interface PeerPosition extends LastKnownBoot {
   storeId: LocalStoreId;
-  /** The first boot of this local store that reported a position to this process. */
-  firstRunId: string;
+  /** The first boot of this local store that this process knew to have a vote, or null if there is none. */
+  firstVotingRunId: string | null;
 }
 
 export class PeerBootHistory {
@@ -28,11 +28,12 @@ export class PeerBootHistory {
     return known?.storeId === storeId ? known : undefined;
   }
 
-  recordPosition(id: WorkerId, storeId: LocalStoreId, run: LastKnownBoot): void {
+  recordPosition(id: WorkerId, storeId: LocalStoreId, run: LastKnownBoot, votes: boolean): void {
     const before = this.positionOf(id, storeId);
     // Ignore a message that arrived out of order.
     if (before?.runId === run.runId && before.position > run.position) return;
-    this.positions.set(id, { storeId, ...run, firstRunId: before?.firstRunId ?? run.runId });
+    const firstVotingRunId = before?.firstVotingRunId ?? (votes ? run.runId : null);
+    this.positions.set(id, { storeId, ...run, firstVotingRunId });
   }
 
   remember(run: PeerBootRecord): void {

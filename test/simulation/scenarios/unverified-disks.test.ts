@@ -29,14 +29,23 @@ function rollBack(afterwards: string[]): string | undefined {
   return run('heal', 'store up', 'run 20000', 'get 2 key').at(-1);
 }
 
+const restartTwice = ['start 1 3', 'run 3000', 'crash 1', 'start 1'];
+
+// Through a relay, the controller receives no boot history.
 it.each([
-  // After its second restart, both peers know an earlier boot of worker 1.
-  ['unverified-boots-tracked', ['start 1 3', 'run 3000', 'crash 1', 'start 1']],
-  // Through a relay, the controller receives no boot history.
-  ['approval-needs-earlier-boot', ['partition c|1', 'start 1 3']],
-] as const)('keeps an acknowledged write, unless `%s` is disabled', (rule, afterwards) => {
-  expect(rollBack([...afterwards])).toMatch(/^new/);
+  ['once', ['partition c|1', 'start 1 3']],
+  ['twice', ['partition c|1', ...restartTwice]],
+])('does not approve a rolled-back worker that starts %s behind a relay', (_, afterwards) => {
+  expect(rollBack(afterwards)).toMatch(/^new/);
   scenario.end();
-  disableRule(rule);
-  expect(() => rollBack([...afterwards])).toThrow('committed');
+  disableRule('approval-needs-earlier-boot');
+  expect(() => rollBack(afterwards)).toThrow('committed');
+});
+
+it('ignores a rolled-back worker that its peers have wrongly approved', () => {
+  disableRule('approval-needs-earlier-boot');
+  expect(rollBack(restartTwice)).toMatch(/^new/);
+  scenario.end();
+  disableRule('unverified-boots-tracked');
+  expect(() => rollBack(restartTwice)).toThrow('committed');
 });

@@ -88,7 +88,7 @@ describe('a local store that is eligible to vote', () => {
 
 describe('a worker that checks a peer for a rolled-back disk', () => {
   const runs = [{ bootCount: 1, runId, startPosition: 0 }];
-  const own = { type: 'ownStore', storeId: 'store-b', runId, position: 5, runs } as const;
+  const own = { type: 'ownStore', storeId: 'store-b', runId, position: 5, runs, votes: true } as const;
   const next = { bootCount: 2, runId: 'run-2', startPosition: 5 };
 
   function answersTo(a: ScriptedWorker, message: PeerMessageOf<'ownStore'>): string[] {
