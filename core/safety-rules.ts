@@ -25,6 +25,8 @@ export const safetyRules = {
   'unverified-boots-tracked': 'A controller tracks the position of a disk that only its peers have approved.',
   'approval-needs-earlier-boot':
     'A worker approves the disk of a peer only if it knows a position from an earlier boot.',
+  'approval-carries-promises': 'A worker that only its peers have approved also keeps their promises.',
+  'fence-carries-boot-history': 'A controller checks a relayed fence response for a rolled-back disk.',
   'standby-yields':
     'A controller without the Lease acts only while the workers report no preferred controller.',
   'epochs-follow-clock':

@@ -118,7 +118,7 @@ export class PeerMessageRouter {
     from: WorkerId,
     { storeId, runId, position, runs, votes }: PeerMessageOf<'ownStore'>,
   ): void {
-    const { peerBoots } = this.context;
+    const { peerBoots, replicas } = this.context;
     const lastKnown = peerBoots.positionOf(from, storeId);
     const distrustReason = lastKnown === undefined ? '' : detectStaleDisk(lastKnown, runs);
     const bootCount = runs.at(-1)?.bootCount ?? 0;
@@ -128,7 +128,9 @@ export class PeerMessageRouter {
     const hasBaseline = lastKnown.firstVotingRunId !== null && lastKnown.firstVotingRunId !== runId;
     if (distrustReason === '' && !hasBaseline && isRuleEnabled('approval-needs-earlier-boot')) return;
     peer.isCompared = true;
-    this.context.send(from, { type: 'compared', storeId, runId, distrustReason });
+    const length = Math.max(-1, ...replicas.keys()) + 1;
+    const promisedEpochs = Array.from({ length }, (_, at) => replicas.get(at)?.promisedEpoch ?? 0);
+    this.context.send(from, { type: 'compared', storeId, runId, distrustReason, promisedEpochs });
   }
 
   /**

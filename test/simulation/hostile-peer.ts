@@ -50,7 +50,7 @@ export class HostilePeer {
     const args: PeerMessage[] = [
       { type: 'ring', payload: encodeRing(forged(ring, epoch)) },
       { type: 'remembered', ...newer },
-      { type: 'compared', storeId, runId: run.identity.runId, distrustReason },
+      { type: 'compared', storeId, runId: run.identity.runId, distrustReason, promisedEpochs: [] },
       { type: 'lostEntries', ...beyond },
       emptyAppend(partition, epoch),
     ];

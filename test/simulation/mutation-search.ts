@@ -63,6 +63,8 @@ const coveredElsewhere: Partial<Record<MutationName, string>> = {
   'retention-counts-successful': 'unit/backup/retention',
   'reservation-needs-confirmed-ring': 'unit/control/reserved-epochs',
   'unverified-boots-tracked': 'simulation/scenarios/unverified-disks',
+  'approval-carries-promises': 'simulation/scenarios/unverified-disks',
+  'fence-carries-boot-history': 'simulation/scenarios/unverified-disks',
   'approval-needs-earlier-boot': 'simulation/scenarios/unverified-disks',
   'retention-counts-past': 'unit/backup/retention',
   'latest-backup-retained': 'unit/backup/retention',

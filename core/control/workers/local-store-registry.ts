@@ -182,17 +182,17 @@ export class LocalStoreRegistry {
 
   /**
    * Returns whether the records in memory show that a fence response comes from a rolled-back disk that no controller
-   * has verified. Such a worker may already vote, if its peers were rolled back too and approved it.
+   * has verified. Such a worker may already vote, if its peers approved it from older records.
    */
   isUnverifiedAndStale(
     { id, store }: WorkerRecord,
-    { storeId, bootCount, runId }: WorkerReportOf<'fenced'>,
+    { storeId, runId, runs }: WorkerReportOf<'fenced'>,
   ): boolean {
     if (!isRuleEnabled('no-vote-until-verified')) return false;
     const report = store?.report.runId === runId ? store.report : undefined;
     if (report?.votes === true) return false;
-    // A worker that is reached through a relay sends no boot history, so only its current boot can be checked.
-    return this.findRollback(id, storeId, report?.runs ?? [{ bootCount, runId, startPosition: 0 }]) !== '';
+    if (report === undefined && !isRuleEnabled('fence-carries-boot-history')) return false;
+    return this.findRollback(id, storeId, runs) !== '';
   }
 
   private rememberReported(id: string, { storeId, bootCount, runId, position }: StoreReport): void {

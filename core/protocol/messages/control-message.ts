@@ -311,6 +311,8 @@ const fenced = struct({
   requestId: safeIntegerCodec,
   epoch: safeIntegerCodec,
   ...bootIdentityFields,
+  /** The sender's boot history. A controller that reaches it only through a relay has no other source for it. */
+  runs: bootHistoryCodec,
   /** Why the whole fence was rejected, or '' if it was not. */
   refused: ascii(128),
   /**

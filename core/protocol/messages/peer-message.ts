@@ -7,6 +7,7 @@ import {
   consistencyCodec,
   detailTextCodec,
   maxEntriesPerMessage,
+  maxPartitionsPerMessage,
   entryBytesCodec,
   identifierCodec,
   keyCodec,
@@ -257,7 +258,13 @@ const ownStore = struct({
  * Message that tells a peer the result of checking its disk for a rollback. `distrustReason` describes the
  * evidence of a rollback, or is '' if there is none.
  */
-const compared = struct({ storeId: identifierCodec, runId: identifierCodec, distrustReason: shortTextCodec });
+const compared = struct({
+  storeId: identifierCodec,
+  runId: identifierCodec,
+  distrustReason: shortTextCodec,
+  /** The sender's promised epochs, indexed by partition. */
+  promisedEpochs: list(safeIntegerCodec, maxPartitionsPerMessage),
+});
 
 /**
  * A generic RPC for any request other than a single-key read or write. `kind` selects the handler, which

@@ -44,6 +44,8 @@ export class LogReceiver {
     if (epoch < replica.promisedEpoch && isRuleEnabled('reject-below-promise')) {
       return this.refuse(from, message, replica, 'promised');
     }
+    if (!this.context.eligibility.mayVote(message.partition, epoch))
+      return this.refuse(from, message, replica, 'busy');
     if (epoch > replica.promisedEpoch) {
       if (!this.context.mayFollow(epoch, from)) return;
       this.promise(replica, epoch);

@@ -98,7 +98,8 @@ export class Fencing {
     const { storeId, bootCount, runId } = this.context.self;
     this.context.stats.fencesPromised += items.length;
     if (refused !== '') this.context.stats.fencesRefused += 1;
-    const response = { requestId, epoch, storeId, bootCount, runId, refused };
+    const runs = [...this.context.eligibility.runs];
+    const response = { requestId, epoch, storeId, bootCount, runId, runs, refused };
     const peerRuns = this.context.peerBoots.all();
     this.context.report(controller, { type: 'fenced', ...response, peerRuns, items });
   }

@@ -62,7 +62,7 @@ export class Leadership {
   private refusal(replica: Replica, request: ControlRequestOf<'lead'>, item: LeadItem): string {
     const { durable } = replica.log;
     if (replica.stalled || replica.deleting || replica.tableBusy) return 'busy';
-    if (!this.context.eligibility.mayVote(replica.partition))
+    if (!this.context.eligibility.mayVote(replica.partition, request.epoch))
       return 'its local store is not eligible to vote';
     if (isReplicaSuspended(this.context, replica)) return 'its corrupt log was discarded';
     if (replica.promisedEpoch > request.epoch) return 'promised a higher epoch';

@@ -31,7 +31,7 @@ import type { Replica } from '../state/replica.js';
 
 /** Tracks the vote eligibility of the local store. */
 export class VoteEligibility {
-  private runs: readonly BootRecord[] = [];
+  runs: readonly BootRecord[] = [];
   /**
    * ID of the deployment (installation of the cluster) in which a controller last approved this worker's
    * database files. A different ID reveals that the files were copied from another deployment.
@@ -39,10 +39,10 @@ export class VoteEligibility {
   private home = '';
   private isVerified = false;
   /**
-   * The store IDs of the peers that have checked this boot for a rollback and found none. An approval outlasts
+   * The peers that have checked this boot for a rollback and found none. An approval outlasts
    * the connection, because this worker's vote is needed most when that peer fails.
    */
-  private readonly approvals = new Map<WorkerId, string>();
+  private readonly approvals = new Map<WorkerId, { storeId: string; promisedEpochs: readonly number[] }>();
   /** Why the local store is distrusted, or '' if it is not. */
   distrustReason = '';
   /**
@@ -82,23 +82,32 @@ export class VoteEligibility {
     return (this.isVerified && this.distrustReason === '') || !isRuleEnabled('no-vote-until-verified');
   }
 
-  mayVote(partition: number): boolean {
+  /** @param epoch - The epoch in which the worker is asked to follow or lead, if any. */
+  mayVote(partition: number, epoch = Infinity): boolean {
     if (!isRuleEnabled('no-vote-until-verified')) return true;
     if (this.distrustReason !== '') return false;
-    return this.isVerified || this.isComparedByVoters(partition);
+    return this.isVerified || this.isComparedByVoters(partition, epoch);
   }
 
   /**
    * Returns whether every other voter of the partition has confirmed that this worker's disk was not rolled
-   * back.
+   * back, and had promised nothing above `epoch`. Peers do not see this worker's fence responses, so it may
+   * have made the same promise and lost it unnoticed.
    */
-  private isComparedByVoters(partition: number): boolean {
+  private isComparedByVoters(partition: number, epoch: number): boolean {
     const { ring, self } = this.context;
     const voters = ring?.partitions[partition]?.voters ?? [];
     const isVoter = voters.some(({ id, storeId }) => id === self.id && storeId === self.storeId);
     // A sole voter can be verified only by the controller.
     if (!isVoter || voters.length === 1) return false;
-    return voters.every(({ id, storeId }) => id === self.id || this.approvals.get(id) === storeId);
+    return voters.every(({ id, storeId }) => {
+      if (id === self.id) return true;
+      const approval = this.approvals.get(id);
+      if (approval?.storeId !== storeId) return false;
+      return (
+        epoch >= (approval.promisedEpochs[partition] ?? 0) || !isRuleEnabled('approval-carries-promises')
+      );
+    });
   }
 
   /** Returns whether a command addresses the current boot of this local store. */
@@ -119,7 +128,8 @@ export class VoteEligibility {
     if (!this.isAddressed(answer)) return;
     const peer = this.context.peers.get(from);
     if (answer.distrustReason !== '') this.distrust(answer.distrustReason);
-    else if (peer !== undefined) this.approvals.set(from, peer.run.storeId);
+    else if (peer !== undefined)
+      this.approvals.set(from, { storeId: peer.run.storeId, promisedEpochs: answer.promisedEpochs });
   }
 
   /**

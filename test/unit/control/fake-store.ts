@@ -5,7 +5,7 @@ import type { ControlRequestOf, WorkerReportOf } from '../../../core/protocol/me
 import type { BootRecord } from '../../../core/protocol/messages/log-writer-command.js';
 
 export class FakeStore {
-  private readonly runs: BootRecord[] = [];
+  readonly runs: BootRecord[] = [];
   private isConfirmed = false;
   private distrustReason = '';
   private hasReportedVote = false;

@@ -241,6 +241,7 @@ export class FakeWorker {
       epoch,
       ...this.identity(),
       runId: this.runId,
+      runs: [...this.store.runs],
       peerRuns: [],
     };
     if (this.ring !== null && request.ringVersion < this.ring.version) {

@@ -34,7 +34,13 @@ describe('a worker that is not a member of the ring configuration', () => {
     ],
     [
       'a suspected stale disk',
-      () => ({ type: 'compared', storeId: 'store-a', runId: 'run', distrustReason: 'older' }),
+      () => ({
+        type: 'compared',
+        storeId: 'store-a',
+        runId: 'run',
+        distrustReason: 'older',
+        promisedEpochs: [],
+      }),
     ],
     ['lost entries', () => ({ type: 'lostEntries', partition: 0, epoch: 2, seq: 99 })],
     ['a higher epoch', (a) => a.appendMessage({ epoch: 3, previousSeq: 0, commitSeq: 0 })],

@@ -34,7 +34,14 @@ describe('when no controller is available to check a restarted worker for a roll
   }
 
   function send(a: ScriptedWorker, from: string, change: Partial<PeerMessageOf<'compared'>> = {}): void {
-    a.from(from, { type: 'compared', storeId: 'store-a', runId: 'run', distrustReason: '', ...change });
+    a.from(from, {
+      type: 'compared',
+      storeId: 'store-a',
+      runId: 'run',
+      distrustReason: '',
+      promisedEpochs: [],
+      ...change,
+    });
   }
 
   it('the worker may vote once all other voters have confirmed that its disk is current', () => {
