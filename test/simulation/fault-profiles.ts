@@ -175,8 +175,10 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
     Object.assign(profile, { awayMs: 1_500, partitions: 8, controllers: 1 });
     faults(profile, { corruptLog: 3, kill: 4 }, 400);
   },
+  // The disk is replaced while the controller waits for its epoch.
   'fence-store-ids': (profile) => {
-    Object.assign(profile, { workers: 3, awayMs: 3_000 });
+    Object.assign(profile, { workers: 3, awayMs: 3_000, reservedEpochs: 0 });
+    profile.ringStore.delayMs = 200;
     faults(profile, { wipe: 3, kill: 3, slowLink: 3, isolate: 2 }, 400);
   },
   'registration-keeps-identities': (profile) => {
@@ -243,9 +245,8 @@ const byRule: Partial<Record<MutationName, FaultProfile>> = {
   },
   'not-applied-needs-ring': (profile) => {
     swift(profile);
-    profile.plot = 'strandedLeader';
+    Object.assign(profile, { plot: 'strandedLeader', controllers: 2, reservedEpochs: 0 });
     profile.ringStore.unknownChance = 0.5;
-    profile.controllers = 2;
     profile.workers = 3;
     profile.partitions = 1;
     profile.clients.count = 6;
