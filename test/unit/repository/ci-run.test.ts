@@ -1,6 +1,6 @@
 /** Tests how `.ci/run` selects stages and evaluates their results. The commands of the stages are stubs. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
@@ -12,7 +12,8 @@ const scripts = path.join(root, '.ci');
 beforeAll(() => {
   const stub = '#!/bin/sh\necho "ran ${0##*/} $* with seed $KVORUM_TEST_SEED"\necho "$COUNTS"\nexit $CODE\n';
   cpSync(source, scripts, { recursive: true });
-  for (const name of [...readdirSync(source), 'npm', 'node'])
+  mkdirSync(path.join(root, 'test/model'), { recursive: true });
+  for (const name of [...readdirSync(source), 'npm', 'node', '../test/model/check.sh'])
     if (name !== 'run') writeFileSync(path.join(scripts, name), stub, { mode: 0o755 });
 });
 afterAll(() => rmSync(root, { recursive: true }));
