@@ -147,8 +147,7 @@ export class FakeWorker {
       case 'pauseWrites':
         return this.pauseWrites(controller, request);
       case 'resumeWrites':
-        for (const { partition } of request.items) this.heldEpochs.delete(partition);
-        return;
+        return request.items.forEach(({ partition }) => this.heldEpochs.delete(partition));
       case 'compared':
       case 'trustBoots':
         this.store.receive(request);
@@ -170,6 +169,7 @@ export class FakeWorker {
       case 'backup':
       case 'log':
       case 'degraded':
+      case 'leaseLost':
       case 'keyRestore':
       case 'relay':
         return;
