@@ -345,10 +345,10 @@ export class LogEntryApplier {
    */
   private historySeq({ partition, log: { bytes, durable } }: Replica): number {
     const held = durable.lastSeq - durable.baseSeq;
-    const keeping = (share: number) =>
+    const seqForQuota = (share: number) =>
       bytes <= share ? durable.baseSeq : durable.lastSeq - Math.floor((held * share) / bytes);
-    const recentSeq = Math.max(this.ages.oldSeq(partition), keeping(this.recentHistoryBytes));
-    return Math.min(keeping(this.historyBytes), recentSeq);
+    const recentSeq = Math.max(this.ages.oldSeq(partition), seqForQuota(this.recentHistoryBytes));
+    return Math.min(seqForQuota(this.historyBytes), recentSeq);
   }
 
   /**
