@@ -10,8 +10,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '15'
-    kvorum.dev/schema-digest: 5601c07bd31758b0
+    kvorum.dev/schema-revision: '16'
+    kvorum.dev/schema-digest: 590cc75a357cbbbe
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -69,7 +69,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 15
+          title: KvorumCluster, schema revision 16
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -109,9 +109,9 @@ spec:
                     - 7
                 partitions:
                   type: integer
-                  description: Number of partitions. It must be a power of two, and cannot be changed.
+                  description: Number of partitions, a power of two. It is fixed when the cluster is created. Defaults to about 8 per
+                    initial worker, and at least 32.
                   format: int32
-                  default: 256
                   x-kubernetes-validations:
                     - rule: self in [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096]
                       message: partitions must be a power of two
@@ -1105,8 +1105,6 @@ spec:
                 - rule: '!has(self.extraVolumeMounts) || self.extraVolumeMounts.all(mount, has(self.extraVolumes) &&
                     self.extraVolumes.exists(volume, volume.name == mount.name))'
                   message: each name in extraVolumeMounts must be the name of a volume in extraVolumes
-                - rule: self.partitions == oldSelf.partitions
-                  message: partitions cannot be changed, because it determines which partition stores each key
                 - rule: '(has(self.replicationFactor) ? self.replicationFactor : self.workers) >= 3 || (has(self.replicationFactor) ?
                     self.replicationFactor : self.workers) >= (has(oldSelf.replicationFactor) ?
                     oldSelf.replicationFactor : oldSelf.workers)'
@@ -1135,6 +1133,8 @@ spec:
                     revision14:
                       type: boolean
                     revision15:
+                      type: boolean
+                    revision16:
                       type: boolean
                 observedGeneration:
                   type: integer
@@ -1281,6 +1281,11 @@ spec:
                     message: No operator has processed this cluster. Each KvorumCluster needs its own Helm release; if it has one, check the
                       Deployment of its operator.
                     lastTransitionTime: '1970-01-01T00:00:00Z'
+          x-kubernetes-validations:
+            - rule: '!has(self.spec.partitions) || (has(oldSelf.spec.partitions) && self.spec.partitions == oldSelf.spec.partitions)
+                || (has(oldSelf.status) && has(oldSelf.status.partitions) && has(oldSelf.status.partitions.total) &&
+                self.spec.partitions == oldSelf.status.partitions.total)'
+              message: partitions cannot be changed, because it determines which partition stores each key
 ---
 # Generated from operator/kubernetes/schemas by `npm run generate`. Do not edit.
 # Helm does not upgrade CRDs; the operator applies this file if the installed revision is lower.
@@ -2085,7 +2090,6 @@ metadata:
     app.kubernetes.io/part-of: kvorum
 spec:
   workers: 4
-  partitions: 256
   image: "kvorum:0.3.0"
   imagePullPolicy: IfNotPresent
   storage:

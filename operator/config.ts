@@ -1,4 +1,5 @@
 /** Defines and validates the controller's settings. */
+import { isPartitionCount } from '../core/ring/hash.js';
 import { limitSettings, limitsFromSettings } from '../platform/configuration/limit-settings.js';
 import { backupSettings } from '../platform/configuration/backup-settings.js';
 import {
@@ -80,9 +81,10 @@ export const controllerSettings = {
     parseItem: parseWorkerListEntry,
   }),
   partitions: integerSetting({
-    description: 'number of partitions, a power of two; cannot be changed after the cluster is created',
-    default: 256,
-    range: { min: 1, max: 65_536 },
+    description:
+      'number of partitions, a power of two that cannot be changed later; 0 means about 8 per worker, at least 32',
+    default: 0,
+    range: { min: 0, max: 65_536 },
   }),
   replicationFactor: integerSetting({
     description: 'number of replicas per partition; 0 means one per worker, up to 3',
@@ -126,7 +128,8 @@ export function validateControllerSettings(values: ControllerSettingValues): str
   if (values.workers.length === 0) problems.push('--workers must list at least one worker');
   const ids = values.workers.map(({ id }) => id);
   if (new Set(ids).size < ids.length) problems.push('--workers contains a duplicate worker ID');
-  if (!Number.isInteger(Math.log2(values.partitions))) problems.push('--partitions must be a power of two');
+  if (values.partitions > 0 && !isPartitionCount(values.partitions))
+    problems.push('--partitions must be a power of two');
   if (values.workers.length > 0 && values.replicationFactor > values.workers.length) {
     problems.push(`--replication-factor must be at most the number of workers, ${values.workers.length}`);
   }

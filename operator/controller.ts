@@ -38,8 +38,8 @@ export interface ControllerOptions {
   reservedEpochs?: number;
   clusterId: string;
   limits: Limits;
-  /** Number of partitions of a new cluster. Ignored once a ring configuration exists. */
-  partitionCount: number;
+  /** Number of partitions of a new cluster, or null for the default. Ignored once a ring exists. */
+  partitionCount: number | null;
   /**
    * Desired replication factor. A change is first recorded in the ring configuration, and partitions then add
    * or remove one voter at a time. Null selects the default: the number of workers, up to three.

@@ -126,7 +126,7 @@ async function runLocally(configuration: ControllerConfiguration, logger: Logger
   const controller: Controller = new Controller({
     ...identity,
     limits,
-    partitionCount: values.partitions,
+    partitionCount: values.partitions === 0 ? null : values.partitions,
     replicationFactor: values.replicationFactor === 0 ? null : values.replicationFactor,
     confirmedLossToken: () => values.acceptDataLoss,
     restore: values.restore,

@@ -29,8 +29,9 @@ cluster:
   # Replicas per partition: 3 tolerates one worker failure, and 5 tolerates two. Defaults to the number of workers, up to 3.
   # It can be raised later, but not lowered below 3.
   replicationFactor: null
-  # Number of partitions. It must be a power of two, and cannot be changed later.
-  partitions: 256
+  # Number of partitions, a power of two. Defaults to about 8 per initial worker, and at least 32.
+  # It is fixed when the cluster is created; scaling and upgrades never change it.
+  partitions: null
   storage:
     # Size of each worker's volume. It can be increased if the StorageClass allows expansion, but not decreased.
     size: 10Gi

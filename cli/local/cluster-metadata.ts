@@ -4,6 +4,7 @@
  *
  * Unless the user has set the replication factor, it follows the number of workers, up to three.
  */
+import { defaultPartitionCount } from '../../core/ring/partition-count.js';
 import { desiredReplicationFactor } from '../../core/ring/replication-factor.js';
 
 /** Version of `cluster.json`. A lower version identifies a directory in an unsupported data format. */
@@ -35,7 +36,6 @@ export interface DataDirectoryState {
   found: ClusterMetadata | null;
   /** Whether the directory contains cluster data, which fixes the partition count. */
   hasData: boolean;
-  defaultPartitions: number;
   newId: () => string;
 }
 
@@ -46,7 +46,7 @@ export type ResolvedTopology =
 export function resolveTopology(state: DataDirectoryState, requested: RequestedTopology): ResolvedTopology {
   const { directory, found, hasData } = state;
   const before = hasData ? found : null;
-  const partitions = requested.partitions ?? before?.partitions ?? state.defaultPartitions;
+  const partitions = requested.partitions ?? before?.partitions ?? defaultPartitionCount(requested.workers);
   if (before !== null && partitions !== before.partitions) {
     const reason =
       `${directory} contains a cluster with ${before.partitions} partitions, which cannot be changed to ${partitions}: ` +

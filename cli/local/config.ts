@@ -2,6 +2,7 @@
  * The launcher's settings: the topology of the local cluster, and the limits that it forwards to the
  * processes.
  */
+import { isPartitionCount } from '../../core/ring/hash.js';
 import { validatePolicyFile } from '../../platform/access/policy-file-watcher.js';
 import {
   accessSettings,
@@ -44,9 +45,10 @@ export const launcherSettings = {
     range: { min: 0, max: 15 },
   }),
   partitions: integerSetting({
-    description: 'number of partitions, a power of two; cannot be changed after the cluster is created',
-    default: 256,
-    range: { min: 1, max: 65_536 },
+    description:
+      'number of partitions, a power of two that cannot be changed later; 0 means about 8 per worker, at least 32',
+    default: 0,
+    range: { min: 0, max: 65_536 },
   }),
   dataDir: stringSetting({
     description: 'data directory, with one subdirectory per process',
@@ -118,7 +120,7 @@ export function peerPortBase(values: Pick<LauncherSettingValues, 'port' | 'peerP
 export function validateLauncherSettings(values: LauncherSettingValues): string[] {
   const { port, workers, partitions } = values;
   const problems = limitsFromSettings(values).problems;
-  if (!Number.isInteger(Math.log2(partitions))) problems.push('--partitions must be a power of two');
+  if (partitions > 0 && !isPartitionCount(partitions)) problems.push('--partitions must be a power of two');
   const base = peerPortBase(values);
   if (Math.max(port, base) + workers > 65_535) problems.push('--port leaves too few ports for the workers');
   const overlap = base + workers >= port && base + 1 <= port + workers;

@@ -67,11 +67,7 @@ export class DataDirectory {
    *
    * @throws StartupError if it is unusable, in use, or incompatible with `requested`.
    */
-  static open(
-    directory: string,
-    requested: RequestedClusterTopology,
-    defaults: { partitions: number; workers: number },
-  ): DataDirectory {
+  static open(directory: string, requested: RequestedClusterTopology, defaultWorkers: number): DataDirectory {
     rejectObsoleteDirectory(directory);
     prepareDataDirectory(directory, ownFiles);
     prepareDataDirectory(path.join(directory, 'logs'), /\.log(\.old)?$/);
@@ -79,10 +75,10 @@ export class DataDirectory {
     try {
       const known = highestWorkerNumber(directory);
       // By default, start every worker that has a data directory; otherwise keys could be unavailable.
-      const workers = requested.workers ?? Math.max(defaults.workers, known);
+      const workers = requested.workers ?? Math.max(defaultWorkers, known);
       const found = readMetadata(directory);
       const hasData = known > 0 || existsSync(ringFile(directory));
-      const state = { directory, found, hasData, defaultPartitions: defaults.partitions, newId: randomId };
+      const state = { directory, found, hasData, newId: randomId };
       const topology = resolveTopology(state, { ...requested, workers });
       if (topology.type === 'refused') throw new StartupError(topology.reason);
       if (workers < known) rejectUnsafeScaleDown(directory, workers);

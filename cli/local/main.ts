@@ -63,11 +63,11 @@ cluster.start();
 function openDataDirectory({ workers, partitions, replicationFactor }: LauncherSettingValues): DataDirectory {
   const requested = {
     workers: given.has('workers') ? workers : null,
-    partitions: given.has('partitions') ? partitions : null,
+    partitions: partitions === 0 ? null : partitions,
     replicationFactor: given.has('replicationFactor') ? replicationFactor : null,
   };
   try {
-    return DataDirectory.open(directory, requested, { partitions, workers });
+    return DataDirectory.open(directory, requested, workers);
   } catch (error) {
     if (error instanceof StartupError) return exitWithProblems([error.message]);
     throw error;

@@ -57,8 +57,7 @@ async function openDataDirectory(): Promise<DataDirectory> {
     mkdirSync(directory, { recursive: true });
     recordRestoreSource(directory, spec);
     const topology = { workers, partitions: null, replicationFactor };
-    const partitions = launcherSettings.partitions.defaultValue;
-    return DataDirectory.open(directory, topology, { partitions, workers });
+    return DataDirectory.open(directory, topology, workers);
   } catch (error) {
     if (!(error instanceof StartupError)) throw error;
     notifyParent(error.message);

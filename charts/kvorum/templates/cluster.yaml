@@ -17,7 +17,9 @@ spec:
   {{- with $cluster.replicationFactor }}
   replicationFactor: {{ . }}
   {{- end }}
-  partitions: {{ $cluster.partitions }}
+  {{- with $cluster.partitions }}
+  partitions: {{ . }}
+  {{- end }}
   image: {{ include "kvorum.image" . | quote }}
   imagePullPolicy: {{ .Values.image.pullPolicy }}
   {{- with include "kvorum.pullSecrets" . }}

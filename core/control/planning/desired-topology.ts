@@ -1,17 +1,20 @@
 /** The desired cluster topology: the configured values, with defaults derived from the number of workers. */
+import { defaultPartitionCount } from '../../ring/partition-count.js';
 import { desiredReplicationFactor } from '../../ring/replication-factor.js';
 import type { ClusterTopology } from '../ring/ring-bootstrap.js';
 import type { RingUpdater } from '../ring/ring-updater.js';
 import type { WorkerDirectory } from '../workers/worker-directory.js';
 
-export interface ConfiguredTopology extends Omit<ClusterTopology, 'replicationFactor'> {
+export interface ConfiguredTopology {
+  clusterId: string;
+  /** Partition count of a new cluster, or null to derive it from the number of workers. */
+  partitionCount: number | null;
   /** Configured replication factor, or null to follow the number of workers, up to three. */
   replicationFactor: number | null;
 }
 
 export class DesiredTopology implements ClusterTopology {
   readonly clusterId: string;
-  readonly partitionCount: number;
 
   constructor(
     private readonly configured: ConfiguredTopology,
@@ -19,18 +22,26 @@ export class DesiredTopology implements ClusterTopology {
     private readonly workers: WorkerDirectory,
   ) {
     this.clusterId = configured.clusterId;
-    this.partitionCount = configured.partitionCount;
+  }
+
+  /** The partition count. Once the ring records it, neither the configuration nor the workers affect it. */
+  get partitionCount(): number {
+    const fixed = this.updater.record?.partitionCount ?? this.configured.partitionCount;
+    return fixed ?? defaultPartitionCount(this.stayingWorkers);
   }
 
   /** The current desired replication factor. It can change as workers are added or removed. */
   get replicationFactor(): number {
-    const staying = this.workers
-      .all()
-      .filter(({ expected }) => expected !== null && expected.desiredState !== 'remove');
     return desiredReplicationFactor({
       chosen: this.configured.replicationFactor,
-      workers: staying.length,
+      workers: this.stayingWorkers,
       before: this.updater.record?.replicationFactor ?? 0,
     });
+  }
+
+  private get stayingWorkers(): number {
+    return this.workers
+      .all()
+      .filter(({ expected }) => expected !== null && expected.desiredState !== 'remove').length;
   }
 }

@@ -89,7 +89,8 @@ function resolveSpec(parsed: ParsedFields<ClusterSpecFields>, defaultImage: stri
     workers: fields.workers,
     /** Number of replicas per partition. Null selects the default: the number of workers, up to three. */
     replicationFactor: (fields.replicationFactor ?? null) as number | null,
-    partitions: fields.partitions,
+    /** Partition count of a new cluster; null for the default. The ring records the actual count. */
+    partitions: fields.partitions ?? null,
     image: fields.image ?? defaultImage ?? '',
     imagePullPolicy: fields.imagePullPolicy,
     imagePullSecrets: fields.imagePullSecrets ?? [],

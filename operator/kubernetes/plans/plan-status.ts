@@ -2,6 +2,7 @@
  * Builds the status of a KvorumCluster: a phase, a message that describes what it is waiting for, and
  * conditions. Everything except the conditions' transition times is derived from the current observation.
  */
+import { defaultPartitionCount } from '../../../core/ring/partition-count.js';
 import type { PartitionCounts } from '../../../core/control/status/cluster-status.js';
 import { buildCondition, type Condition } from '../api/api-objects.js';
 import { summarizeStatus, type StatusSummaryInput } from './status-conditions.js';
@@ -40,7 +41,9 @@ export function planStatus(input: StatusSummaryInput): KvorumClusterStatus | nul
   const { total, fullyReplicated, underReplicated, withoutQuorum, moving } =
     reportedPartitionCounts(controller);
   const byState = { fullyReplicated, underReplicated, withoutQuorum, moving };
-  const partitions = { total: total || cluster.spec.partitions, ...byState };
+  // Without a ring, as during hibernation, the last known count remains.
+  const known = cluster.status.partitions?.total ?? cluster.spec.partitions;
+  const partitions = { total: total || (known ?? defaultPartitionCount(scale.wanted)), ...byState };
   const observedGeneration = cluster.generation;
   return {
     observedGeneration,

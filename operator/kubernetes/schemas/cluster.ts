@@ -182,10 +182,6 @@ const specRules = celRules(
     'each name in extraVolumeMounts must be the name of a volume in extraVolumes',
   ],
   [
-    'self.partitions == oldSelf.partitions',
-    'partitions cannot be changed, because it determines which partition stores each key',
-  ],
-  [
     `${replicasOf('self')} >= 3 || ${replicasOf('self')} >= ${replicasOf('oldSelf')}`,
     'the replication factor (replicationFactor or, if it is unset, workers) cannot be lowered below 3, ' +
       'because the loss of one worker could then lose data or block writes',
@@ -199,6 +195,18 @@ const specRules = celRules(
     'replacementDelaySeconds must be longer than heartbeat.timeoutMs',
   ],
 );
+
+/**
+ * Validation rules for the whole object. `spec.partitions` can be removed, or set to the actual count. That
+ * count is in the status, because it can come from the default or from a backup.
+ */
+export const clusterRules = celRules([
+  '!has(self.spec.partitions) || ' +
+    '(has(oldSelf.spec.partitions) && self.spec.partitions == oldSelf.spec.partitions) || ' +
+    '(has(oldSelf.status) && has(oldSelf.status.partitions) && has(oldSelf.status.partitions.total) && ' +
+    'self.spec.partitions == oldSelf.status.partitions.total)',
+  'partitions cannot be changed, because it determines which partition stores each key',
+]);
 
 export const clusterSpec = z
   .object({
@@ -223,9 +231,11 @@ export const clusterSpec = z
       .min(1)
       .max(Math.max(...partitionCounts))
       .refine((partitions) => partitionCounts.includes(partitions), 'expected a power of two')
-      .default(256)
+      .optional()
       .meta({
-        description: 'Number of partitions. It must be a power of two, and cannot be changed.',
+        description:
+          'Number of partitions, a power of two. It is fixed when the cluster is created. Defaults to about 8 ' +
+          'per initial worker, and at least 32.',
         ...celRules([`self in [${partitionCounts.join(', ')}]`, 'partitions must be a power of two']),
       }),
     image: z

@@ -51,7 +51,7 @@ describeWith('helm')('the overrides of the chart', () => {
   it('are omitted from the KvorumCluster by default', () => {
     const spec = specOf(render({}));
     expect(Object.keys(spec).sort().join(' ')).toBe(
-      'heartbeat image imagePullPolicy partitions paused rebalance replacementDelaySeconds resources storage workers',
+      'heartbeat image imagePullPolicy paused rebalance replacementDelaySeconds resources storage workers',
     );
     expect(spec.storage).toEqual({ size: '10Gi' });
   });

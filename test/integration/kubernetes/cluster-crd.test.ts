@@ -126,7 +126,6 @@ if (realCluster !== undefined) {
         body: {
           spec: {
             workers: 4,
-            partitions: 256,
             storage: { size: '10Gi' },
             paused: false,
           },

@@ -241,6 +241,23 @@ describe('operator', () => {
     expect(cluster.pods()).toHaveLength(4);
   });
 
+  it.each([
+    [3, 6, 32],
+    [6, 4, 64],
+  ])(
+    'keeps the default partition count when scaled from %i to %i workers and hibernated',
+    async (initial, workers, total) => {
+      const { cluster } = await created({ workers: initial, partitions: undefined });
+      for (const hibernate of [false, true, false]) {
+        cluster.patchSpec({ workers, hibernate });
+        const [phase, pods] = hibernate ? ['Hibernated', 0] : ['Running', workers];
+        await reached(cluster, () => cluster.status.phase === phase && cluster.pods().length === pods);
+        expect(cluster.status).toMatchObject({ partitions: { total } });
+        expect(cluster.ring()?.partitionCount).toBe(total);
+      }
+    },
+  );
+
   it('raises the replication factor automatically up to three as workers are added, and above three if the spec requests it', async () => {
     const { cluster, checker } = await created({ workers: 1 });
     const copies = () => new Set(cluster.ring()?.partitions.map(({ voters }) => voters.length));

@@ -117,7 +117,7 @@ async function benchTable(): Promise<void> {
   table.close();
 }
 
-const partitionCount = 256;
+const partitionCount = 32;
 
 /**
  * Fills a local store evenly across partitions. If `trimmed` is set, compacts applied and durable entries

@@ -14,7 +14,7 @@ function agreed(found: Partial<ClusterMetadata> | null, desired: Partial<Request
   const known: ClusterMetadata = {
     formatVersion: 2,
     clusterId: 'c',
-    partitions: 256,
+    partitions: 32,
     replicationFactor: 3,
     replicationFactorChosen: false,
   };
@@ -22,7 +22,6 @@ function agreed(found: Partial<ClusterMetadata> | null, desired: Partial<Request
     directory: 'here',
     found: found === null ? null : { ...known, ...found },
     hasData: found !== null && hasData,
-    defaultPartitions: 256,
     newId: () => 'new',
   };
   const agreement = resolveTopology(input, {
@@ -68,12 +67,27 @@ describe('the replication factor of a local cluster', () => {
 });
 
 describe('the partition count of a local cluster', () => {
+  it.each([
+    [1, 32],
+    [5, 32],
+    [6, 64],
+    [11, 64],
+    [12, 128],
+    [22, 128],
+    [23, 256],
+    [1_000, 2_048],
+  ])('defaults for %i workers to %i, and stays when workers are added', (workers, partitions) => {
+    const created = agreed(null, { workers });
+    expect(created).toMatchObject({ partitions });
+    expect(agreed(created as ClusterMetadata, { workers: 4 * workers })).toMatchObject({ partitions });
+  });
+
   it('can be changed only as long as the cluster has no data', () => {
     expect(agreed({ partitions: 8 }, {})).toMatchObject({ partitions: 8 });
     expect(agreed({ partitions: 8 }, { partitions: 16 })).toMatch(
       /8 partitions, which cannot be changed to 16/,
     );
     expect(agreed({ partitions: 8 }, { partitions: 16 }, false)).toMatchObject({ partitions: 16 });
-    expect(agreed({ partitions: 8 }, {}, false)).toMatchObject({ partitions: 256, clusterId: 'c' });
+    expect(agreed({ partitions: 8 }, {}, false)).toMatchObject({ partitions: 32, clusterId: 'c' });
   });
 });

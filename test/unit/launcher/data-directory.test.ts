@@ -23,7 +23,7 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true }));
 
 function opened(desired: Partial<RequestedClusterTopology> = {}) {
-  const data = DataDirectory.open(directory, { ...unspecified, ...desired }, { partitions: 256, workers: 4 });
+  const data = DataDirectory.open(directory, { ...unspecified, ...desired }, 4);
   data.close();
   return { workers: data.workers, ...data.metadata };
 }
@@ -44,7 +44,7 @@ describe('restoring a backup into a local data directory', () => {
     expect(() => checkRestoreAllowed(directory, 'another')).toThrow('unfinished restore of another backup');
     makeRing();
     expect(() => checkRestoreAllowed(directory, 'one')).not.toThrow();
-    const data = DataDirectory.open(directory, unspecified, { partitions: 256, workers: 4 });
+    const data = DataDirectory.open(directory, unspecified, 4);
     data.markRestored();
     data.close();
     expect(() => checkRestoreAllowed(directory, 'one')).toThrow(

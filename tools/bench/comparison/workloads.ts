@@ -1,4 +1,5 @@
 /** The workloads that are compared with etcd, and their targets. */
+import { defaultPartitionCount } from '../../../core/ring/partition-count.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { measure, type Load, type Sample } from '../harness/closed-loop.js';
 import { randomIndex, roundRobin, times } from '../harness/indexing.js';
@@ -43,7 +44,7 @@ export interface WorkloadBenchmark extends Benchmark {
 const value = Buffer.alloc(256, 'v');
 const ttlSeconds = 3_600;
 /** The default number of partitions, which the benchmarked cluster uses. */
-const partitionCount = 256;
+const partitionCount = defaultPartitionCount(4);
 const listedKey = (prefix: string, index: number) => prefix + String(index).padStart(8, '0');
 
 const preloadSmall = keyspacePreloader(256);

@@ -22,7 +22,7 @@ export const scalability = defineScenario({
   summary: 'planning, failover, write cost and startup at several cluster sizes',
   options: {
     plannedWorkers: integers('worker counts for the planning time', '10,100,300,1000'),
-    partitions: integers('partition counts for the failover time', '64,256,1024'),
+    partitions: integers('partition counts for the failover time', '32,256,1024'),
     workers: integers('worker counts for the write cost', '4,6,8'),
     keys: integers('key counts for the startup time', '10000,100000,1000000'),
     // With more workers on the same cores, each receives less load and needs longer to warm up.

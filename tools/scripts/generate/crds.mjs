@@ -8,7 +8,11 @@ import { z } from 'zod';
 import { kvorumGroup, kvorumVersion } from '../../../dist/operator/kubernetes/api/resource-paths.js';
 import { accessObjectStatus } from '../../../dist/operator/kubernetes/schemas/access.js';
 import * as backup from '../../../dist/operator/kubernetes/schemas/backup.js';
-import { clusterSpec, clusterStatus } from '../../../dist/operator/kubernetes/schemas/cluster.js';
+import {
+  clusterRules,
+  clusterSpec,
+  clusterStatus,
+} from '../../../dist/operator/kubernetes/schemas/cluster.js';
 import { clusterName } from '../../../dist/operator/kubernetes/schemas/fields.js';
 import { accessFields } from '../../../dist/platform/access/access-schema.js';
 import { mapSchema, toJsonSchema } from './json-schema.mjs';
@@ -41,6 +45,7 @@ const resources = [
     name: { maxLength: 40, pattern: '^[a-z]([-a-z0-9]*[a-z0-9])?$' },
     spec: clusterSpec,
     status: clusterStatus,
+    rules: clusterRules,
     scale: {
       specReplicasPath: '.spec.workers',
       statusReplicasPath: '.status.replicas',
@@ -141,6 +146,7 @@ function schemaOf(resource, revision) {
     description,
     required: ['spec'],
     properties: { apiVersion: { type: 'string' }, kind: { type: 'string' }, metadata, spec, status },
+    ...resource.rules,
   };
 }
 

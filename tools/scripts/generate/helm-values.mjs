@@ -46,7 +46,7 @@ const rebalance = clusterSpec.shape.rebalance.unwrap();
 const { minValue: minRate, maxValue: maxRate } = rebalance.shape.maxBytesPerSecond.unwrap();
 
 const cluster = clusterSpec.omit({ image: true, imagePullPolicy: true, imagePullSecrets: true }).extend({
-  partitions: z.literal(partitionCounts),
+  partitions: z.literal(partitionCounts).optional(),
   // A size without a unit is almost certainly a mistake.
   storage: section(
     { size },
