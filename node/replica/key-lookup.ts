@@ -4,21 +4,18 @@
  * expensive part of an operation on the primary.
  */
 import { largeValueThresholdBytes, valueBytesUpperBound } from '../../core/limits.js';
+import { readValue, type KeyRead } from '../../core/operations/definition.js';
+import { readSetOf, returnedKeys } from '../../core/operations/registry.js';
 import type { ReadOperation, Row, Version, WriteOperation } from '../../core/protocol/model/operation.js';
 import { findKeyChange } from '../../core/protocol/wire/log-entry-changes.js';
 import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import { expiryRecordKey, isInternalKey } from '../../core/protocol/model/expiry.js';
 import { jobClaimRecordKey, claimRecordRange } from '../../core/protocol/model/queue.js';
-import {
-  keysReadByJobOperation,
-  transactionKeys,
-  tryDecodeTransaction,
-  type Transaction,
-} from '../../core/protocol/model/transaction.js';
+import { tryDecodeTransaction, type Transaction } from '../../core/protocol/model/transaction.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../core/protocol/messages/range-read.js';
+import type { StoredRowsByKey } from '../../core/replication/primary/latest-state.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { ReplicaStateMachine } from '../../core/replication/replica-state-machine.js';
-import type { StoredRowsByKey } from '../../core/replication/primary/transactions.js';
 import { latestUnappliedSeq } from '../../core/replication/state/leader.js';
 import type { KeyValueTable } from '../ports.js';
 import { jobAttemptCountKey } from '../../core/protocol/model/job-records.js';
@@ -35,8 +32,6 @@ const noValue = new Uint8Array(0);
  */
 const placeholderVersion: Version = { epoch: 0, seq: 0 };
 const placeholderRow: Row = { version: placeholderVersion, contentType: '', value: noValue };
-/** Types of transaction operations that do not need to load the current value of their key. */
-const ignoresValue: ReadonlySet<string> = new Set(['put', 'expire', 'keep']);
 
 export class KeyLookup {
   private readonly queues: QueueLookup;
@@ -149,61 +144,34 @@ export class KeyLookup {
     const jobs = this.queues.claimedKeys(partition, transaction);
     if (jobs === 'corrupt') this.foundCorruption(partition);
     if (typeof jobs === 'string') return jobs;
-    const needed = readKeys(transaction, jobs);
-    const expiring = expiringKeys(transaction);
-    const [ownKey, cached] = [toKeyString(operation.key), this.cachedHead(partition, operation, transaction)];
+    const readSet = readSetOf(transaction, operation.headOnly);
+    for (const job of jobs) readSet.set(toKeyString(job), readValue(job));
     const rows = new Map<string, Row | null>();
-    const keys = transactionKeys(transaction);
-    for (const job of jobs) keys.set(toKeyString(job), job);
-    for (const [text, key] of keys) {
-      if (!isInternalKey(text) && partitionOf(key, partitionCount) !== partition) return null;
-      let row: Row | null | 'corrupt' | undefined = text === ownKey ? cached : undefined;
-      if (row === undefined)
-        row = needed.has(text) ? this.storedRow(partition, key, text) : this.existence(partition, key, text);
+    for (const [text, read] of readSet) {
+      if (!isInternalKey(text) && partitionOf(read.key, partitionCount) !== partition) return null;
+      const row = this.load(partition, read, text);
       if (row === 'corrupt') return row;
-      rows.set(text, row !== null && expiring.has(text) ? { ...row, value: noValue } : row);
+      rows.set(text, row);
     }
     return rows;
   }
 
   /**
-   * Tries to get the row of a transaction's key from the cache instead of the table. This is possible only if
-   * the transaction needs the key's version but not its value.
-   *
-   * @returns A row with the cached version and an empty value. Null if the cache shows that the key does not
-   *   exist. Undefined if the row must be read from the table.
+   * Loads as much of a row as a transaction needs, because values can be large. The result is meaningless for a
+   * key with an unapplied log entry, which takes precedence over it.
    */
-  private cachedHead(
-    partition: number,
-    operation: WriteOperation,
-    { operations }: Transaction,
-  ): Row | null | undefined {
-    if (operation.headOnly !== true || !operations.every(({ type }) => ignoresValue.has(type)))
-      return undefined;
-    const version = this.machine.known(partition, operation, false)?.version;
-    return version === undefined || version === null ? version : { version, contentType: '', value: noValue };
-  }
-
-  /**
-   * Checks whether a key exists without loading its value, and returns a placeholder row if so. It is used
-   * for keys that a transaction only overwrites or deletes, whose values could be very large.
-   * The result is meaningless for a key with an unapplied log entry, which takes precedence over it.
-   */
-  private existence(partition: number, key: Uint8Array, keyText: string): Row | null | 'corrupt' {
-    const known = this.machine.known(partition, { key, keyText }, false);
-    const found = known === undefined ? this.table.has(partition, key) : known.version !== null;
+  private load(partition: number, { key, need }: KeyRead, keyText: string): Row | null | 'corrupt' {
+    const version = this.machine.known(partition, { key, keyText }, false)?.version;
+    if (version === null) return null;
+    if (version !== undefined && need !== 'value') return { version, contentType: '', value: noValue };
+    if (need !== 'existence') {
+      const row = this.rowForWrite(partition, key);
+      return need === 'value' || row === null || row === 'corrupt' ? row : { ...row, value: noValue };
+    }
+    const found = this.table.has(partition, key);
     if (found !== 'corrupt') return found ? placeholderRow : null;
     this.foundCorruption(partition);
     return found;
-  }
-
-  /**
-   * Loads a row for a transaction. The table is not read if the key is known not to exist, or if it has an
-   * unapplied log entry, which takes precedence over the result.
-   */
-  private storedRow(partition: number, key: Uint8Array, keyText: string): Row | null | 'corrupt' {
-    const known = this.machine.known(partition, { key, keyText }, false);
-    return known?.version === null ? null : this.rowForWrite(partition, key);
   }
 
   private rowForWrite(partition: number, key: Uint8Array): Row | null | 'corrupt' {
@@ -218,34 +186,6 @@ export class KeyLookup {
     if (row === 'corrupt') this.foundCorruption(partition);
     return row;
   }
-}
-
-/** Returns the keys whose values can appear in the result of a transaction, with duplicates. */
-function returnedKeys({ conditions, operations, reads }: Transaction): Uint8Array[] {
-  const increments = operations.filter(({ type }) => type === 'increment');
-  return [...conditions, ...increments].map(({ key }) => key).concat(reads);
-}
-
-/** Returns the keys that a transaction expires. Only their versions are needed, not their values. */
-function expiringKeys({ operations }: Transaction): Set<string> {
-  const removals = operations.filter(({ type }) => type === 'end');
-  return new Set(removals.map(({ key }) => toKeyString(key)));
-}
-
-/**
- * Returns the keys whose rows must be loaded to execute a transaction. This includes internal keys, such as
- * those that store TTLs. Keys that are only overwritten or deleted are left out, because it is enough to know
- * whether they exist.
- */
-function readKeys({ conditions, operations, reads }: Transaction, jobs: readonly Uint8Array[]): Set<string> {
-  const keys = [...jobs, ...reads];
-  for (const { key } of conditions) keys.push(key);
-  for (const operation of operations) {
-    const { type, key } = operation;
-    if (type === 'put' || type === 'delete') continue;
-    keys.push(key, expiryRecordKey(key), jobClaimRecordKey(key), ...keysReadByJobOperation(operation));
-  }
-  return new Set(keys.map(toKeyString));
 }
 
 const jobsPerRead = 256;
@@ -295,7 +235,7 @@ class QueueLookup {
    * so that the new job can be numbered. Returns false if the stored data is corrupt.
    */
   private loadTails(partition: number, operations: Transaction['operations']): boolean {
-    const queues = operations.filter(({ type }) => type === 'append').map(({ key }) => key);
+    const queues = operations.filter(({ type }) => type === 'enqueue').map(({ key }) => key);
     if (queues.length === 0) return true;
     let isIntact = true;
     this.machine.queues.loadTails(partition, queues, (range) => {

@@ -11,6 +11,7 @@
  */
 import { Buffer } from 'node:buffer';
 import { defaultLimits } from '../../core/limits.js';
+import { resultsOfType } from '../../core/protocol/model/transaction-operations.js';
 import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import { expiryRecordKey, parseExpiryRecord, type ExpiryRecord } from '../../core/protocol/model/expiry.js';
 import { isJobDelayRecord } from '../../core/protocol/model/job-records.js';
@@ -218,11 +219,11 @@ function internalQuery(query: RangeQuery, range: KeyRange, wanted: RangeQuery['w
 
 /** Reads a key and its expiry in one transaction. Returns null if the key is absent. */
 async function readAtomically(store: PageReader, key: Uint8Array): Promise<RowWithExpiry | null> {
-  const { rows, numbers } = await readTransaction(store, buildTtlReadTransaction(key, [key]));
+  const { rows, results } = await readTransaction(store, buildTtlReadTransaction(key, [key]));
   const [row] = rows;
   if (row === undefined || row.version === null) return null;
-  const [remainingMs = -1] = numbers;
-  return remainingMs < 0 ? row : { ...row, remainingMs };
+  const remainingMs = resultsOfType('readTtl', results)[0]?.expiresInMs ?? null;
+  return remainingMs === null ? row : { ...row, remainingMs };
 }
 
 function readTransaction(store: PageReader, transaction: Transaction): Promise<TransactionResult> {

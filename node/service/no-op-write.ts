@@ -12,7 +12,6 @@
 import { defaultLimits } from '../../core/limits.js';
 import { clockTickPlaceholderKey } from '../../core/protocol/model/expiry.js';
 import type { WriteOperation } from '../../core/protocol/model/operation.js';
-import { transactionOpDefaults } from '../../core/protocol/model/transaction.js';
 import type { KvBackend } from '../ports.js';
 import { encodeTransactionWrite, type WriteResult } from './store-operations.js';
 
@@ -67,9 +66,13 @@ export function recordNoOpWrite<Result extends ResultKind & { reason?: string }>
  *
  * The transaction changes no data, because it only expires an internal key that never exists.
  */
-function markerOf({ key, idempotencyKey }: Identity, { type: contentType }: ResultKind): WriteOperation {
+function markerOf({ key, idempotencyKey }: Identity, { type }: ResultKind): WriteOperation {
   const operations = [
-    { ...transactionOpDefaults, type: 'end', key: clockTickPlaceholderKey, contentType } as const,
+    {
+      type: 'deleteExpired',
+      key: clockTickPlaceholderKey,
+      expiresAt: noOps.findIndex((noOp) => noOp.type === type),
+    } as const,
   ];
   const transaction = { conditions: [], operations, reads: [] };
   return { ...encodeTransactionWrite(transaction, idempotencyKey, defaultLimits), key };

@@ -12,14 +12,17 @@ import type {
   WriteOutcome,
 } from '../../core/protocol/model/operation.js';
 import {
-  transactionOpDefaults,
+  resultsOfType,
+  type TransactionOperation,
+  type OperationOf,
+} from '../../core/protocol/model/transaction-operations.js';
+import {
   maxRequestOverheadBytes,
   decodeTransactionResult,
   encodeTransaction,
-  type Transaction,
-  type TransactionOperation,
-  type TransactionResult,
   transactionPartitionsMax,
+  type Transaction,
+  type TransactionResult,
 } from '../../core/protocol/model/transaction.js';
 import type { Caller, OperationContext } from './operation.js';
 import { noWriteCondition, type Condition, type Expiry, type Put, type Write } from './write.js';
@@ -80,7 +83,7 @@ export function toStoreOperation(
   return buildSingleKeyTransaction(
     key,
     precondition,
-    buildPutOperations(write, wallMs),
+    [buildPutOperation(write, wallMs)],
     idempotencyKey,
     limits,
   );
@@ -103,23 +106,16 @@ export function buildSingleKeyTransaction(
   return operation;
 }
 
-/**
- * Returns the steps that perform a put within a transaction: the write itself, and then any expiry or job
- * delay.
- */
-export function buildPutOperations(put: Put, wallMs = 0): TransactionOperation[] {
-  const { key, value, contentType, expiry, notBeforeMs } = put;
-  const write: TransactionOperation = { type: 'put', key, contentType, value, by: 0, min: null, max: null };
-  const operations = expiry === null ? [write] : [write, expiryOperation(key, expiry, wallMs)];
-  if (notBeforeMs !== undefined && notBeforeMs > wallMs)
-    operations.push({ ...transactionOpDefaults, type: 'defer', key, by: Math.ceil(notBeforeMs - wallMs) });
-  return operations;
+/** Converts a put to an operation of a transaction. See {@link toStoreOperation} for `wallMs`. */
+export function buildPutOperation(put: Put, wallMs: number): OperationOf<'put'> {
+  const { type, key, value, contentType, expiry, notBeforeMs = wallMs } = put;
+  const delayMs = Math.max(0, Math.ceil(notBeforeMs - wallMs));
+  return { type, key, contentType, value, ttlMs: expiry && ttlOf(expiry, wallMs), delayMs };
 }
 
-function expiryOperation(key: Uint8Array, expiry: Expiry, wallMs: number): TransactionOperation {
-  if (expiry.type === 'keep') return { ...transactionOpDefaults, type: 'keep', key };
-  const by = expiry.type === 'ttl' ? expiry.ttlMs : Math.max(1, Math.ceil(expiry.wallMs - wallMs));
-  return { type: 'expire', key, contentType: '', value: noValue, by, min: null, max: null };
+function ttlOf(expiry: Expiry, wallMs: number): number | 'keep' {
+  if (expiry.type === 'keep') return 'keep';
+  return expiry.type === 'ttl' ? expiry.ttlMs : Math.max(1, Math.ceil(expiry.wallMs - wallMs));
 }
 
 /**
@@ -149,7 +145,7 @@ export function encodeTransactionWrite(
   const bytesMax = limits.maxValueBytes + maxRequestOverheadBytes;
   if (value.length > bytesMax) {
     const problem = `the encoded transaction has ${value.length} bytes, the limit is ${bytesMax}`;
-    const cause = 'the key of a write counts again for its ttl, and for each of its conditions';
+    const cause = 'the key of a write counts again for each of its conditions';
     throw notAppliedError('body-too-large', `${problem}; ${cause}`);
   }
   return {
@@ -191,7 +187,7 @@ export function encodeCrossPartitionWrite(
  * Returns a read-only transaction that yields the remaining TTL of `key` and the rows of the keys in `reads`.
  */
 export function buildTtlReadTransaction(key: Uint8Array, reads: Uint8Array[]): Transaction {
-  return { conditions: [], operations: [{ ...transactionOpDefaults, type: 'left', key }], reads };
+  return { conditions: [], operations: [{ type: 'readTtl', key }], reads };
 }
 
 /** Decodes the result of a transaction. Returns null if the outcome has none. */
@@ -208,14 +204,12 @@ export function toWriteResult(write: Write, outcome: WriteOutcome): WriteResult 
   const expiry = write.type === 'put' ? write.expiry : null;
   if (outcome.type === 'unchanged') return failedPut(expiry, decodeTransactionOutcome(outcome));
   if (outcome.type !== 'applied' || expiry === null) return outcome;
-  const result = decodeTransactionOutcome(outcome);
+  const [put] = resultsOfType('put', decodeTransactionOutcome(outcome)?.results);
   const { version, partition, replayed, acks } = outcome;
-  const created = result?.rows[0]?.version === null;
+  const { created = false, expiresInMs = null } = put ?? {};
   const applied: AppliedWrite = { type: 'applied', version, partition, created, replayed, acks };
   // The time that remained for the first attempt would be misleading in a retry.
-  const keptMs = expiry.type === 'keep' && !outcome.replayed ? (result?.numbers[0] ?? -1) : -1;
-  const remainingMs = expiry.type === 'ttl' ? expiry.ttlMs : keptMs;
-  if (remainingMs >= 0) applied.expiresInMs = remainingMs;
+  if (expiresInMs !== null && (expiry.type === 'ttl' || !replayed)) applied.expiresInMs = expiresInMs;
   return applied;
 }
 
@@ -238,7 +232,7 @@ export type TransactionFailure = RejectedTransaction | StoreFailure;
 
 /** A transaction whose conditions were met. `unchanged`: it had nothing to write. */
 export type CommittedTransaction = (AppliedWrite | { type: 'unchanged' }) &
-  Pick<TransactionResult, 'numbers' | 'rows' | 'commit'>;
+  Pick<TransactionResult, 'results' | 'rows' | 'commit'>;
 export type TransactionCommitOrFailure = CommittedTransaction | TransactionFailure;
 
 /**
@@ -255,14 +249,14 @@ export function classifyTransactionOutcome(outcome: WriteOutcome): TransactionCo
   if (outcome.type === 'notApplied' || outcome.type === 'unknown') return outcome;
   const {
     outcome: cause = 'done',
-    numbers = [],
+    results = [],
     rows = [],
     commit,
   } = decodeTransactionOutcome(outcome) ?? {};
   if (cause !== 'done') return { type: 'rejected', cause, rows: cause === 'tooLarge' ? null : rows };
   return outcome.type === 'applied'
-    ? { ...outcome, numbers, rows, commit }
-    : { type: 'unchanged', numbers, rows };
+    ? { ...outcome, results, rows, commit }
+    : { type: 'unchanged', results, rows };
 }
 
 /**

@@ -79,8 +79,7 @@ function parse(body: RequestBody): Transaction {
 function validate({ conditions, writes, reads, placements }: Transaction): FakeHttpResponse | undefined {
   const jobs = writes.filter(({ op }) => op === 'enqueue');
   const written = keysOf(writes.filter(({ op }) => op !== 'enqueue'));
-  const expiring = writes.filter(({ ttl }) => ttl !== undefined);
-  const items = Math.max(conditions.length, writes.length + expiring.length, jobs.length + reads.length);
+  const items = Math.max(conditions.length, writes.length, reads.length);
   const keys = [...keysOf(conditions), ...keysOf(writes), ...reads];
   const violation = [
     keys.length === 0 && 'A transaction must specify at least one key.',

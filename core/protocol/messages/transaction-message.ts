@@ -2,6 +2,7 @@
  * Peer messages of cross-partition transactions (see `docs/internals/transactions.md`).
  * Any of them may be lost, duplicated or reordered.
  */
+import { operationRejections, operationResultCodec } from '../model/transaction-operations.js';
 import { isAttemptId, type AttemptId } from '../model/transaction-records.js';
 import { transactionItemsMax, transactionRowCodec } from '../model/transaction.js';
 import {
@@ -19,7 +20,6 @@ import {
   optional,
   stringEnum,
   struct,
-  timeCodec,
   u16,
   WireError,
   type Codec,
@@ -47,13 +47,12 @@ const partResultCodec = struct({
   failure: optional(
     struct({
       index: u16,
-      outcome: stringEnum(['condition', 'notNumber', 'outOfBounds']),
+      outcome: stringEnum(operationRejections),
       rows: list(transactionRowCodec, 1),
     }),
   ),
   hasChanges: boolean,
-  numbers: list(timeCodec, transactionItemsMax),
-  jobs: rowsCodec,
+  results: list(operationResultCodec, transactionItemsMax),
   /** The rows of the reads. Null if they are too large. */
   readRows: optional(rowsCodec),
 });

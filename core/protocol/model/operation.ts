@@ -11,6 +11,10 @@ export interface Version {
   seq: number;
 }
 
+export function isSameVersion(a: Version | null | undefined, b: Version): boolean {
+  return a?.epoch === b.epoch && a.seq === b.seq;
+}
+
 /**
  * A write precondition. `ifMatch` is met if the key exists in one of `versions`, or in any version if
  * `versions` is null. `ifNoneMatch` is met if the key does not exist or, unless `versions` is null, is in

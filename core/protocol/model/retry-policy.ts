@@ -1,5 +1,5 @@
 /** How often and how soon a failed job is retried. A consumer specifies the policy with each claim. */
-import { decode, encode, struct, u32, WireError } from '../wire/wire.js';
+import { struct, u32 } from '../wire/wire.js';
 
 export interface RetryPolicy {
   /** Number of failed deliveries after which a job is dead-lettered; 0 for no limit. */
@@ -19,32 +19,10 @@ export const defaultRetryPolicy: RetryPolicy = {
 /** The highest `maxAttempts` that a claim may specify. */
 export const maxAllowedJobAttempts = 1_000_000;
 
-const codec = struct({ maxAttempts: u32, retryAfterMs: u32, maxRetryAfterMs: u32 });
+export const retryPolicyCodec = struct({ maxAttempts: u32, retryAfterMs: u32, maxRetryAfterMs: u32 });
 
 /** Returns the delay after failed attempt number `attempt`, counted from 1. */
 export function backoffMs({ retryAfterMs, maxRetryAfterMs }: RetryPolicy, attempt: number): number {
   const doublings = Math.min(Math.max(attempt - 1, 0), 32);
   return Math.min(maxRetryAfterMs, retryAfterMs * 2 ** doublings);
-}
-
-/**
- * Encodes a job retry policy for the `value` field of a `claim` operation.
- *
- * The default policy is encoded as an empty array.
- */
-export function encodeRetryPolicy(policy: RetryPolicy): Uint8Array {
-  const fields = Object.keys(defaultRetryPolicy) as (keyof RetryPolicy)[];
-  const isDefault = fields.every((field) => policy[field] === defaultRetryPolicy[field]);
-  return isDefault ? new Uint8Array(0) : encode(codec, policy);
-}
-
-/** Decodes the value of a `claim` operation. Returns the default policy if it is empty or malformed. */
-export function decodeRetryPolicy(value: Uint8Array): RetryPolicy {
-  if (value.length === 0) return defaultRetryPolicy;
-  try {
-    return decode(codec, value);
-  } catch (error) {
-    if (error instanceof WireError) return defaultRetryPolicy;
-    throw error;
-  }
 }

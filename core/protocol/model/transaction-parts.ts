@@ -1,15 +1,7 @@
 /** Divides a cross-partition transaction into parts, one for each partition that it has keys in. */
-import { hasHashTag, partitionOf } from '../../ring/hash.js';
+import { partitionOf } from '../../ring/hash.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { toKeyString } from '../wire/log-entry.js';
-import { expiringKeyBytesMax } from './expiry.js';
-import { maxQueueNameBytes } from './queue.js';
-import {
-  namedKeys,
-  transactionItemsMax,
-  type Transaction,
-  type TransactionOperation,
-} from './transaction.js';
+import { namedKeys, type Transaction } from './transaction.js';
 
 /** The conditions, operations and reads of one partition, in request order. */
 export interface TransactionPart {
@@ -48,45 +40,4 @@ export function splitTransaction(transaction: Transaction, partitionCount: numbe
 export function coordinatorKey(parts: readonly TransactionPart[]): Uint8Array | undefined {
   const part = parts.at(isRuleEnabled('coordinator-is-highest-partition') ? -1 : 0);
   return part === undefined ? undefined : namedKeys(part.transaction)[0];
-}
-
-/**
- * Returns whether a transaction, or a part of one, is one that the API can produce for several partitions. A
- * primary checks this before it takes any lock, because the request comes from a peer.
- */
-export function isValidAcrossPartitions(transaction: Transaction): boolean {
-  const { operations, reads } = transaction;
-  const written = new Set<string>();
-  const jobs = operations.filter(({ type }) => type === 'append');
-  return (
-    jobs.length + reads.length <= transactionItemsMax &&
-    namedKeys(transaction).every(isDataKey) &&
-    operations.every((operation) => isValidOperation(operation, written))
-  );
-}
-
-function isDataKey(key: Uint8Array): boolean {
-  return key.length > 0 && !key.includes(0);
-}
-
-/** @param written - The keys that earlier operations have written. The operation's key is added. */
-function isValidOperation({ type, key, by }: TransactionOperation, written: Set<string>): boolean {
-  const text = toKeyString(key);
-  const isDuration = Number.isSafeInteger(by) && by >= 0;
-  switch (type) {
-    case 'put':
-    case 'delete':
-    case 'increment':
-      return written.size < written.add(text).size;
-    case 'append':
-      return isDuration && hasHashTag(key) && key.length <= maxQueueNameBytes;
-    case 'keep':
-      return written.has(text);
-    case 'expire':
-    case 'limit':
-    case 'defer':
-      return written.has(text) && isDuration && key.length <= expiringKeyBytesMax;
-    default:
-      return false;
-  }
 }

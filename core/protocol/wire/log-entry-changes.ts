@@ -27,6 +27,21 @@ export interface LogEntryChange {
   value: Uint8Array;
 }
 
+/** A change whose version is not assigned yet. */
+export type Change = Omit<LogEntryChange, 'version'>;
+
+export const emptyValueBytes = new Uint8Array(0);
+
+/** Returns a change that writes an internal bookkeeping key, such as an expiry record. */
+export function buildPutChange(key: Uint8Array, value: Uint8Array, created: boolean): Change {
+  return { kind: 'put', created, key, contentType: '', value };
+}
+
+/** Returns a change that deletes `key`. */
+export function buildDeleteChange(key: Uint8Array): Change {
+  return { kind: 'delete', created: false, key, contentType: '', value: emptyValueBytes };
+}
+
 /** Maximum size of a transaction result that is stored for retries, in bytes. */
 export const maxStoredResultBytes = 64 * 1024;
 

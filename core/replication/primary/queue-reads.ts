@@ -6,7 +6,7 @@ import { findKeyChange } from '../../protocol/wire/log-entry-changes.js';
 import { toKeyString } from '../../protocol/wire/log-entry.js';
 import { parseExpiryRecord } from '../../protocol/model/expiry.js';
 import { prefixUpperBound, type KeyRange } from '../../protocol/model/key-range.js';
-import type { Version } from '../../protocol/model/operation.js';
+import { isSameVersion, type Version } from '../../protocol/model/operation.js';
 import {
   keyStringToBytes,
   claimRecordPrefix,
@@ -19,7 +19,6 @@ import type { ReplicaContext } from '../state/replica-context.js';
 import { QueueCache, type UnclaimedJobs } from '../state/unclaimed-jobs.js';
 import type { LeaderState } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import { isSameVersion } from './ttl-operations.js';
 
 /** The table rows for one key range of a queue. */
 export interface StoredJobRows {

@@ -3,8 +3,8 @@
  * while the disks, the table and memory have capacity.
  */
 import { largeValueThresholdBytes } from '../../limits.js';
+import { definitionOf } from '../../operations/registry.js';
 import type { NotAppliedOutcome, NotAppliedReason, WriteOperation } from '../../protocol/model/operation.js';
-import type { TransactionOperation } from '../../protocol/model/transaction.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { LeaderState } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
@@ -55,15 +55,7 @@ export function checkWriteAdmission(
   return null;
 }
 
-type OperationType = TransactionOperation['type'];
-
-/**
- * Transaction operations that are accepted even when the disk is nearly full. They include deletes, which
- * free space, and TTL renewal and expiry, which locks need in order to keep working.
- */
-const allowedWhenFull = new Set<OperationType>(['delete', 'end', 'expire', 'left']);
-
 function isAllowedWhenFull({ type, transaction }: WriteOperation): boolean {
   if (type === 'delete') return true;
-  return transaction?.operations.every((each) => allowedWhenFull.has(each.type)) === true;
+  return transaction?.operations.every((each) => definitionOf(each).isAllowedWhenFull) === true;
 }

@@ -3,10 +3,13 @@
  * data gets the next log position and is acknowledged once a quorum has stored it.
  */
 import { assert } from '../../assert.js';
+import { evaluateTransaction, encodeResultForLog } from '../../operations/evaluate-transaction.js';
 import {
   findKeyChange,
   readEntryTransactionResult,
   encodeLogEntryChanges,
+  emptyValueBytes,
+  type Change,
 } from '../../protocol/wire/log-entry-changes.js';
 import {
   encodeEntry,
@@ -32,8 +35,12 @@ import {
   type LeaderState,
   type PendingWrite,
 } from '../state/leader.js';
-import type { Transaction } from '../../protocol/model/transaction.js';
-import { evaluateTransaction, type StoredRowsByKey, type EvaluatedTransaction } from './transactions.js';
+import {
+  unchangedOutcome,
+  type Transaction,
+  type TransactionResult,
+} from '../../protocol/model/transaction.js';
+import { LatestState, type StoredRowsByKey } from './latest-state.js';
 import { nextLogTime } from '../state/partition-clock.js';
 import type { Replica } from '../state/replica.js';
 import type { LogEntryApplier } from '../table/log-entry-applier.js';
@@ -42,7 +49,6 @@ import type { IdempotencyLookup } from './idempotency.js';
 import { isServingPrimary } from './read-lease.js';
 import { operationKeyString, type ReadHandler } from './reads.js';
 import { keyStringToBytes } from '../../protocol/model/queue.js';
-import { emptyValueBytes, type Change } from './ttl-operations.js';
 
 /**
  * The table state that a write needs. It must be read in the same event loop iteration in which the write is
@@ -56,20 +62,21 @@ export interface StoredWriteState {
   version: Version | null;
   /** Null if the write has no idempotency key. */
   idempotency: IdempotencyLookup | null;
-  /**
-   * Further rows that the write needs. A transaction needs the rows of all its keys. A delete needs the
-   * internal row that shows whether other keys depend on the deleted key.
-   */
+  /** The read set of a transaction. */
   rows?: StoredRowsByKey;
 }
 
 /** The content of a log entry that changes several keys. */
-export interface ChangesEntry extends Partial<Pick<EvaluatedTransaction, 'result' | 'kept'>> {
+export interface ChangesEntry {
   key: Uint8Array;
   changes: readonly Change[];
   /** The ID of the entry's idempotency record, if it has one. */
   recordId?: string;
+  /** The result to return, and to store for retries. */
+  result?: TransactionResult;
 }
+
+const noResult = { result: null, stored: emptyValueBytes };
 
 type AppliedOutcome = Extract<WriteOutcome, { type: 'applied' }>;
 
@@ -117,15 +124,13 @@ export class WriteHandler {
     stored: StoredWriteState,
     done: WriteCallback,
   ): void {
-    const rows = stored.rows ?? new Map<string, null>();
-    const evaluation = this.nextEntry(replica, leader);
-    const evaluated = evaluateTransaction(replica, leader, transaction, rows, evaluation, operation.headOnly);
-    const { changes, result, needSeq, kept } = evaluated;
+    const state = new LatestState(this.context, replica, leader, stored.rows);
+    const { changes, result } = evaluateTransaction(transaction, state, operation.headOnly);
     if (changes.length === 0)
-      return this.answerAsRead(replica, leader, needSeq, { type: 'unchanged', result }, done);
+      return this.answerAsRead(replica, leader, state.needSeq, unchangedOutcome(result), done);
     const recordId = stored.idempotency?.recordId ?? '';
-    this.appendChanges(replica, leader, { key: operation.key, changes, recordId, result, kept }, done);
-    this.context.stats.jobsDeadLettered += evaluated.deadLettered ?? 0;
+    this.appendChanges(replica, leader, { key: operation.key, changes, recordId, result }, done);
+    this.context.stats.operations.record(result.results);
   }
 
   /** Returns why this primary cannot accept a write now, or null if it can. */
@@ -135,8 +140,9 @@ export class WriteHandler {
 
   /** Appends an entry that changes several keys. The caller must have checked that it is admissible. */
   appendChanges(replica: Replica, leader: LeaderState, entry: ChangesEntry, done: WriteCallback): void {
-    const { changes, recordId = '', result = emptyValueBytes, kept = result } = entry;
-    const value = encodeLogEntryChanges(changes, kept);
+    const { changes, recordId = '' } = entry;
+    const { result, stored } = entry.result === undefined ? noResult : encodeResultForLog(entry.result);
+    const value = encodeLogEntryChanges(changes, stored);
     const part = { kind: 'changes', created: false, contentType: '', value, result } as const;
     const seq = this.add(replica, leader, entry.key, recordId, part, done);
     for (const { key, kind } of changes) {
@@ -144,11 +150,6 @@ export class WriteHandler {
       indexUnappliedEntry(leader, text, seq);
       leader.queues?.wrote(text, kind === 'delete');
     }
-  }
-
-  /** Returns the log time and the version that the next log entry will have. */
-  nextEntry(replica: Replica, { epoch }: LeaderState) {
-    return { logTime: nextLogTime(this.context, replica), version: { epoch, seq: replica.log.lastSeq + 1 } };
   }
 
   /**

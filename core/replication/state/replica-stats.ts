@@ -6,6 +6,7 @@
  *                           └───first follower──▶ durable on a follower ──┴▶ quorum ──reply──▶ response
  */
 import { BucketHistogram, latencyBuckets } from '../../histogram.js';
+import { OperationStats } from '../../operations/registry.js';
 import { TransactionStats } from '../transactions/transaction-stats.js';
 import type { LeaderState } from './leader.js';
 
@@ -34,7 +35,7 @@ export class ReplicaStats {
   snapshotBytesReceived = 0;
   snapshotsInstalled = 0;
   snapshotsAborted = 0;
-  jobsDeadLettered = 0;
+  readonly operations = new OperationStats();
   readonly transactions = new TransactionStats();
   /** If true, write outcomes include their phase timestamps, for tracing. */
   keepsTimes = false;

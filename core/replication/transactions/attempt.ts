@@ -1,10 +1,7 @@
 /** The state of a cross-partition transaction in its coordinator partition. It exists only in memory. */
+import { isValidAcrossPartitions } from '../../operations/registry.js';
 import type { Version, WriteOperation } from '../../protocol/model/operation.js';
-import {
-  isValidAcrossPartitions,
-  splitTransaction,
-  type TransactionPart,
-} from '../../protocol/model/transaction-parts.js';
+import { splitTransaction, type TransactionPart } from '../../protocol/model/transaction-parts.js';
 import type { AttemptId } from '../../protocol/model/transaction-records.js';
 import {
   transactionPartitionsMax,

@@ -15,8 +15,8 @@ import {
   type CommitRecord,
 } from '../../protocol/model/transaction-records.js';
 import { transactionItemsMax } from '../../protocol/model/transaction.js';
+import { buildDeleteChange } from '../../protocol/wire/log-entry-changes.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { buildDeleteChange } from '../primary/ttl-operations.js';
 import type { LeaderState } from '../state/leader.js';
 import { resendIntervalMs, type Primary, type TransactionRuntime } from './transaction-runtime.js';
 

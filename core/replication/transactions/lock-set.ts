@@ -1,8 +1,8 @@
 /** Determines which locks a request needs, and which sets of locks conflict. */
+import { definitionOf } from '../../operations/registry.js';
 import { internalKeyToDataKey } from '../../protocol/model/expiry.js';
-import { rangeOfPrefix, type KeyRange } from '../../protocol/model/key-range.js';
+import type { KeyRange } from '../../protocol/model/key-range.js';
 import type { WriteOperation } from '../../protocol/model/operation.js';
-import { deadLetterToJobKey } from '../../protocol/model/queue.js';
 import { tryDecodeTransaction, type Transaction } from '../../protocol/model/transaction.js';
 import { toKeyString } from '../../protocol/wire/log-entry.js';
 import { isRuleEnabled } from '../../safety-rules.js';
@@ -57,27 +57,11 @@ export function locksOfTransaction({ conditions, operations, reads }: Transactio
   const shared = [...conditions.map(({ key }) => key), ...reads];
   const exclusive: Uint8Array[] = [];
   const ranges: LockRange[] = [];
-  for (const { type, key } of operations) {
-    switch (type) {
-      // A renewal changes neither the value nor the version. A TTL for a new value follows a put of the key.
-      case 'expire':
-      case 'left':
-        shared.push(key);
-        break;
-      // Any key with the prefix may be or become the first job. The range includes the name of the queue.
-      case 'claim':
-        ranges.push(createKeyRangePredicate(rangeOfPrefix(key)));
-        break;
-      case 'redrive':
-        exclusive.push(key, deadLetterToJobKey(key) ?? key);
-        break;
-      case 'end':
-        if (isRuleEnabled('expiry-waits-for-locks')) exclusive.push(key);
-        break;
-      // An `append` locks the name of its queue, so that jobs are numbered in commit order.
-      default:
-        exclusive.push(key);
-    }
+  for (const operation of operations) {
+    const locks = definitionOf(operation).locks(operation);
+    shared.push(...(locks.shared ?? []));
+    exclusive.push(...(locks.exclusive ?? []));
+    for (const range of locks.ranges ?? []) ranges.push(createKeyRangePredicate(range));
   }
   return { shared: distinctLockNames(shared), exclusive: distinctLockNames(exclusive), ranges };
 }

@@ -4,6 +4,11 @@
  */
 import { valueBytesUpperBound } from '../../limits.js';
 import {
+  conditionsAreMet,
+  evaluateOperations,
+  readResultRows,
+} from '../../operations/evaluate-transaction.js';
+import {
   partResultBytes,
   valueBytesOf,
   type PartResult,
@@ -15,15 +20,8 @@ import {
   type TransactionResult,
   type TransactionRow,
 } from '../../protocol/model/transaction.js';
-import {
-  conditionsAreMet,
-  CurrentState,
-  performOperations,
-  type StoredRowsByKey,
-  type TransactionOutput,
-} from '../primary/transactions.js';
-import type { Change, TransactionContext } from '../primary/ttl-operations.js';
-import type { Primary } from './transaction-runtime.js';
+import type { Change } from '../../protocol/wire/log-entry-changes.js';
+import { LatestState } from '../primary/latest-state.js';
 
 export interface EvaluatedPart {
   result: PartResult;
@@ -35,42 +33,37 @@ export interface EvaluatedPart {
 
 /** Evaluates one part against the latest state of its partition. */
 export function evaluatePart(
-  { replica, leader }: Primary,
-  transaction: Transaction,
-  stored: StoredRowsByKey,
-  evaluation: TransactionContext,
+  { conditions, operations, reads }: Transaction,
+  state: LatestState,
 ): EvaluatedPart {
-  const { conditions, operations, reads } = transaction;
-  const state = new CurrentState(replica, leader, stored, evaluation, operations);
+  const conditionKeys = conditions.map(({ key }) => key);
   const result: PartResult = {
     conditionsAreMet: conditionsAreMet(conditions, state),
-    conditionRows: state.rowsOf(conditions.map(({ key }) => key)),
+    conditionRows: readResultRows(conditionKeys, state),
     failure: null,
     hasChanges: false,
-    numbers: [],
-    jobs: [],
+    results: [],
     readRows: [],
   };
   let changes: Change[] = [];
-  const performed = result.conditionsAreMet ? performOperations(operations, state) : null;
-  if (performed !== null && 'outcome' in performed) {
-    const { index, outcome, keys } = performed;
-    result.failure = { index, outcome, rows: state.rowsOf(keys) ?? [] };
-  } else if (performed !== null) {
-    changes = performed.changes;
+  const evaluated = result.conditionsAreMet ? evaluateOperations(operations, state) : null;
+  if (evaluated !== null && 'outcome' in evaluated) {
+    const { index, outcome, key } = evaluated;
+    result.failure = { index, outcome, rows: readResultRows([key], state) ?? [] };
+  } else if (evaluated !== null) {
+    changes = evaluated.changes;
     result.hasChanges = changes.length > 0;
-    result.numbers = performed.numbers;
-    result.jobs = performed.jobs;
-    result.readRows = state.rowsOf(reads);
+    result.results = evaluated.results;
+    result.readRows = readResultRows(reads, state);
   }
   // A vote must fit in one message, even if values have the largest configurable size.
   if (partResultBytes(result) > valueBytesUpperBound) result.conditionRows = null;
-  return { result, changes, needSeq: state.newestSeq };
+  return { result, changes, needSeq: state.needSeq };
 }
 
 /** The rows of one list of a transaction, in request order. They are dropped if they exceed the result limit. */
 class RowList {
-  private rows: TransactionRow[] | null = [];
+  private rows: (TransactionRow | undefined)[] | null = [];
   private bytes = 0;
 
   constructor(private readonly length: number) {}
@@ -90,7 +83,7 @@ class RowList {
   }
 
   toArray(): TransactionRow[] {
-    return withoutGaps(this.rows ?? []);
+    return this.rows?.filter((row) => row !== undefined) ?? [];
   }
 }
 
@@ -102,16 +95,15 @@ export class CombinedResult {
   private conditionsAreMet = true;
   /** The failed operation that comes first in the whole transaction. */
   private failure: PartResult['failure'] = null;
-  /** The numbers and the enqueued jobs, by the index of their operation. */
-  private readonly numbers: number[] = [];
-  private readonly jobs: TransactionRow[] = [];
+  private readonly results: TransactionResult['results'];
 
-  constructor({ conditions, reads }: Transaction) {
+  constructor({ conditions, operations, reads }: Transaction) {
+    this.results = operations.map(() => null);
     this.conditionRows = new RowList(conditions.length);
     this.readRows = new RowList(reads.length);
   }
 
-  add({ transaction, indexes }: TransactionPart, result: PartResult): void {
+  add({ indexes }: TransactionPart, result: PartResult): void {
     this.conditionsAreMet &&= result.conditionsAreMet;
     this.hasChanges ||= result.hasChanges;
     this.conditionRows.add(result.conditionRows, indexes.conditions);
@@ -120,37 +112,20 @@ export class CombinedResult {
       const index = indexes.operations[result.failure.index] ?? 0;
       if (index < (this.failure?.index ?? Infinity)) this.failure = { ...result.failure, index };
     }
-    const [numbers, jobs] = [result.numbers.values(), result.jobs.values()];
-    for (const [at, index] of indexes.operations.entries()) {
-      const type = transaction.operations[at]?.type;
-      const number = type === 'increment' || type === 'keep' ? numbers.next().value : undefined;
-      const job = type === 'append' ? jobs.next().value : undefined;
-      if (number !== undefined) this.numbers[index] = number;
-      // The version of a job is not known until its part is resolved.
-      if (job !== undefined) this.jobs[index] = { ...job, version: null };
-    }
+    for (const [at, index] of indexes.operations.entries()) this.results[index] = result.results[at] ?? null;
   }
 
   /** Returns the result to send to the client if the transaction has failed, and otherwise null. */
   rejection(): TransactionResult | null {
     const { failure } = this;
     if (!this.conditionsAreMet)
-      return { outcome: 'condition', numbers: [], rows: this.conditionRows.toArray() };
-    if (failure !== null) return { outcome: failure.outcome, numbers: [], rows: failure.rows };
-    return this.readRows.isTooLarge ? { outcome: 'tooLarge', numbers: [], rows: [] } : null;
+      return { outcome: 'condition', results: [], rows: this.conditionRows.toArray() };
+    if (failure !== null) return { outcome: failure.outcome, results: [], rows: failure.rows };
+    return this.readRows.isTooLarge ? { outcome: 'tooLarge', results: [], rows: [] } : null;
   }
 
   /** Returns the output of a transaction that has no {@link rejection}. */
-  output(): TransactionOutput {
-    return {
-      numbers: withoutGaps(this.numbers),
-      jobs: withoutGaps(this.jobs),
-      rows: this.readRows.toArray(),
-    };
+  output(): TransactionResult {
+    return { outcome: 'done', results: this.results, rows: this.readRows.toArray() };
   }
-}
-
-/** Returns the assigned elements of a sparse array. */
-function withoutGaps<T>(items: readonly (T | undefined)[]): T[] {
-  return items.filter((item) => item !== undefined);
 }

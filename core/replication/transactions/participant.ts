@@ -8,10 +8,16 @@
  * with an outcome from the coordinator partition, or when this worker steps down and the next primary takes it over.
  */
 import { largeValueThresholdBytes, lockWaitMs } from '../../limits.js';
+import { isValidAcrossPartitions } from '../../operations/registry.js';
 import type { PartResult, TransactionMessageOf } from '../../protocol/messages/transaction-message.js';
-import type { NotAppliedOutcome, Version, WriteOperation } from '../../protocol/model/operation.js';
+import { isInternalKey } from '../../protocol/model/expiry.js';
+import {
+  isSameVersion,
+  type NotAppliedOutcome,
+  type Version,
+  type WriteOperation,
+} from '../../protocol/model/operation.js';
 import { keyStringToBytes } from '../../protocol/model/queue.js';
-import { isValidAcrossPartitions } from '../../protocol/model/transaction-parts.js';
 import {
   committedChanges,
   coordinatorPartitionOf,
@@ -24,14 +30,15 @@ import {
 import {
   maxRequestOverheadBytes,
   tryDecodeTransaction,
-  type Transaction,
   namedKeys,
+  type Transaction,
 } from '../../protocol/model/transaction.js';
+import { buildDeleteChange, buildPutChange } from '../../protocol/wire/log-entry-changes.js';
 import { toKeyString } from '../../protocol/wire/log-entry.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
+import { LatestState } from '../primary/latest-state.js';
 import { notAppliedOutcome } from '../primary/request-admission.js';
-import { buildDeleteChange, buildPutChange, isSameVersion } from '../primary/ttl-operations.js';
 import type { LeaderState } from '../state/leader.js';
 import { nextLogTime } from '../state/partition-clock.js';
 import { locksOfTransaction, type LockSet } from './lock-set.js';
@@ -162,20 +169,23 @@ export class Participant {
       runtime.checkServing(primary) ??
       (isReadOnly ? null : runtime.writes.checkAdmission(primary.leader, operation));
     if (refusal !== null) return this.drop(part, refusal);
-    const evaluation = runtime.writes.nextEntry(primary.replica, primary.leader);
-    const evaluated = evaluatePart(primary, operation.transaction, loaded.rows, evaluation);
+    const state = new LatestState(runtime.context, primary.replica, primary.leader, loaded.rows);
+    const evaluated = evaluatePart(operation.transaction, state);
     if (!wantsConditionRows) evaluated.result.conditionRows = null;
     if (isReadOnly) return this.voteWithReadLocks(part, evaluated);
 
-    // The keys of new jobs are known only now. They were chosen among the unlocked keys.
-    const jobs = evaluated.result.jobs.map(({ key }) => toKeyString(key));
-    if (jobs.length > 0)
-      part.tickets.push(runtime.locksOf(primary).seize({ shared: [], exclusive: jobs, ranges: [] }));
+    // Keys that the operations have generated are known only now. They were chosen among the unlocked keys.
+    const locked = new Set(locks.exclusive);
+    const generated = evaluated.changes
+      .map(({ key }) => toKeyString(key))
+      .filter((key) => !isInternalKey(key) && !locked.has(key));
+    if (generated.length > 0)
+      part.tickets.push(runtime.locksOf(primary).seize({ shared: [], exclusive: generated, ranges: [] }));
     const intent: Intent = {
-      token: evaluation.version,
-      preparedAt: evaluation.logTime,
+      token: state.version,
+      preparedAt: state.logTime,
       sharedKeys: locks.shared.map(keyStringToBytes),
-      exclusiveKeys: [...locks.exclusive, ...jobs].map(keyStringToBytes),
+      exclusiveKeys: [...locks.exclusive, ...generated].map(keyStringToBytes),
       changes: evaluated.changes,
     };
     this.voteWithIntent(part, intent, evaluated.result);
@@ -236,7 +246,7 @@ export class Participant {
     const { runtime } = this;
     const { primary, attempt } = part;
     const key = intentKey(attempt);
-    const { version } = runtime.writes.nextEntry(primary.replica, primary.leader);
+    const version = { epoch: primary.leader.epoch, seq: primary.replica.log.lastSeq + 1 };
     const changes = [
       ...(committed === null ? [] : committedChanges(committed, version)),
       buildDeleteChange(key),

@@ -26,13 +26,14 @@ import {
   encodeTransaction,
   encodeTransactionResult,
   tooLargeOutcome,
+  unchangedOutcome,
 } from '../../protocol/model/transaction.js';
+import { buildPutChange, type Change } from '../../protocol/wire/log-entry-changes.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { IdempotencyLookup } from '../primary/idempotency.js';
+import { LatestState } from '../primary/latest-state.js';
 import { notAppliedOutcome } from '../primary/request-admission.js';
-import { encodeOutput } from '../primary/transactions.js';
-import { buildPutChange, type Change } from '../primary/ttl-operations.js';
 import type { LeaderState } from '../state/leader.js';
 import type { WriteCallback } from '../state/replica-effect.js';
 import { abortTimeOf, planTransaction, type Attempt, type TransactionRequest } from './attempt.js';
@@ -220,8 +221,8 @@ export class TransactionCoordinator {
     const notServing = runtime.checkServing(primary);
     if (notServing !== null) return this.fail(attempt, notServing);
 
-    const evaluation = runtime.writes.nextEntry(primary.replica, primary.leader);
-    const evaluated = evaluatePart(primary, own.transaction, loaded.rows, evaluation);
+    const state = new LatestState(runtime.context, primary.replica, primary.leader, loaded.rows);
+    const evaluated = evaluatePart(own.transaction, state);
     result.add(own, evaluated.result);
     const rejection = result.rejection();
     // Another copy of the request may have committed meanwhile, and may be the reason why a condition fails.
@@ -246,10 +247,10 @@ export class TransactionCoordinator {
     if (record.length > 0)
       changes.push(buildPutChange(commitRecordKey(id), encodeCommitRecord(record), true));
     const participants = record.map(({ partition }) => ({ partition, version: null }));
-    const results = encodeOutput(attempt.result.output(), { attempt: id, participants });
+    const result = { ...attempt.result.output(), commit: { attempt: id, participants } };
     const recordId = lookup?.recordId ?? '';
     attempt.stage = 'committing';
-    runtime.append(primary, { key: operation.key, changes, recordId, ...results }, (outcome) => {
+    runtime.append(primary, { key: operation.key, changes, recordId, result }, (outcome) => {
       if (outcome.type === 'notApplied') return this.fail(attempt, outcome);
       this.end(attempt);
       // If the outcome is unknown, the participants learn it from the next primary.
@@ -296,14 +297,10 @@ export class TransactionCoordinator {
 
   private finishUnchanged(attempt: Attempt): void {
     const rejection = attempt.result.rejection();
-    if (rejection !== null)
-      return this.reject(attempt, { type: 'unchanged', result: encodeTransactionResult(rejection) });
+    if (rejection !== null) return this.reject(attempt, unchangedOutcome(rejection));
     this.runtime.context.stats.transactions.reads += 1;
     this.abort(attempt, null);
-    this.respond(attempt.request, {
-      type: 'unchanged',
-      result: encodeOutput(attempt.result.output()).result,
-    });
+    this.respond(attempt.request, unchangedOutcome(attempt.result.output()));
   }
 
   /** Responds to a retry with the outcome of the first request. Returns false if the idempotency key is new. */

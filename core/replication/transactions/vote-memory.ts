@@ -5,9 +5,10 @@
  * An attempt can wait for locks for seconds. It therefore reserves memory only for the votes that it has
  * requested, so that a queue for one key leaves memory for the transactions on other keys.
  */
+import { returnedKeys } from '../../operations/registry.js';
 import { partResultBytes, type PartResult } from '../../protocol/messages/transaction-message.js';
 import type { TransactionPart } from '../../protocol/model/transaction-parts.js';
-import { maxResultValueBytes, transactionReadSet } from '../../protocol/model/transaction.js';
+import { maxResultValueBytes } from '../../protocol/model/transaction.js';
 import { smallVoteBytesMax } from './participant.js';
 
 /** Each of these attempts can hold 16 MiB: the rows of its conditions and of its reads, up to the limit. */
@@ -57,5 +58,5 @@ export class VoteMemoryBudget {
 }
 
 function returnsValues({ transaction }: TransactionPart): boolean {
-  return transactionReadSet(transaction).length > 0;
+  return returnedKeys(transaction).length > 0;
 }

@@ -14,11 +14,9 @@ import {
 } from '../../../core/protocol/model/expiry.js';
 import type { WriteOperation } from '../../../core/protocol/model/operation.js';
 import { claimNameToJobKey } from '../../../core/protocol/model/queue.js';
-import {
-  encodeTransaction,
-  transactionOpDefaults,
-  type TransactionOperation,
-} from '../../../core/protocol/model/transaction.js';
+import type { TransactionOperation } from '../../../core/protocol/model/transaction-operations.js';
+import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
+import type { Change } from '../../../core/protocol/wire/log-entry-changes.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
@@ -26,7 +24,6 @@ import { ClockCheckpoints } from './clock-checkpoints.js';
 import type { PartitionRangeRead, RangeRow } from '../../../core/protocol/messages/range-read.js';
 import type { RangeReadCallback } from '../../../core/replication/primary/range-reads.js';
 import { interceptWrites } from '../intercept-writes.js';
-import type { Change } from '../../../core/replication/primary/ttl-operations.js';
 
 const retryMs = 500;
 /** Delay added to each expiry time, so that keys that expire close together are deleted in one batch. */
@@ -127,7 +124,7 @@ export class ExpirySweeper {
     const epoch = this.ledEpochs.get(partition);
     if (epoch === undefined) return;
     const key = clockTickPlaceholderKey;
-    const operation: TransactionOperation = { ...transactionOpDefaults, type: 'checkpointClock', key };
+    const operation: TransactionOperation = { type: 'checkpointClock', key };
     this.local.write(partition, epoch, toInternalTransaction([operation]), () => undefined);
   }
 
@@ -202,8 +199,8 @@ export class ExpirySweeper {
     // A scan returns at most twice its limit, which is higher after it has found locked keys.
     for (const { at, key } of due.slice(0, 2 * thresholds.expiredKeysPerWrite)) {
       const job = claimNameToJobKey(key);
-      if (job === null) keys.push({ ...transactionOpDefaults, type: 'end', key, by: at });
-      else claims.push({ ...transactionOpDefaults, type: 'release', key: job, by: at });
+      if (job === null) keys.push({ type: 'deleteExpired', key, expiresAt: at });
+      else claims.push({ type: 'releaseExpired', key: job, expiresAt: at });
     }
     const batches = keys.length > 0 ? [keys] : [];
     for (let at = 0; at < claims.length; at += thresholds.expiredClaimsPerWrite)
@@ -224,11 +221,12 @@ export class ExpirySweeper {
  * the operation sets no timer. A timer is a key's TTL, the timeout of a claim on a queued job, or a job's
  * delivery delay.
  */
-function earliestDeadlineMs({ type, by }: TransactionOperation): number | null {
-  if (type === 'expire' || type === 'limit' || type === 'claim') return by;
-  if (type === 'append') return by > 0 ? by : null;
+function earliestDeadlineMs(operation: TransactionOperation): number | null {
+  if (operation.type === 'claim') return operation.durationMs;
   // The primary computes the backoff of a released job. The next scan finds it.
-  return type === 'defer' || type === 'release' ? 0 : null;
+  if (operation.type === 'release' || (operation.type === 'put' && operation.delayMs > 0)) return 0;
+  if (operation.type === 'enqueue') return operation.delayMs > 0 ? operation.delayMs : null;
+  return 'ttlMs' in operation && typeof operation.ttlMs === 'number' ? operation.ttlMs : null;
 }
 
 /** Wraps operations that the sweeper initiates in a transaction that can be submitted as a write. */

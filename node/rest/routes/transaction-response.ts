@@ -80,12 +80,12 @@ export function idempotencyHeadersFor(result: { type: string; replayed?: boolean
 
 export function formatTransactionResponse(_command: unknown, result: TransactionResult): HttpResponse {
   if (result.type !== 'applied' && result.type !== 'unchanged') return failureWithRows(result);
-  const { numbers, enqueued, rows, isTruncated, commonVersion } = result;
+  const { incrementResults, enqueued, rows, isTruncated, commonVersion } = result;
   const versions = result.versions?.map((version) => version && formatVersion(version)) ?? [];
   const body = {
     ...(commonVersion === null ? {} : { version: formatVersion(commonVersion) }),
     ...(versions.length > 0 ? { versions } : {}),
-    ...(numbers.length > 0 ? { incrementResults: numbers } : {}),
+    ...(incrementResults.length > 0 ? { incrementResults } : {}),
     ...(enqueued.length > 0 ? { enqueued: enqueued.map(decodeKey) } : {}),
     rows: rows.map(transactionRowToJson),
     ...(result.type === 'unchanged' && versions.length > 0 ? { unchanged: true } : {}),

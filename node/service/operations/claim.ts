@@ -1,7 +1,8 @@
 /** Claims the first available job of a queue, and optionally waits for one. */
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
-import { encodeRetryPolicy, type RetryPolicy } from '../../../core/protocol/model/retry-policy.js';
-import { transactionOpDefaults, type TransactionRow } from '../../../core/protocol/model/transaction.js';
+import type { RetryPolicy } from '../../../core/protocol/model/retry-policy.js';
+import { resultsOfType } from '../../../core/protocol/model/transaction-operations.js';
+import type { TransactionRow } from '../../../core/protocol/model/transaction.js';
 import type { WaitResult } from '../key-change-waiter.js';
 import type { Caller, Operation, OperationContext, IdempotentCommand } from '../operation.js';
 import { checkQueueName } from '../write.js';
@@ -71,14 +72,12 @@ function attemptClaim(
   done: (outcome: Outcome) => void,
 ): void {
   const { queue, ttlMs, policy, idempotencyKey } = command;
-  const value = encodeRetryPolicy(policy);
-  const operations = [{ ...transactionOpDefaults, type: 'claim', key: queue, by: ttlMs, value } as const];
+  const operations = [{ type: 'claim', key: queue, durationMs: ttlMs, policy } as const];
   runTransaction({ conditions: [], operations, reads: [] }, idempotencyKey, caller, context, (result) => {
     if (result.type !== 'applied') return done(result.type === 'unchanged' ? { type: 'empty' } : result);
-    const [job] = result.rows;
-    const [attempt] = result.numbers;
-    if (job === undefined || attempt === undefined) return done(incompleteResultFailure);
-    const claimed = { ...result, job, attempt };
+    const job = resultsOfType('claim', result.results)[0]?.job ?? null;
+    if (job === null) return done(incompleteResultFailure);
+    const claimed = { ...result, job, attempt: job.attempt };
     if (result.replayed) return renewReplayed(claimed, ttlMs, caller, context, done);
     // Without an idempotency key, a disconnected client cannot recover the job by retrying.
     if (caller.isGone && idempotencyKey === '') {
@@ -101,8 +100,9 @@ function renewReplayed(
   context: OperationContext,
   done: (outcome: Outcome) => void,
 ): void {
-  const { key, version } = first.job;
-  const operations = [{ ...transactionOpDefaults, type: 'expire', key, by: ttlMs } as const];
+  // A restore changes the version of the entry, but not the one in its stored result.
+  const [key, version] = [first.job.key, first.version];
+  const operations = [{ type: 'renew', key, ttlMs } as const];
   const transaction = { conditions: [{ key, version, exists: true }], operations, reads: [key] };
   runTransaction(transaction, '', caller, context, (result) => {
     if (result.type === 'notApplied') return done({ type: 'unknown', reason: result.detail });

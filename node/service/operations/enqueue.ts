@@ -1,10 +1,7 @@
 /** Adds a job to a queue. */
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
-import {
-  transactionOpDefaults,
-  type TransactionOperation,
-} from '../../../core/protocol/model/transaction.js';
+import { resultsOfType, type OperationOf } from '../../../core/protocol/model/transaction-operations.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import { checkQueueName } from '../write.js';
 import {
@@ -14,15 +11,7 @@ import {
   type TransactionFailure,
 } from '../store-operations.js';
 
-export interface EnqueueFields {
-  type: 'enqueue';
-  /** The name of the queue. */
-  key: Uint8Array;
-  value: Uint8Array;
-  contentType: string;
-  /** The time until the job can be claimed. */
-  delayMs: number;
-}
+export type EnqueueFields = OperationOf<'enqueue'>;
 
 export type EnqueueCommand = EnqueueFields & IdempotentCommand;
 
@@ -37,24 +26,18 @@ export function permissionsOfEnqueue({ key }: EnqueueFields): RequiredPermission
   return [{ verb: 'write', keys: rangeOfPrefix(key) }];
 }
 
-/** Returns the transaction operations of an enqueue. */
-export function buildEnqueueOperations(job: EnqueueFields): TransactionOperation[] {
-  const { key, value, contentType, delayMs } = job;
-  return [{ ...transactionOpDefaults, type: 'append', key, value, contentType, by: delayMs }];
-}
-
 export const enqueueJobOperation: Operation<EnqueueCommand, EnqueueResult> = {
   access: 'write',
   validate: ({ key }, where) => checkQueueName(key, 'key', where),
   permissions: permissionsOfEnqueue,
 
   run(command, caller, context, done) {
-    const transaction = { conditions: [], operations: buildEnqueueOperations(command), reads: [] };
+    const transaction = { conditions: [], operations: [command], reads: [] };
     runTransaction(transaction, command.idempotencyKey, caller, context, (result) => {
       if (result.type !== 'applied')
         return done(result.type === 'unchanged' ? incompleteResultFailure : result);
-      const [job] = result.rows;
-      done(job === undefined ? incompleteResultFailure : { ...result, job: job.key });
+      const [enqueued] = resultsOfType('enqueue', result.results);
+      done(enqueued === undefined ? incompleteResultFailure : { ...result, job: enqueued.job });
     });
   },
 };

@@ -6,6 +6,7 @@ import type {
   Version,
   WriteOutcome,
 } from '../../../core/protocol/model/operation.js';
+import { resultsOfType } from '../../../core/protocol/model/transaction-operations.js';
 import { KeyChangeWaiter, type WaitResult } from '../key-change-waiter.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import {
@@ -137,10 +138,11 @@ function readWithExpiry(
 
 function stateOf(outcome: WriteOutcome): KeyState {
   if (outcome.type === 'notApplied') return outcome;
-  const { rows: [row] = [], numbers: [remainingMs = -1] = [] } = decodeTransactionOutcome(outcome) ?? {};
+  const { rows: [row] = [], results } = decodeTransactionOutcome(outcome) ?? {};
   if (row === undefined) return notAppliedOutcome('unavailable', 'the primary did not respond');
   const { version, contentType, value } = row;
   if (version === null) return { type: 'missing', staleMs: null };
-  const metadata = remainingMs < 0 ? { staleMs: null } : { staleMs: null, expiresInMs: remainingMs };
+  const expiresInMs = resultsOfType('readTtl', results)[0]?.expiresInMs ?? null;
+  const metadata = expiresInMs === null ? { staleMs: null } : { staleMs: null, expiresInMs };
   return { type: 'found', row: { version, contentType, value }, valueBytes: value.length, ...metadata };
 }

@@ -1,8 +1,5 @@
 /** Adds to an integer that is stored as text. An absent key counts as 0. */
-import {
-  transactionOpDefaults,
-  type TransactionOperation,
-} from '../../../core/protocol/model/transaction.js';
+import { resultsOfType, type OperationOf } from '../../../core/protocol/model/transaction-operations.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import {
   toTransactionConditions,
@@ -18,19 +15,7 @@ import {
   type Condition,
 } from '../write.js';
 
-export interface IncrementFields {
-  type: 'increment';
-  key: Uint8Array;
-  by: number;
-  /** Inclusive bounds for the new value; null for none. */
-  min: number | null;
-  max: number | null;
-  condition: Condition;
-  /**
-   * The TTL of a counter that this increment creates; null for none. An existing counter keeps its expiry.
-   */
-  ttlMs: number | null;
-}
+export type IncrementFields = OperationOf<'increment'> & { condition: Condition };
 
 export type IncrementCommand = IncrementFields & IdempotentCommand;
 
@@ -42,13 +27,6 @@ export function checkIncrement({ key, condition, ttlMs }: IncrementFields, where
   if (ttlMs !== null) checkKeyLengthForTtl(key, where);
 }
 
-/** Returns the transaction operations of an increment. */
-export function buildIncrementOperations(increment: IncrementFields): TransactionOperation[] {
-  const { key, by, min, max, ttlMs } = increment;
-  const add: TransactionOperation = { ...transactionOpDefaults, type: 'increment', key, by, min, max };
-  return ttlMs === null ? [add] : [add, { ...transactionOpDefaults, type: 'limit', key, by: ttlMs }];
-}
-
 export const incrementKeyOperation: Operation<IncrementCommand, IncrementResult> = {
   access: 'write',
   validate: checkIncrement,
@@ -56,9 +34,10 @@ export const incrementKeyOperation: Operation<IncrementCommand, IncrementResult>
 
   run(command, caller, context, done) {
     const conditions = toTransactionConditions(command.key, command.condition);
-    const transaction = { conditions, operations: buildIncrementOperations(command), reads: [] };
+    const transaction = { conditions, operations: [command], reads: [] };
     runTransaction(transaction, command.idempotencyKey, caller, context, (result) => {
-      if (result.type === 'applied') done({ ...result, value: result.numbers[0] });
+      if (result.type === 'applied')
+        done({ ...result, value: resultsOfType('increment', result.results)[0]?.value });
       else done(result.type === 'unchanged' ? incompleteResultFailure : result);
     });
   },

@@ -1,11 +1,9 @@
 /** Moves one dead-lettered job back to its queue. */
-import { transactionOpDefaults } from '../../../core/protocol/model/transaction.js';
 import { deadLetterToJobKey } from '../../../core/protocol/model/queue.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import {
-  classifyTransactionOutcome,
-  encodeTransactionWrite,
   incompleteResultFailure,
+  runTransaction,
   type AppliedWrite,
   type StoreFailure,
 } from '../store-operations.js';
@@ -46,12 +44,9 @@ export const redriveJobsOperation: Operation<RedriveCommand, RedriveResult> = {
   ],
 
   run({ key, idempotencyKey }, caller, context, done) {
-    const operations = [{ ...transactionOpDefaults, type: 'redrive', key } as const];
+    const operations = [{ type: 'redrive', key } as const];
     const transaction = { conditions: [], operations, reads: [] };
-    const operation = encodeTransactionWrite(transaction, idempotencyKey, context.limits);
-    operation.headOnly = true;
-    context.write(caller, operation, (outcome) => {
-      const result = classifyTransactionOutcome(outcome);
+    runTransaction(transaction, idempotencyKey, caller, context, (result) => {
       if (result.type === 'applied') done({ ...result, job: targetOf(key) });
       else if (result.type === 'rejected')
         done({ type: result.rows?.[0]?.version === null ? 'absent' : 'blocked' });

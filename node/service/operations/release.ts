@@ -1,12 +1,7 @@
 /** Ends the claim on a job without completing it. */
-import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
+import { resultsOfType } from '../../../core/protocol/model/transaction-operations.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
-import { deadLetterToJobKey } from '../../../core/protocol/model/queue.js';
 import { maxAllowedJobAttempts } from '../../../core/protocol/model/retry-policy.js';
-import {
-  transactionOpDefaults,
-  type TransactionOperation,
-} from '../../../core/protocol/model/transaction.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import { runTransaction, type AppliedWrite, type TransactionFailure } from '../store-operations.js';
 import { checkKeyLengthForTtl, malformedQueryError, readWritePermissionsOf } from '../write.js';
@@ -42,15 +37,6 @@ export type ReleaseResult =
   | { type: 'unchanged' }
   | TransactionFailure;
 
-const flag = Uint8Array.of(1);
-
-function operationOf({ key, retry, minAttempt }: ReleaseCommand): TransactionOperation {
-  const operation = { ...transactionOpDefaults, key };
-  if (retry === 'cancel') return { ...operation, type: 'release', value: flag };
-  if (retry !== 'backoff') return { ...operation, type: retry === 0 ? 'release' : 'defer', by: retry };
-  return { ...operation, type: 'defer', value: flag, min: minAttempt ?? null };
-}
-
 export const releaseJobOperation: Operation<ReleaseCommand, ReleaseResult> = {
   access: 'write',
 
@@ -63,32 +49,19 @@ export const releaseJobOperation: Operation<ReleaseCommand, ReleaseResult> = {
     )
       throw malformedQueryError(problem, where);
     // A delay is stored as a claim, whose internal keys are longer than the key of the job.
-    if (operationOf(command).type === 'defer') checkKeyLengthForTtl(command.key, where);
+    if (retry !== 0 && retry !== 'cancel') checkKeyLengthForTtl(command.key, where);
   },
 
   // A move to the dead-letter queue was authorized with the claim, which needs the whole queue.
   permissions: readWritePermissionsOf,
 
   run(command, caller, context, done) {
-    const { key, version, idempotencyKey } = command;
+    const { type, key, version, retry, minAttempt = 0, idempotencyKey } = command;
     const conditions = [{ key, version, exists: true }];
-    const transaction = { conditions, operations: [operationOf(command)], reads: [] };
+    const transaction = { conditions, operations: [{ type, key, retry, minAttempt }], reads: [] };
     runTransaction(transaction, idempotencyKey, caller, context, (result) => {
       if (result.type !== 'applied') return done(result);
-      const moved = result.rows[0]?.key;
-      done({ ...result, deadLetter: moved !== undefined && isDeadLetterOf(moved, key) ? moved : null });
+      done({ ...result, deadLetter: resultsOfType('release', result.results)[0]?.deadLetter ?? null });
     });
   },
 };
-
-/**
- * Returns whether `deadLetter` is the key that `job` has after it is moved to the dead-letter queue.
- *
- * This is a security check for retried requests. The stored result of the original request is sometimes
- * matched to the retry only by a checksum. Without this check, a client could forge the checksum and learn
- * the key of another client's job.
- */
-function isDeadLetterOf(deadLetter: Uint8Array, job: Uint8Array): boolean {
-  const original = deadLetterToJobKey(deadLetter);
-  return original !== null && toKeyString(original) === toKeyString(job);
-}

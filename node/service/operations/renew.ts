@@ -2,7 +2,7 @@
  * Extends the TTL of a key, or the time for which a queue job stays reserved for the client that claimed it.
  * A renewal changes neither the value nor the version.
  */
-import { transactionOpDefaults } from '../../../core/protocol/model/transaction.js';
+import { resultsOfType } from '../../../core/protocol/model/transaction-operations.js';
 import type { Version, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import {
@@ -39,10 +39,9 @@ export const renewTtlOperation: Operation<RenewCommand, RenewResult> = {
   permissions: readWritePermissionsOf,
 
   run(command, caller, context, done) {
-    const { key, ttlMs, idempotencyKey } = command;
-    const expire = { ...transactionOpDefaults, type: 'expire', key, by: ttlMs } as const;
+    const { key, idempotencyKey } = command;
     const condition = conditionOf(command);
-    const operation = buildSingleKeyTransaction(key, condition, [expire], idempotencyKey, context.limits);
+    const operation = buildSingleKeyTransaction(key, condition, [command], idempotencyKey, context.limits);
     context.write(caller, operation, (outcome) => done(renewResultOf(command, outcome)));
   },
 };
@@ -53,18 +52,19 @@ function conditionOf({ version }: RenewCommand): Condition {
 
 function renewResultOf(command: RenewCommand, outcome: WriteOutcome): RenewResult {
   if (outcome.type === 'notApplied' || outcome.type === 'unknown') return outcome;
-  const { rows = [], numbers = [] } = decodeTransactionOutcome(outcome) ?? {};
+  const { rows = [], results } = decodeTransactionOutcome(outcome) ?? {};
   const current = rows[0]?.version ?? null;
   if (outcome.type !== 'applied') {
     const failure = { type: 'preconditionFailed', current } as const;
     const isMatch = matchesVersionList(conditionOf(command), current);
     return isMatch ? { ...failure, cause: 'nothingToRenew' } : failure;
   }
-  if (current === null) return incompleteResultFailure;
-  const [claimMs = -1, ttlMs] = numbers;
+  const [renewed] = resultsOfType('renew', results);
+  if (current === null || renewed === undefined) return incompleteResultFailure;
+  const { target, expiresInMs } = renewed;
   return {
     ...outcome,
     version: current,
-    ...(claimMs < 0 ? { expiresInMs: ttlMs } : { claimExpiresInMs: claimMs }),
+    ...(target === 'ttl' ? { expiresInMs } : { claimExpiresInMs: expiresInMs }),
   };
 }

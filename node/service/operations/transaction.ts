@@ -5,14 +5,16 @@
  */
 import { Buffer } from 'node:buffer';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
-import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
+import { writesKeyTwice } from '../../../core/operations/registry.js';
 import {
-  transactionOpDefaults,
-  transactionItemsMax,
-  type Transaction,
+  resultsOfType,
   type TransactionOperation,
-  type TransactionRow,
+} from '../../../core/protocol/model/transaction-operations.js';
+import {
+  transactionItemsMax,
   namedKeys,
+  type Transaction,
+  type TransactionRow,
 } from '../../../core/protocol/model/transaction.js';
 import { hashTagOf, partitionOf } from '../../../core/ring/hash.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
@@ -25,17 +27,17 @@ import {
 } from '../write.js';
 import { malformedBodyError } from '../json-fields.js';
 import {
-  buildPutOperations,
   toTransactionConditions,
-  type AppliedWrite,
-  type CommittedTransaction,
-  type TransactionFailure,
   classifyTransactionOutcome,
   encodeCrossPartitionWrite,
   encodeTransactionWrite,
+  buildPutOperation,
+  type AppliedWrite,
+  type CommittedTransaction,
+  type TransactionFailure,
 } from '../store-operations.js';
-import { buildEnqueueOperations, permissionsOfEnqueue, type EnqueueFields } from './enqueue.js';
-import { checkIncrement, buildIncrementOperations, type IncrementFields } from './increment.js';
+import { permissionsOfEnqueue, type EnqueueFields } from './enqueue.js';
+import { checkIncrement, type IncrementFields } from './increment.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 
@@ -57,7 +59,7 @@ interface Output {
   /**
    * The counter value after each `increment` operation of the transaction, in the order of the operations.
    */
-  numbers: number[];
+  incrementResults: number[];
   /** The keys of the enqueued jobs, in order. */
   enqueued: Uint8Array[];
   rows: TransactionRow[];
@@ -154,18 +156,12 @@ function permissionsOf(write: TransactionWrite): RequiredPermission[] {
   return write.type === 'increment' ? readWritePermissionsOf(write) : permissionsOfWrite(write);
 }
 
-function operationsOf(write: TransactionWrite, wallMs: number): TransactionOperation[] {
-  if (write.type === 'put') return buildPutOperations(write, wallMs);
-  if (write.type === 'delete') return [{ ...transactionOpDefaults, type: 'delete', key: write.key }];
-  return write.type === 'enqueue' ? buildEnqueueOperations(write) : buildIncrementOperations(write);
-}
-
 function translate({ conditions, writes, reads }: TransactionCommand, wallMs: number): Transaction {
   const allConditions = [...conditions];
   const operations: TransactionOperation[] = [];
   for (const write of writes) {
     if (write.type !== 'enqueue') allConditions.push(...toTransactionConditions(write.key, write.condition));
-    operations.push(...operationsOf(write, wallMs));
+    operations.push(write.type === 'put' ? buildPutOperation(write, wallMs) : write);
   }
   return { conditions: allConditions, operations, reads };
 }
@@ -174,23 +170,17 @@ function translate({ conditions, writes, reads }: TransactionCommand, wallMs: nu
 function checkKeys({ conditions, writes, reads }: TransactionCommand): void {
   if (conditions.length + writes.length + reads.length === 0)
     throw malformedBodyError('the body', 'a transaction must specify at least one key');
-  // The key of an enqueue is a queue, and each one writes a new key.
-  const written = writes.filter(({ type }) => type !== 'enqueue').map(({ key }) => toKeyString(key));
-  if (new Set(written).size < written.length)
+  if (writesKeyTwice(writes))
     throw malformedBodyError('do', 'a transaction must not write the same key twice');
 }
 
-/**
- * Throws `malformed-body` if a transaction has more conditions, operations or result rows than its binary
- * encoding supports.
- */
+/** Throws `malformed-body` if a transaction has too many conditions, operations or reads. */
 function checkCounts(command: TransactionCommand): void {
   const { conditions, operations, reads } = translate(command, 0);
-  const enqueues = operations.filter(({ type }) => type === 'append');
   const counts = [
     [conditions.length, 'conditions, including those in do'],
-    [operations.length, 'operations, where a write with ttl counts twice'],
-    [enqueues.length + reads.length, 'enqueue operations and reads'],
+    [operations.length, 'operations'],
+    [reads.length, 'reads'],
   ] as const;
   for (const [count, items] of counts)
     if (count > transactionItemsMax)
@@ -198,18 +188,17 @@ function checkCounts(command: TransactionCommand): void {
 }
 
 function outputOf(
-  { operations, reads }: Transaction,
+  { reads }: Transaction,
   result: CommittedTransaction,
   versions: Pick<Output, 'commonVersion' | 'versions'>,
 ): TransactionResult {
-  const queues = operations.filter(({ type }) => type === 'append').map(({ key }) => key);
-  const numbered = operations.filter(({ type }) => type === 'increment' || type === 'keep');
+  const { results, rows } = result;
+  const lacksResults = results.includes(null);
   return {
     ...result,
     ...versions,
-    numbers: result.numbers.filter((_, index) => numbered[index]?.type === 'increment'),
-    enqueued: result.rows.slice(0, queues.length).map(({ key }) => key),
-    rows: result.rows.slice(queues.length),
-    isTruncated: result.rows.length < queues.length + reads.length || versions.versions === null,
+    incrementResults: resultsOfType('increment', results).map(({ value }) => value),
+    enqueued: lacksResults ? [] : resultsOfType('enqueue', results).map(({ job }) => job),
+    isTruncated: lacksResults || rows.length < reads.length || versions.versions === null,
   };
 }

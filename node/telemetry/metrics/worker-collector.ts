@@ -79,7 +79,7 @@ function registerReplicationStats(metrics: Metrics, { stats }: Worker): void {
   metrics.total(replicationMetrics.epochsStarted, () => stats.epochsStarted);
   metrics.total(replicationMetrics.epochsServed, () => stats.epochsServed);
   metrics.total(replicationMetrics.stepDowns, () => stats.stepDowns);
-  metrics.total(replicationMetrics.jobsDeadLettered, () => stats.jobsDeadLettered);
+  metrics.total(replicationMetrics.jobsDeadLettered, () => stats.operations.jobsDeadLettered);
   metrics.total(replicationMetrics.catchUpBytes, () => [
     [{ direction: 'sent' }, stats.catchUpBytesSent],
     [{ direction: 'received' }, stats.catchUpBytesReceived],

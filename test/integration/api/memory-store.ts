@@ -2,6 +2,8 @@
  * In-memory, single-partition `KvBackend` for API tests. It returns the same outcomes as a cluster, and can
  * simulate failures.
  */
+import type { PartitionState } from '../../../core/operations/definition.js';
+import { evaluateTransaction, encodeResultForLog } from '../../../core/operations/evaluate-transaction.js';
 import type {
   NotAppliedReason,
   Precondition,
@@ -19,10 +21,6 @@ import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js
 import { jobClaimRecordKey, belongsToQueue } from '../../../core/protocol/model/queue.js';
 import { encodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import { decodeTransaction } from '../../../core/protocol/model/transaction.js';
-import { evaluateTransaction } from '../../../core/replication/primary/transactions.js';
-import { QueueCache } from '../../../core/replication/state/unclaimed-jobs.js';
-import type { LeaderState } from '../../../core/replication/state/leader.js';
-import type { Replica } from '../../../core/replication/state/replica.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
 import { scanHistory } from '../../../node/cluster/history/history-scan.js';
 import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
@@ -198,18 +196,15 @@ export class MemoryStore implements KvBackend {
 
   /** Evaluates a transaction with the primary's production code, with no other writes in flight. */
   private transacted({ value, headOnly }: WriteOperation, request: string): WriteOutcome {
-    const transaction = decodeTransaction(value);
-    const queues = new QueueCache();
-    for (const { type, key } of transaction.operations)
-      if (type === 'claim') queues.of(name(key)).found(this.freeJobs(name(key)), null);
-    const leader = { unapplied: new Map(), queues } as unknown as LeaderState;
-    const replica = { log: { lastSeq: this.seq } } as unknown as Replica;
-    const moment = { logTime: Date.now(), version: { epoch: 3, seq: this.seq + 1 } };
-    const {
-      changes,
-      result,
-      kept = result,
-    } = evaluateTransaction(replica, leader, transaction, this.rows, moment, headOnly);
+    const state: PartitionState = {
+      logTime: Date.now(),
+      version: { epoch: 3, seq: this.seq + 1 },
+      get: (key) => this.rows.get(key) ?? null,
+      isLocked: () => false,
+      queues: { firstJob: (queue) => this.freeJobs(queue)[0], lastJobNumber: () => undefined },
+    };
+    const { changes, ...evaluated } = evaluateTransaction(decodeTransaction(value), state, headOnly);
+    const { result, stored } = encodeResultForLog(evaluated.result);
     if (changes.length === 0) return { type: 'unchanged', result };
     const version = { epoch: 3, seq: (this.seq += 1) };
     for (const { kind, key, contentType, value: bytes } of changes) {
@@ -217,12 +212,12 @@ export class MemoryStore implements KvBackend {
       else this.rows.set(name(key), { version, contentType, value: bytes });
     }
     const entry = { kind: 'changes', version, created: false, key: changes[0]?.key ?? value } as const;
-    this.log({ ...entry, contentType: '', value: encodeLogEntryChanges(changes, kept) });
+    this.log({ ...entry, contentType: '', value: encodeLogEntryChanges(changes, stored) });
     const fields = { partition: 0, created: false, replayed: false, acks: 2 };
     const outcome: WriteOutcome = { type: 'applied', version, ...fields, result };
     this.idempotencyRecords.set(idempotencyLookupId(request), {
       request,
-      outcome: { ...outcome, result: kept },
+      outcome: { ...outcome, result: stored },
     });
     return outcome;
   }

@@ -239,10 +239,10 @@ describe('a transaction', () => {
     });
   });
 
-  it('counts a put with a TTL as two operations toward the limit of 1,000', async () => {
+  it('counts a put with a TTL as one operation toward the limit of 1,000', async () => {
     const writes = (length: number) =>
       Array.from({ length }, (_, at) => ({ op: 'put', key: `{t}${at}`, value: '', ttl: 60 }));
-    expect([(await txn({ do: writes(501) })).status, (await txn({ do: writes(500) })).status]).toEqual([
+    expect([(await txn({ do: writes(1_001) })).status, (await txn({ do: writes(1_000) })).status]).toEqual([
       400, 200,
     ]);
   });

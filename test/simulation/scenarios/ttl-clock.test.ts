@@ -2,17 +2,20 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
 import {
+  resultsOfType,
+  type TransactionOperation,
+} from '../../../core/protocol/model/transaction-operations.js';
+import {
   decodeTransactionResult,
   encodeTransaction,
-  type TransactionOperation,
   type TransactionResult,
 } from '../../../core/protocol/model/transaction.js';
+import { op } from '../../support/operations.js';
 import { present } from '../present.js';
 import { ScenarioCluster } from './scenario-cluster.js';
 
 const ttlMs = 120_000;
 const key = Buffer.from('{t}/');
-const plain = { key, contentType: '', value: new Uint8Array(0), by: 0, min: null, max: null };
 let scenario: ScenarioCluster;
 
 afterEach(() => scenario.end());
@@ -21,17 +24,12 @@ function run(...commands: string[]): void {
   for (const command of commands) expect(scenario.execute(command).join()).not.toContain('not recovered');
 }
 
-/** Returns the number of rows in the result of a transaction. */
-function transact(operations: Partial<TransactionOperation>[], reads: Uint8Array[] = []): number {
-  return resultOf(operations, reads).rows.filter(({ version }) => version !== null).length;
+function claim(durationMs: number) {
+  return resultsOfType('claim', transact([op('claim', key, { durationMs })]).results)[0]?.job ?? null;
 }
 
-function resultOf(operations: Partial<TransactionOperation>[], reads: Uint8Array[] = []): TransactionResult {
-  const value = encodeTransaction({
-    conditions: [],
-    operations: operations.map((operation) => ({ ...plain, type: 'put', ...operation })),
-    reads,
-  });
+function transact(operations: TransactionOperation[], reads: Uint8Array[] = []): TransactionResult {
+  const value = encodeTransaction({ conditions: [], operations, reads });
   const precondition = { type: 'none', versions: null } as const;
   const write = {
     type: 'transaction',
@@ -52,12 +50,12 @@ function resultOf(operations: Partial<TransactionOperation>[], reads: Uint8Array
 
 const timers = {
   TTL: {
-    start: () => transact([{ type: 'put' }, { type: 'expire', by: ttlMs }]),
-    hasExpired: () => transact([], [key]) === 0,
+    start: () => transact([op('put', key, { ttlMs })]),
+    hasExpired: () => transact([], [key]).rows[0]?.version === null,
   },
   'job claim': {
-    start: () => transact([{ type: 'append' }]) + transact([{ type: 'claim', by: ttlMs }]),
-    hasExpired: () => transact([{ type: 'claim', by: ttlMs }]) === 1,
+    start: () => [transact([op('enqueue', key)]), claim(ttlMs)],
+    hasExpired: () => claim(ttlMs) !== null,
   },
 };
 
@@ -102,9 +100,9 @@ describe.each(Object.entries(timers))('a %s', (_, { start, hasExpired }) => {
 it.each(restarts)('the attempt count of a job survives %s', (_title, workers, commands) => {
   scenario = new ScenarioCluster();
   run(`cluster workers=${workers} factor=${workers}`);
-  transact([{ type: 'append' }]);
+  transact([op('enqueue', key)]);
   const crashingConsumer = () => {
-    const [attempt] = resultOf([{ type: 'claim', by: 100 }]).numbers;
+    const attempt = claim(100)?.attempt;
     run('run 3000');
     return attempt;
   };

@@ -158,12 +158,6 @@ describe('a cross-partition transaction', () => {
     ['reads 129 partitions', { read: tooWide }, 400, 'too-many-partitions'],
     ['has 1,001 writes', { do: tooMany.map((key) => put(key)) }, 400, 'malformed-body'],
     [
-      'has 501 writes with a TTL',
-      { do: tooMany.slice(500).map((key) => ({ ...put(key), ttl: 60 })) },
-      400,
-      'malformed-body',
-    ],
-    [
       'is over 1 MiB',
       { do: tooWide.slice(0, 2).map((key) => put(key, 'x'.repeat(600_000))) },
       413,

@@ -2,7 +2,9 @@
 import { crc32 } from 'node:zlib';
 import { describe, expect, it } from '@jest/globals';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { encodeTransaction, type TransactionOperation } from '../../../core/protocol/model/transaction.js';
+import type { TransactionOperation } from '../../../core/protocol/model/transaction-operations.js';
+import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
+import { op } from '../../support/operations.js';
 import { put, ScriptedWorker } from './harness.js';
 
 const epoch = 5;
@@ -14,7 +16,7 @@ function operationOf(type: TransactionOperation['type'] | 'plain', name: string,
   const value = Buffer.from(text);
   const base: WriteOperation = { ...put(name), value, idempotencyKey };
   if (type === 'plain') return base;
-  const item = { type, key: base.key, value, contentType: '', by: 1_000, min: null, max: null };
+  const item = op(type, name, { value });
   const encoded = encodeTransaction({ conditions: [], operations: [item], reads: [] });
   return { ...base, type: 'transaction', value: encoded } satisfies WriteOperation;
 }
@@ -55,13 +57,13 @@ it('the two keys that the checksum collision tests use have the same CRC-32', ()
 });
 
 describe.each(Object.entries(schedules))('an idempotency record %s', (_name, run) => {
-  it.each(['plain', 'put', 'increment', 'append'] as const)('is scoped to the key of a %s write', (type) => {
+  it.each(['plain', 'put', 'increment', 'enqueue'] as const)('is scoped to the key of a %s write', (type) => {
     const all = [first, second, 'other'].map((name) => operationOf(type, `{t}${name}/`));
     const outcomes = run(new Primary(), [...all, ...all]);
     expect(outcomes).toEqual([...all.map(() => 'applied'), ...all.map(() => 'replayed')]);
   });
 
-  it.each(['plain', 'put', 'append'] as const)('rejects a %s write of a value with the same CRC', (type) => {
+  it.each(['plain', 'put', 'enqueue'] as const)('rejects a %s write of a value with the same CRC', (type) => {
     const all = [first, second, first].map((value) => operationOf(type, '{t}/', value));
     expect(run(new Primary(), all)).toEqual(['applied', 'idempotencyConflict', 'replayed']);
   });

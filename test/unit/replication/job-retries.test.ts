@@ -1,6 +1,7 @@
 /** Attempt counts, backoff, delays and dead-lettering, as a primary evaluates them. */
 import { describe, expect, it } from '@jest/globals';
 import { rewriteValueEpoch } from '../../../core/backup/rewrite-restored-versions.js';
+import { resultsOfType } from '../../../core/protocol/model/transaction-operations.js';
 import { decodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import { parseExpiryRecord, parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
 import {
@@ -11,26 +12,10 @@ import {
 } from '../../../core/protocol/model/job-records.js';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { jobClaimRecordKey, deadLetterToJobKey } from '../../../core/protocol/model/queue.js';
-import {
-  backoffMs,
-  decodeRetryPolicy,
-  defaultRetryPolicy,
-} from '../../../core/protocol/model/retry-policy.js';
-import {
-  decodeTransactionResult,
-  type TransactionOperation,
-} from '../../../core/protocol/model/transaction.js';
-import { name, plain, Queue, textOf } from './queue-primary.js';
-
-const flag = Uint8Array.of(1);
-
-function operation(
-  type: TransactionOperation['type'],
-  key: string,
-  rest: Partial<TransactionOperation> = {},
-) {
-  return { ...plain, type, key: Buffer.from(key), ...rest };
-}
+import { backoffMs, defaultRetryPolicy } from '../../../core/protocol/model/retry-policy.js';
+import { decodeTransactionResult } from '../../../core/protocol/model/transaction.js';
+import { op } from '../../support/operations.js';
+import { name, Queue, textOf } from './queue-primary.js';
 
 function resultOf(outcome: WriteOutcome) {
   if (!('result' in outcome) || outcome.result === undefined) throw new Error(JSON.stringify(outcome));
@@ -78,7 +63,7 @@ describe('the delivery attempt count of a job', () => {
       () => queue.release(job),
       () => expire(queue, job),
       () => {
-        queue.do(operation('defer', job, { by: 10 }));
+        queue.do(op('release', job, { retry: 10 }));
         expire(queue, job);
       },
     ];
@@ -95,7 +80,7 @@ describe('the delivery attempt count of a job', () => {
     const queue = new Queue();
     const job = queue.append();
     queue.claim(1_000, { maxAttempts: 1 });
-    expect(queue.do(operation('expire', job, { by: 1_500 })).type).toBe('applied');
+    expect(queue.do(op('renew', job, { ttlMs: 1_500 })).type).toBe('applied');
     expect(expire(queue, job)).toContain('~dead/');
     expect(storedKeys(queue)).toHaveLength(1);
   });
@@ -104,7 +89,7 @@ describe('the delivery attempt count of a job', () => {
     const queue = new Queue();
     const job = queue.append();
     queue.claim(1_000, { maxAttempts: 1 });
-    queue.do(operation('release', job, { value: flag }));
+    queue.do(op('release', job, { retry: 'cancel' }));
     expect([queue.claim(), queue.attempt]).toEqual([job, 1]);
   });
 
@@ -122,12 +107,12 @@ describe('the delivery attempt count of a job', () => {
     const job = queue.append();
     queue.claim();
     queue.release(job);
-    const due = lastChanges(queue).findLast(({ key }) => key[1] === 0x74)?.key ?? flag;
+    const due = lastChanges(queue).findLast(({ key }) => key[1] === 0x74)?.key ?? new Uint8Array(0);
     const { at, key } = parseExpiryIndexKey(due);
     expect(key).toEqual(jobAttemptsExpiryName(Buffer.from(job)));
     queue.remove(job);
     queue.a.replica.logTimeAtZero += jobAttemptCountRetentionMs;
-    queue.do({ type: 'end', key, by: at });
+    queue.do({ type: 'deleteExpired', key, expiresAt: at });
     expect(storedKeys(queue)).toEqual([]);
   });
 
@@ -150,7 +135,7 @@ describe('the retry backoff of a job', () => {
     const job = queue.append();
     const delays = [1, 2, 3, 4].map(() => {
       queue.claim(30_000, { retryAfterMs: 300, maxRetryAfterMs: 1_500 });
-      queue.do(operation('defer', job, { by: 1_000, value: flag }));
+      queue.do(op('release', job, { retry: 'backoff' }));
       const { ttlMs } = parseExpiryRecord(written(queue, jobClaimRecordKey(Buffer.from(job))));
       expect(queue.claim()).toBeUndefined();
       expire(queue, job);
@@ -159,20 +144,19 @@ describe('the retry backoff of a job', () => {
     expect(delays).toEqual([300, 600, 1_200, 1_500]);
   });
 
-  it('never exceeds its maximum for any attempt number, and falls back to the default policy if the stored one is malformed', () => {
+  it('never exceeds its maximum for any attempt number', () => {
     expect(backoffMs({ ...defaultRetryPolicy, retryAfterMs: 0 }, 5_000)).toBe(0);
     expect(backoffMs(defaultRetryPolicy, 5_000)).toBe(900_000);
-    expect(decodeRetryPolicy(flag)).toEqual(defaultRetryPolicy);
   });
 });
 
 describe('enqueueing a job', () => {
   it('with a delay withholds the job until the delay ends, and then delivers it in its original queue position', () => {
     const queue = new Queue();
-    const delayed = queue.jobIn(queue.do({ type: 'append', by: 1_000 })) ?? '';
+    const delayed = queue.jobIn(queue.do(op('enqueue', name, { delayMs: 1_000 }))) ?? '';
     const at = queue.dueAt();
     const [second, third] = [queue.append(), queue.append()];
-    expect(resultOf(queue.do(operation('expire', delayed, { by: 60_000 }))).outcome).toBe('condition');
+    expect(resultOf(queue.do(op('renew', delayed, { ttlMs: 60_000 }))).outcome).toBe('condition');
     expect(queue.claim()).toBe(second);
     queue.apply();
     queue.release(delayed, at);
@@ -181,8 +165,8 @@ describe('enqueueing a job', () => {
 
   it('preserves FIFO order for several jobs in one transaction and for jobs enqueued afterwards', () => {
     const queue = new Queue();
-    const { rows } = resultOf(queue.transact(Array.from({ length: 40 }, () => operation('append', name))));
-    const jobs = [...rows.map(({ key }) => textOf(key)), queue.append()];
+    const { results } = resultOf(queue.transact(Array.from({ length: 40 }, () => op('enqueue', name))));
+    const jobs = [...resultsOfType('enqueue', results).map(({ job }) => textOf(job)), queue.append()];
     queue.apply();
     queue.lead();
     jobs.push(queue.append());
@@ -194,7 +178,7 @@ describe('enqueueing a job', () => {
 describe('the dead-letter queue', () => {
   const failures: Record<string, (queue: Queue, job: string) => string | undefined> = {
     release: (queue, job) => queue.jobIn(queue.release(job)),
-    delay: (queue, job) => queue.jobIn(queue.do(operation('defer', job, { by: 5 }))),
+    delay: (queue, job) => queue.jobIn(queue.do(op('release', job, { retry: 5 }))),
     expiry: expire,
   };
 
@@ -210,7 +194,7 @@ describe('the dead-letter queue', () => {
       expect(dead.startsWith(`${name}~dead/${job.slice(name.length)}~`)).toBe(true);
       expect(textOf(written(queue, Buffer.from(dead)))).toBe('payload');
       expect(storedKeys(queue)).toEqual([dead]);
-      expect(queue.a.worker.stats.jobsDeadLettered).toBe(1);
+      expect(queue.a.worker.stats.operations.jobsDeadLettered).toBe(1);
       expect(queue.claim()).toBeUndefined();
       queue.lead();
       expect(queue.claim()).toBeUndefined();
@@ -221,13 +205,13 @@ describe('the dead-letter queue', () => {
     const queue = new Queue();
     queue.append();
     const dead = deadLetter(queue);
-    const claimFrom = (prefix: string) => queue.jobIn(queue.do(operation('claim', prefix, { by: 1_000 })));
+    const claimFrom = (prefix: string) => queue.jobIn(queue.do(op('claim', prefix, { durationMs: 1_000 })));
     expect([claimFrom('{jobs}'), claimFrom(`${name}~dead/`)]).toEqual([undefined, dead]);
   });
 
   it('does not block the delivery of a job whose key sorts after hundreds of dead-lettered jobs', () => {
     const queue = new Queue();
-    queue.transact(Array.from({ length: 600 }, (_, at) => operation('put', `${name}~dead/${at}~1-1`)));
+    queue.transact(Array.from({ length: 600 }, (_, at) => op('put', `${name}~dead/${at}~1-1`)));
     queue.put(`${name}é`);
     queue.apply();
     queue.lead();
@@ -244,7 +228,7 @@ describe('the dead-letter queue', () => {
     expect(storedKeys(queue)).toEqual(dead);
     const outcomes = dead.map((key) => {
       queue.apply();
-      return resultOf(queue.do(operation('redrive', key))).outcome;
+      return resultOf(queue.do(op('redrive', key))).outcome;
     });
     expect(outcomes).toEqual(['done', 'condition']);
     expect(storedKeys(queue)).toEqual([dead[1], job]);
@@ -254,12 +238,13 @@ describe('the dead-letter queue', () => {
   it('keeps a job’s expiry time when the job is dead-lettered and when it is redriven', () => {
     const queue = new Queue();
     const job = `${name}own`;
-    queue.transact([operation('put', job), operation('expire', job, { by: 600_000 })]);
-    const leftMs = (key: string) => resultOf(queue.do(operation('left', key))).numbers[0] ?? 0;
+    queue.transact([op('put', job, { ttlMs: 600_000 })]);
+    const leftMs = (key: string) =>
+      resultsOfType('readTtl', resultOf(queue.do(op('readTtl', key))).results)[0]?.expiresInMs ?? 0;
     const dead = deadLetter(queue);
     queue.apply();
     const inDeadLetters = leftMs(dead);
-    queue.do(operation('redrive', dead));
+    queue.do(op('redrive', dead));
     expect(inDeadLetters).toBeGreaterThan(0);
     expect(inDeadLetters).toBeLessThan(600_000);
     expect(leftMs(job)).toBe(inDeadLetters);
@@ -268,7 +253,7 @@ describe('the dead-letter queue', () => {
   it('does not receive a failed job whose key is too long for a dead letter', () => {
     const queue = new Queue();
     const job = name.padEnd(1_000, 'x');
-    queue.transact([operation('put', job), operation('expire', job, { by: 3_600_000 })]);
+    queue.transact([op('put', job, { ttlMs: 3_600_000 })]);
     expect(deadLetter(queue)).toBe('not dead-lettered');
     expect(parseExpiryRecord(written(queue, jobClaimRecordKey(Buffer.from(job)))).ttlMs).toBe(900_000);
     expect(storedKeys(queue)).toContain(job);

@@ -1,22 +1,22 @@
 /** Tests which stored values a primary keeps in memory while it evaluates a transaction. */
 import { expect, it, jest } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import type { TransactionOperation } from '../../../core/protocol/model/transaction.js';
+import type { TransactionOperation } from '../../../core/protocol/model/transaction-operations.js';
 import { buildSingleKeyTransaction, encodeTransactionWrite } from '../../../node/service/store-operations.js';
 import { KeyLookup } from '../../../node/replica/key-lookup.js';
+import { op } from '../../support/operations.js';
 import { put, ScriptedWorker } from './harness.js';
 
 const row = { version: { epoch: 1, seq: 7 }, contentType: '', value: new Uint8Array(100) };
-const plain = { contentType: '', value: new Uint8Array(0), by: 0, min: null, max: null };
 
 it.each<[TransactionOperation['type'], number]>([
-  ['end', 0],
+  ['deleteExpired', 0],
   ['release', 100],
   ['increment', 100],
 ])('the key lookup for a %s operation keeps the version and %d bytes of the value', (type, bytes) => {
   const machine = { context: {}, known: () => undefined };
   const stored = new KeyLookup({ get: () => row } as never, machine as never, () => undefined);
-  const operations = [{ ...plain, type, key: Uint8Array.of(97) }];
+  const operations = [op(type, 'a')];
   const rows = stored.transactionRows(
     0,
     encodeTransactionWrite({ conditions: [], operations, reads: [] }, '', defaultLimits),
@@ -42,7 +42,7 @@ it.each([
       { context: {}, known: () => known } as never,
       () => undefined,
     );
-    const operations = [{ ...plain, type: 'keep' as const, key: Uint8Array.of(97) }];
+    const operations = [op('increment', 'a')];
     stored.transactionRows(
       0,
       encodeTransactionWrite({ conditions: [], operations, reads: [] }, '', defaultLimits),
@@ -51,7 +51,7 @@ it.each([
   },
 );
 
-it.each(['increment', 'expire', 'release', 'redrive', 'conditional put'] as const)(
+it.each(['increment', 'renew', 'release', 'redrive', 'conditional put'] as const)(
   'a burst of %s operations loads large values over several event loop iterations',
   (type) => {
     const a = new ScriptedWorker();
@@ -69,7 +69,7 @@ it.each(['increment', 'expire', 'release', 'redrive', 'conditional put'] as cons
       const operation =
         type === 'conditional put'
           ? { ...write, precondition }
-          : buildSingleKeyTransaction(key, precondition, [{ ...plain, type, key, by: 1 }], '', defaultLimits);
+          : buildSingleKeyTransaction(key, precondition, [op(type, key)], '', defaultLimits);
       a.worker.write(0, 0, operation, () => undefined);
     }
     const immediate = lookups.mock.calls.length;

@@ -1,23 +1,18 @@
 /** A scripted primary with one queue. */
 import { expect } from '@jest/globals';
 import { parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
+import {
+  resultsOfType,
+  type TransactionOperation,
+} from '../../../core/protocol/model/transaction-operations.js';
 import { decodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { claimNameToJobKey } from '../../../core/protocol/model/queue.js';
-import {
-  defaultRetryPolicy,
-  encodeRetryPolicy,
-  type RetryPolicy,
-} from '../../../core/protocol/model/retry-policy.js';
-import {
-  decodeTransactionResult,
-  encodeTransaction,
-  type TransactionOperation,
-} from '../../../core/protocol/model/transaction.js';
+import { defaultRetryPolicy, type RetryPolicy } from '../../../core/protocol/model/retry-policy.js';
+import { decodeTransactionResult, encodeTransaction } from '../../../core/protocol/model/transaction.js';
+import { op } from '../../support/operations.js';
 import { put, ScriptedWorker } from './harness.js';
 
-/** Default fields of a transaction operation. */
-export const plain = { contentType: '', value: new Uint8Array(0), by: 0, min: null, max: null };
 /** Key prefix of the test queue. */
 export const name = '{jobs}/';
 export const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString();
@@ -51,8 +46,8 @@ export class Queue {
     this.a.sent.length = 0;
   }
 
-  do(operation: Partial<TransactionOperation>): WriteOutcome {
-    return this.transact([{ ...plain, type: 'claim', key: Buffer.from(name), ...operation }]);
+  do(operation: TransactionOperation): WriteOutcome {
+    return this.transact([operation]);
   }
 
   transact(operations: TransactionOperation[]): WriteOutcome {
@@ -67,13 +62,13 @@ export class Queue {
   }
 
   append(value = 'x'): string {
-    return this.jobIn(this.do({ type: 'append', value: Buffer.from(value) })) ?? 'none';
+    return this.jobIn(this.do(op('enqueue', name, { value: Buffer.from(value) }))) ?? 'none';
   }
 
   /** Claims a job and returns its key, or undefined if there is no unclaimed job. */
   claim(ttlMs = 30_000, policy: Partial<RetryPolicy> = {}): string | undefined {
-    const value = encodeRetryPolicy({ ...defaultRetryPolicy, ...policy });
-    return this.jobIn(this.do({ type: 'claim', by: ttlMs, value }));
+    const fields = { durationMs: ttlMs, policy: { ...defaultRetryPolicy, ...policy } };
+    return this.jobIn(this.do(op('claim', name, fields)));
   }
 
   /** Returns the expiry time of the claim written by the last log entry. */
@@ -89,8 +84,8 @@ export class Queue {
     return at;
   }
 
-  release(job: string, at = 0): WriteOutcome {
-    return this.do({ type: 'release', key: Buffer.from(job), by: at });
+  release(job: string, expiresAt?: number): WriteOutcome {
+    return this.do(expiresAt === undefined ? op('release', job) : op('releaseExpired', job, { expiresAt }));
   }
 
   remove(job: string): void {
@@ -114,9 +109,11 @@ export class Queue {
   /** Returns the key in an operation's result. */
   jobIn(outcome: WriteOutcome): string | undefined {
     if (outcome.type !== 'applied' && outcome.type !== 'unchanged') throw new Error(JSON.stringify(outcome));
-    const { rows, numbers } = decodeTransactionResult(outcome.result ?? new Uint8Array(0));
-    const [job] = rows;
-    [this.attempt] = numbers;
-    return job === undefined ? undefined : textOf(job.key);
+    const { results } = decodeTransactionResult(outcome.result ?? new Uint8Array(0));
+    const claimed = resultsOfType('claim', results)[0]?.job;
+    const [released] = [...resultsOfType('release', results), ...resultsOfType('releaseExpired', results)];
+    const job = claimed?.key ?? released?.deadLetter ?? resultsOfType('enqueue', results)[0]?.job;
+    this.attempt = claimed?.attempt;
+    return job && textOf(job);
   }
 }

@@ -1,7 +1,8 @@
 /** Tests queues on a primary, and checks its cache of unclaimed jobs against a model that scans all jobs. */
 import { describe, expect, it } from '@jest/globals';
+import { op } from '../../support/operations.js';
 import { Random } from '../../simulation/random.js';
-import { name, plain, Queue } from './queue-primary.js';
+import { name, Queue } from './queue-primary.js';
 
 describe('a job queue', () => {
   it('delivers jobs in FIFO order, each to one consumer', () => {
@@ -29,8 +30,8 @@ describe('a job queue', () => {
     queue.claim();
     queue.put(`${name}0000000000500000`);
     queue.lead(() => {
-      for (const type of ['claim', 'append'] as const)
-        expect(queue.do({ type, by: 1_000 }).type).toBe('notApplied');
+      for (const type of ['claim', 'enqueue'] as const)
+        expect(queue.do(op(type, name)).type).toBe('notApplied');
     });
     const appended = queue.append();
     expect([queue.claim(), queue.claim(), queue.claim()]).toEqual([
@@ -73,7 +74,7 @@ describe('a job queue', () => {
     });
     queue.apply();
     const ended = jobs.map((job, at) => {
-      return { ...plain, type: 'release', key: Buffer.from(job), by: dueAt[at] ?? 0 } as const;
+      return op('releaseExpired', job, { expiresAt: dueAt[at] ?? 0 });
     });
     expect(queue.transact(ended).type).toBe('applied');
     expect([queue.claim(), queue.claim()]).toEqual([jobs[0], undefined]);

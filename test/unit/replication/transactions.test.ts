@@ -1,5 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
+import { evaluateTransaction, encodeResultForLog } from '../../../core/operations/evaluate-transaction.js';
+import type { TransactionOperation } from '../../../core/protocol/model/transaction-operations.js';
 import {
   findKeyChange,
   decodeLogEntryChanges,
@@ -9,36 +11,25 @@ import { encodeEntry, toKeyString, type Entry } from '../../../core/protocol/wir
 import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/model/expiry.js';
 import type { Row, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { jobKey } from '../../../core/protocol/model/queue.js';
-import {
-  decodeTransactionResult,
-  encodeTransaction,
-  transactionItemsMax,
-  type TransactionOperation,
-} from '../../../core/protocol/model/transaction.js';
-import {
-  evaluateTransaction,
-  type EvaluatedTransaction,
-} from '../../../core/replication/primary/transactions.js';
-import type { LeaderState } from '../../../core/replication/state/leader.js';
-import type { Replica } from '../../../core/replication/state/replica.js';
+import { encodeTransaction, transactionItemsMax } from '../../../core/protocol/model/transaction.js';
+import { op } from '../../support/operations.js';
 import { put, ScriptedWorker } from './harness.js';
 
 const version = { epoch: 1, seq: 1 };
-const plain = { contentType: '', value: new Uint8Array(0), by: 1, min: null, max: null };
 const row = (text: string): Row => ({ version, contentType: '', value: Buffer.from(text) });
 
 /** Evaluates a transaction against the rows in `stored`, with no unapplied entries. */
-function evaluateOn(
-  stored: Map<string, Row>,
-  operations: TransactionOperation[],
-  reads: Buffer[],
-): EvaluatedTransaction {
-  const leader = { unapplied: new Map() } as unknown as LeaderState;
-  const request = { conditions: [], operations, reads };
-  return evaluateTransaction({} as Replica, leader, request, stored, {
-    logTime: 5,
-    version: { epoch: 1, seq: 2 },
-  });
+function evaluateOn(stored: Map<string, Row>, operations: TransactionOperation[], reads: Buffer[]) {
+  return evaluateTransaction(
+    { conditions: [], operations, reads },
+    {
+      get: (key) => stored.get(key) ?? null,
+      isLocked: () => false,
+      queues: { firstJob: () => undefined, lastJobNumber: () => undefined },
+      logTime: 5,
+      version: { epoch: 1, seq: 2 },
+    },
+  );
 }
 
 function entryOf(value: Uint8Array): Entry {
@@ -60,16 +51,16 @@ it('the largest allowed transaction fits in one log entry, even if every key has
   const deadline = Buffer.from(formatExpiryRecord({ at: 100, ttlMs: 95, version })).toString();
   for (const key of keys)
     stored.set(toKeyString(key), row('1')).set(toKeyString(expiryRecordKey(key)), row(deadline));
-  for (const type of ['increment', 'expire', 'end'] as const) {
+  for (const type of ['increment', 'renew', 'deleteExpired'] as const) {
     const evaluated = evaluateOn(
       stored,
-      keys.map((key) => ({ ...plain, type, key })),
+      keys.map((key) => op(type, key)),
       [],
     );
     expect(evaluated.changes.length).toBeGreaterThanOrEqual(transactionItemsMax);
     expect(
       decodeLogEntryChanges(
-        entryOf(encodeLogEntryChanges(evaluated.changes, evaluated.kept ?? evaluated.result)),
+        entryOf(encodeLogEntryChanges(evaluated.changes, encodeResultForLog(evaluated.result).stored)),
       ),
     ).toHaveLength(evaluated.changes.length);
   }
@@ -79,8 +70,8 @@ it('a transaction is rejected if reading the same large value repeatedly would e
   const stored = new Map([['a', row('x'.repeat(1_000_000))]]);
   const outcomeOf = (count: number) => {
     const reads = Array.from({ length: count }, () => Buffer.from('a'));
-    const { changes, result } = evaluateOn(stored, [{ ...plain, type: 'put', key: Buffer.from('b') }], reads);
-    return [decodeTransactionResult(result).outcome, changes.length];
+    const { changes, result } = evaluateOn(stored, [op('put', 'b')], reads);
+    return [result.outcome, changes.length];
   };
   expect(outcomeOf(8)).toEqual(['done', 1]);
   expect(outcomeOf(transactionItemsMax)).toEqual(['tooLarge', 0]);
@@ -88,10 +79,8 @@ it('a transaction is rejected if reading the same large value repeatedly would e
 
 it('a job that is enqueued in a transaction gets a key that differs from the other keys that the transaction writes', () => {
   const queue = Buffer.from('{q}/');
-  const puts = [0, 2].map(
-    (last) => ({ ...plain, type: 'put', key: jobKey(queue, { epoch: 1, seq: 2 }, last) }) as const,
-  );
-  const append = { ...plain, type: 'append', key: queue, by: 0 } as const;
+  const puts = [0, 2].map((last) => op('put', jobKey(queue, { epoch: 1, seq: 2 }, last)));
+  const append = op('enqueue', queue);
   for (const operations of [
     [...puts, append],
     [append, ...puts],
@@ -106,13 +95,13 @@ it('key expiration and TTL renewal still work on a full disk', () => {
   a.serve(2);
   a.diskMeasured({ freeBytes: defaultLimits.diskReserveBytes - 1, totalBytes: 100 * 1024 ** 3 });
   for (const [type, isFullyReplicated] of [
-    ['end', false],
-    ['expire', false],
+    ['deleteExpired', false],
+    ['renew', false],
     ['put', true],
   ] as const) {
     const value = encodeTransaction({
       conditions: [],
-      operations: [{ ...plain, type, key: Buffer.from('lock') }],
+      operations: [op(type, 'lock')],
       reads: [],
     });
     const outcomes: WriteOutcome[] = [];
@@ -136,7 +125,7 @@ it.each(['log', 'table'])(
       a.settle();
     };
     const isAdmitted = (read: string) => {
-      const operations = [{ ...plain, type: 'put', key: Buffer.from('x') } as const];
+      const operations = [op('put', 'x')];
       const reads = Array.from({ length: 8 }, () => Buffer.from(read));
       const value = encodeTransaction({ conditions: [], operations, reads });
       const { lastSeq } = a.replica.log;

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { buildPutOperations } from '../../../node/service/store-operations.js';
+import { buildPutOperation } from '../../../node/service/store-operations.js';
 import type { Put } from '../../../node/service/write.js';
 
 const put: Put = {
@@ -9,7 +9,6 @@ const put: Put = {
 };
 
 it('a put is delayed only if it has a `notBefore` time, even when the system clock is set before 1970', () => {
-  const typesOf = (write: Put) => buildPutOperations(write, -5_000).map(({ type }) => type);
-  expect(typesOf(put)).toEqual(['put', 'expire']);
-  expect(typesOf({ ...put, notBeforeMs: 0 })).toEqual(['put', 'expire', 'defer']);
+  expect(buildPutOperation(put, -5_000).delayMs).toBe(0);
+  expect(buildPutOperation({ ...put, notBeforeMs: 0 }, -5_000).delayMs).toBe(5_000);
 });

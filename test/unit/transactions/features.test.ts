@@ -1,15 +1,19 @@
 /** Cross-partition transactions in combination with other features, limits and malformed input. */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
-import { encodeTransaction, type TransactionOperation } from '../../../core/protocol/model/transaction.js';
+import {
+  resultsOfType,
+  type TransactionOperation,
+} from '../../../core/protocol/model/transaction-operations.js';
+import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
 import type { TransactionCommitOrFailure } from '../../../node/service/store-operations.js';
+import { op } from '../../support/operations.js';
 import { present } from '../../simulation/present.js';
 import {
   absent,
   add,
   bytes,
   keyIn,
-  op,
   put,
   text,
   TransactionCluster,
@@ -26,9 +30,15 @@ beforeEach(() => {
 });
 afterEach(() => cluster.scenario.end());
 
+/** Returns the keys of the enqueued jobs, and a field of the claimed jobs and returned rows. */
 function rowsOf(call: Call<TransactionCommitOrFailure>, field: 'key' | 'value'): string[] {
   const result = cluster.finish(call);
-  return 'rows' in result ? (result.rows ?? []).map((row) => text(row[field])) : [];
+  const results = 'results' in result ? result.results : [];
+  const claimed = resultsOfType('claim', results).flatMap(({ job }) => job ?? []);
+  const rows = [...claimed, ...('rows' in result ? (result.rows ?? []) : [])];
+  return [...resultsOfType('enqueue', results).map(({ job }) => job), ...rows.map((row) => row[field])].map(
+    text,
+  );
 }
 
 const commit = (...operations: TransactionOperation[]) => cluster.finish(cluster.transact({ operations }));
@@ -94,50 +104,50 @@ describe('results', () => {
 
 describe('TTLs', () => {
   it('expires keys in every partition, and keeps the TTL of an incremented key', () => {
-    commit(put(a, '1'), op('expire', a, { by: 800 }), add(z, 1), op('limit', z, { by: 800 }));
-    commit(add(a, 1), put(m, 'x'), put(z, '5'), op('keep', z));
+    commit(put(a, '1', 800), op('increment', z, { ttlMs: 800 }));
+    commit(add(a, 1), put(m, 'x'), put(z, '5', 'keep'));
     expect(cluster.values(a, z)).toEqual(['2', '5']);
     cluster.pass(900);
     expect(cluster.values(a, m, z)).toEqual(['missing', 'x', 'missing']);
   });
 
   it('expires a key that transactions keep locked without a gap', () => {
-    cluster.local(put(a, '1000'), op('expire', a, { by: 150 }));
+    cluster.local(put(a, '1000', 150));
     const calls = Array.from({ length: 150 }, () =>
       cluster.transact({ operations: [add(a, 1), add(z, 1)] }, 3),
     );
     const last = cluster.finish(present(calls.at(-1)));
-    expect(last.type === 'applied' && last.numbers[0]).toBeLessThan(1_000);
+    expect(last.type === 'applied' && resultsOfType('increment', last.results)[0]?.value).toBeLessThan(1_000);
   });
 
   it('expires a continuously locked key while the lock on an expired key is stalled', () => {
     const stalled = keyIn(cluster.low, 'stalled');
-    cluster.local(put(stalled, '1'), op('expire', stalled, { by: 500 }));
+    cluster.local(put(stalled, '1', 500));
     const resolves = cluster.hold('txnResolve');
     cluster.transact({ operations: [add(stalled, 1), add(m, 1)] });
     cluster.hold('txnResolve', cluster.low, present(cluster.seen('txnResolve')[0]).message.attempt);
     resolves.drop();
     cluster.pass(3_000);
-    cluster.local(put(a, '1000'), op('expire', a, { by: 150 }));
+    cluster.local(put(a, '1000', 150));
     const calls = Array.from({ length: 150 }, () =>
       cluster.transact({ operations: [add(a, 1), add(z, 1)] }, 3),
     );
     const last = cluster.finish(present(calls.at(-1)));
-    expect(last.type === 'applied' && last.numbers[0]).toBeLessThan(1_000);
+    expect(last.type === 'applied' && resultsOfType('increment', last.results)[0]?.value).toBeLessThan(1_000);
   });
 
   it('renews a key under a shared lock without waiting', () => {
-    cluster.local(put(a, 'x'), op('expire', a, { by: 5_000 }));
+    cluster.local(put(a, 'x', 5_000));
     cluster.hold('txnVote');
     cluster.transact({ reads: [bytes(a)], operations: [put(z, 'x')] });
-    expect(cluster.local(op('expire', a, { by: 9_000 })).result?.type).toBe('applied');
+    expect(cluster.local(op('renew', a, { ttlMs: 9_000 })).result?.type).toBe('applied');
   });
 });
 
 describe('queues', () => {
   it('delivers jobs in commit order, and lets claims and appends wait for a prepared job', () => {
-    const append = (value: string, by = 0) => op('append', a, { value: bytes(value), by });
-    const claim = () => cluster.local(op('claim', a, { by: 9_000 }));
+    const append = (value: string, delayMs = 0) => op('enqueue', a, { value: bytes(value), delayMs });
+    const claim = () => cluster.local(op('claim', a, { durationMs: 9_000 }));
     const votes = cluster.hold('txnVote');
     const call = cluster.transact({ operations: [append('delayed', 800), append('first'), put(z, 'x')] });
     const waiting = [claim(), cluster.local(append('second'))] as const;
@@ -150,12 +160,12 @@ describe('queues', () => {
   });
 
   it('does not give a job a key that a transaction has locked', () => {
-    const [first = ''] = rowsOf(cluster.local(op('append', a)), 'key');
+    const [first = ''] = rowsOf(cluster.local(op('enqueue', a)), 'key');
     // The intent takes one log position, so the next job has the number 3.
     const predicted = first.replace('1.', '3.');
     cluster.hold('txnVote');
     cluster.transact({ conditions: [absent(predicted)], operations: [put(z, 'x')] });
-    expect(rowsOf(cluster.local(op('append', a)), 'key')).toEqual([expect.stringContaining('4.')]);
+    expect(rowsOf(cluster.local(op('enqueue', a)), 'key')).toEqual([expect.stringContaining('4.')]);
   });
 });
 
@@ -273,12 +283,14 @@ describe('limits', () => {
 
   it('explains why a transaction is too large if its keys count twice', () => {
     const keys = Array.from({ length: 500 }, (_, index) => String(index).padEnd(900, 'x'));
-    const operations = keys.flatMap((key) => [put(key, 'x'.repeat(500)), op('expire', key, { by: 1 })]);
-    expect(() => cluster.encode({ operations })).toThrow(/has \d+ bytes, the limit is 1056768; .* ttl/);
+    const operations = keys.map((key) => put(key, 'x'.repeat(500)));
+    expect(() => cluster.encode({ conditions: keys.map(absent), operations })).toThrow(
+      /has \d+ bytes, the limit is 1056768; .* conditions/,
+    );
   });
 
   it('commits 1,000 operations that each write internal rows too', () => {
-    const jobs = Array.from({ length: 999 }, () => op('append', a, { by: 60_000 }));
+    const jobs = Array.from({ length: 999 }, () => op('enqueue', a, { delayMs: 60_000 }));
     expect(rowsOf(cluster.transact({ operations: [...jobs, put(z, 'x')] }), 'key')).toHaveLength(999);
     expect(cluster.finish(cluster.list(a, 'count'))).toBe(999);
   });
@@ -308,13 +320,10 @@ describe('a prepare from a faulty peer', () => {
 
   it.each<[string, () => Partial<PeerMessageOf<'txnPrepare'>>]>([
     ['undecodable bytes', () => ({ part: bytes('garbage') })],
-    ['a key of another partition', () => partOf(op('append', z))],
+    ['a key of another partition', () => partOf(op('enqueue', z))],
     ['an internal key', () => partOf(put(`\0i${a}`, 'x'))],
     ['a key that is written twice', () => partOf(put(a, 'x'), put(a, 'y'))],
-    [
-      'a TTL on a key that is too long for one',
-      () => partOf(put(long(), 'x'), op('expire', long(), { by: 1 })),
-    ],
+    ['a TTL on a key that is too long for one', () => partOf(put(long(), 'x', 1))],
     ['an operation that only one partition can perform', () => partOf(op('claim', a))],
     ['writes in a read-only transaction', () => ({ isReadOnly: true })],
     ['a coordinator partition that does not exist', () => ({ attempt: '999-1-1' })],

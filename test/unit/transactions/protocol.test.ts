@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { disableRule, enableAllRules, type SafetyRuleName } from '../../../core/safety-rules.js';
 import { present } from '../../simulation/present.js';
-import { absent, add, bytes, keyIn, op, put, text, TransactionCluster } from './transaction-cluster.js';
+import { absent, add, bytes, keyIn, put, text, TransactionCluster } from './transaction-cluster.js';
 import { writePauseMs } from '../../../core/backup/consistent-cut.js';
 
 let cluster: TransactionCluster;
@@ -75,7 +75,7 @@ scenario(
 
 scenario('a locked key expires late, and delays no other key', ['expiry-waits-for-locks'], () => {
   const other = keyIn(cluster.low, 'other');
-  cluster.local(put(a, 'x'), op('expire', a, { by: 200 }), put(other, 'x'), op('expire', other, { by: 200 }));
+  cluster.local(put(a, 'x', 200), put(other, 'x', 200));
   const votes = cluster.hold('txnVote');
   cluster.transact({ reads: [bytes(a)], operations: [put(z, 'x')] });
   cluster.pass(500);
@@ -91,8 +91,8 @@ scenario('the coordinator partition waits for locks on its own keys', ['decision
   const second = cluster.transact({ operations: [add(a, 1), add(m, 1)] });
   votes.release();
   expect([first, second].map((call) => cluster.finish(call))).toMatchObject([
-    { numbers: [1, 1] },
-    { numbers: [1, 2] },
+    { results: [{ value: 1 }, { value: 1 }] },
+    { results: [{ value: 1 }, { value: 2 }] },
   ]);
 });
 
@@ -182,7 +182,11 @@ scenario(
     resolves.drop();
     const version = { epoch: expect.any(Number), seq: cluster.lastSeq(cluster.low) + 1 };
     const commit = { participants: [{ partition: cluster.low, version }] };
-    expect(cluster.finish(call)).toMatchObject({ replayed: true, numbers: [-1, 1], commit });
+    expect(cluster.finish(call)).toMatchObject({
+      replayed: true,
+      results: [{ value: -1 }, { value: 1 }],
+      commit,
+    });
     expectOneTransfer();
     expect(transfer('once').result).toMatchObject({ replayed: true, commit });
   },

@@ -6,11 +6,8 @@ import { defaultLimits } from '../../../core/limits.js';
 import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import type { Consistency, WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
-import {
-  transactionOpDefaults,
-  type Transaction,
-  type TransactionOperation,
-} from '../../../core/protocol/model/transaction.js';
+import type { TransactionOperation } from '../../../core/protocol/model/transaction-operations.js';
+import type { Transaction } from '../../../core/protocol/model/transaction.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import {
@@ -19,6 +16,7 @@ import {
   encodeTransactionWrite,
   type TransactionCommitOrFailure,
 } from '../../../node/service/store-operations.js';
+import { op } from '../../support/operations.js';
 import { present } from '../../simulation/present.js';
 import { ScenarioCluster } from '../../simulation/scenarios/scenario-cluster.js';
 import type { WorkerRun } from '../../simulation/worker-node.js';
@@ -28,14 +26,8 @@ const partitionCount = 32;
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 export const text = (value: Uint8Array): string => new TextDecoder().decode(value);
 
-export function op(
-  type: TransactionOperation['type'],
-  key: string,
-  fields: Partial<TransactionOperation> = {},
-): TransactionOperation {
-  return { ...transactionOpDefaults, type, key: bytes(key), ...fields };
-}
-export const put = (key: string, value: string) => op('put', key, { value: bytes(value) });
+export const put = (key: string, value: string, ttlMs: number | 'keep' | null = null) =>
+  op('put', key, { value: bytes(value), ttlMs });
 export const add = (key: string, by: number) => op('increment', key, { by });
 export const absent = (key: string) => ({ key: bytes(key), version: null, exists: false });
 

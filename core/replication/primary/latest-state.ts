@@ -1,0 +1,56 @@
+/**
+ * The state against which a primary evaluates a transaction: the rows of its table, overlaid with the unapplied
+ * log entries. It includes uncommitted writes, so concurrent writes never force a retry.
+ */
+import type { PartitionState } from '../../operations/definition.js';
+import type { Row, Version } from '../../protocol/model/operation.js';
+import { findKeyChange } from '../../protocol/wire/log-entry-changes.js';
+import { isRuleEnabled } from '../../safety-rules.js';
+import { latestUnappliedSeq, type LeaderState } from '../state/leader.js';
+import { nextLogTime } from '../state/partition-clock.js';
+import type { ReplicaContext } from '../state/replica-context.js';
+import type { Replica } from '../state/replica.js';
+
+/** The table rows of a transaction's read set, by `toKeyString`. Null means that the key is not in the table. */
+export type StoredRowsByKey = ReadonlyMap<string, Row | null>;
+
+export class LatestState implements PartitionState {
+  readonly logTime: number;
+  readonly version: Version;
+  /** The last unapplied entry that was read, or 0. It must be committed before a result is revealed. */
+  needSeq = 0;
+
+  constructor(
+    context: ReplicaContext,
+    private readonly replica: Replica,
+    private readonly leader: LeaderState,
+    private readonly stored: StoredRowsByKey | undefined,
+  ) {
+    this.logTime = nextLogTime(context, replica);
+    this.version = { epoch: leader.epoch, seq: replica.log.lastSeq + 1 };
+  }
+
+  get(key: string): Row | null {
+    const { log } = this.replica;
+    const through = isRuleEnabled('txn-sees-in-flight') ? Infinity : log.commitSeq;
+    const seq = latestUnappliedSeq(this.leader, key, through);
+    if (seq === null) return this.stored?.get(key) ?? null;
+    this.needSeq = Math.max(this.needSeq, seq);
+    const change = findKeyChange(log.unappliedAt(seq), key);
+    return change.kind === 'delete' ? null : change;
+  }
+
+  isLocked(key: string): boolean {
+    return this.leader.locks?.isLocked(key) === true;
+  }
+
+  get queues(): PartitionState['queues'] {
+    // Any entry may have claimed or deleted a job.
+    this.needSeq = this.replica.log.lastSeq;
+    const { queues } = this.leader;
+    return {
+      firstJob: (queue) => queues?.of(queue).first,
+      lastJobNumber: (queue) => queues?.tails.of(queue),
+    };
+  }
+}
