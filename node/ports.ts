@@ -94,8 +94,10 @@ export interface KeyValueTable {
   /**
    * Reads the row of a key synchronously, on a database connection reserved for reads. Returns null if the
    * key does not exist, or `'corrupt'` if the row fails its checksum.
+   *
+   * @param headOnly - Returns an empty value, at a cost that does not depend on the value's size.
    */
-  get(partition: number, key: Uint8Array): Row | null | 'corrupt';
+  get(partition: number, key: Uint8Array, headOnly?: boolean): Row | null | 'corrupt';
   /**
    * Returns whether a key exists in the table. It takes about half as long as `get`, because it reads only
    * the database index. The row's checksum is not verified.

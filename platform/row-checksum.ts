@@ -5,12 +5,10 @@
  */
 import { crc32 } from 'node:zlib';
 import { continueChecksum } from './checksum.js';
+import type { RowHead } from './row-columns.js';
+import { setFloat64 } from '../core/protocol/wire/big-endian.js';
 
-export interface StoredRow {
-  key: Uint8Array;
-  epoch: number;
-  seq: number;
-  contentType: string;
+export interface StoredRow extends RowHead {
   value: Uint8Array;
   checksum: number;
 }
@@ -41,25 +39,34 @@ function startChecksum(partition: number, epoch: number, seq: number, extra: num
   return crc32(head);
 }
 
-type RowHead = Pick<StoredRow, 'epoch' | 'seq' | 'contentType'>;
+const times = new Uint8Array(16);
 
-function headChecksum(partition: number, { epoch, seq, contentType }: RowHead, keyBytes: number): number {
-  const start = startChecksum(partition, epoch, seq, keyBytes);
-  return contentType === '' ? start : crc32(contentType, start);
+/** Returns the checksum of everything in a row except its value. */
+function headChecksum(partition: number, { key, epoch, seq, contentType, metadata }: RowHead): number {
+  let sum = startChecksum(partition, epoch, seq, key.length);
+  if (metadata !== undefined) {
+    setFloat64(times, 0, metadata.expiresAt);
+    setFloat64(times, 8, metadata.releaseAt);
+    sum = continueChecksum(metadata.job, crc32(times, sum));
+  }
+  return continueChecksum(key, contentType === '' ? sum : crc32(contentType, sum));
 }
 
-export function rowChecksum(partition: number, row: Omit<StoredRow, 'checksum'>): number {
-  return continueChecksum(row.value, continueChecksum(row.key, headChecksum(partition, row, row.key.length)));
+/**
+ * Converts the checksum of a row's value to that of the whole row, or the reverse. The two differ by an
+ * exclusive or with the checksum of the head, so the head can be verified or replaced without the value.
+ */
+export function xorHeadChecksum(partition: number, row: RowHead, checksum: number): number {
+  return (headChecksum(partition, row) ^ checksum) >>> 0;
 }
 
-/** Like {@link rowChecksum}, for a row whose key and value are concatenated in one buffer. */
-export function contiguousRowChecksum(
-  partition: number,
-  head: RowHead,
-  keyBytes: number,
-  keyAndValue: Uint8Array,
-): number {
-  return continueChecksum(keyAndValue, headChecksum(partition, head, keyBytes));
+export function rowChecksum(partition: number, row: RowHead, value: Uint8Array): number {
+  return xorHeadChecksum(partition, row, crc32(value));
+}
+
+/** Returns whether a row matches its checksum. */
+export function isIntactRow(partition: number, row: StoredRow): boolean {
+  return rowChecksum(partition, row, row.value) === row.checksum;
 }
 
 export function idempotencyRecordChecksum(

@@ -5,7 +5,7 @@ import { closeSync, openSync, readSync } from 'node:fs';
 export const sqliteApplicationIds = { log: 0x4b566c67, table: 0x4b567462 } as const;
 
 /** Schema versions of the log and table files in the oldest supported data format. */
-export const oldestSchemas = { log: 6, table: 4 } as const;
+export const oldestSchemas = { log: 6, table: 5 } as const;
 
 /** Returns whether `file` is a log or table file that predates the oldest supported data format. */
 export function isObsoleteStoreFile(file: string): boolean {

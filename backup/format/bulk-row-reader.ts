@@ -4,26 +4,10 @@
  */
 import type Database from 'better-sqlite3';
 import { keyspaceEnd, type KeyRange } from '../../core/protocol/model/key-range.js';
-import { contiguousRowChecksum } from '../../platform/row-checksum.js';
+import { headColumnsSql, parseHeadColumns, type HeadColumns } from '../../platform/row-columns.js';
+import type { StoredRow } from '../../platform/row-checksum.js';
 
-export interface BackupFileRow {
-  epoch: number;
-  seq: number;
-  contentType: string;
-  checksum: number;
-  keyBytes: number;
-  /** The bytes of the row's key, immediately followed by the bytes of its value. */
-  content: Uint8Array;
-}
-
-type Columns = [
-  epoch: number,
-  seq: number,
-  contentType: string,
-  checksum: number,
-  keyBytes: number,
-  valueBytes: number,
-];
+type Columns = [keyBytes: number, valueBytes: number, checksum: number, ...HeadColumns];
 
 /**
  * Approximate number of bytes to read from a backup file in one query. Rows are never split, so a query may
@@ -45,7 +29,7 @@ export class BulkRowReader {
    * @param database - An open partition file of a backup. Its row IDs are consecutive and in key order.
    */
   constructor(database: Database.Database) {
-    const columns = 'epoch, seq, content_type, checksum, length(key), length(value)';
+    const columns = `length(key), length(value), checksum, ${headColumnsSql}`;
     this.headerStatement = database.prepare<[number, number], Columns>(`SELECT ${columns} ${sliceSql}`).raw();
     const rowsSql = `SELECT key || value AS content ${sliceSql}`;
     const contentSql = `SELECT CAST(group_concat(content, '') AS BLOB) FROM (${rowsSql})`;
@@ -59,17 +43,19 @@ export class BulkRowReader {
   }
 
   /** Yields the rows of the backup file whose row IDs are greater than `afterId` and at most `throughId`. */
-  *slice(afterId: number, throughId: number): Generator<BackupFileRow, void, undefined> {
+  *slice(afterId: number, throughId: number): Generator<StoredRow, void, undefined> {
     const bytes = this.contentStatement.get(afterId, throughId) ?? new Uint8Array(0);
     let offset = 0;
     for (const columns of this.headerStatement.all(afterId, throughId)) {
-      const [epoch, seq, contentType, checksum, keyBytes, valueBytes] = columns;
-      const content = bytes.subarray(offset, (offset += keyBytes + valueBytes));
-      yield { epoch, seq, contentType, checksum, keyBytes, content };
+      const [keyBytes, valueBytes, checksum, ...head] = columns;
+      const key = bytes.subarray(offset, (offset += keyBytes));
+      const value = bytes.subarray(offset, (offset += valueBytes));
+      const { epoch, seq, contentType, metadata } = parseHeadColumns(key, head);
+      yield { key, epoch, seq, contentType, metadata, value, checksum };
     }
   }
 
-  *range({ start, end }: KeyRange): Generator<BackupFileRow, void, undefined> {
+  *range({ start, end }: KeyRange): Generator<StoredRow, void, undefined> {
     const [first, last] = this.boundsStatement.get(start, end ?? keyspaceEnd) ?? [null, 0];
     if (first === null) return;
     for (let after = first - 1; after < last;) {
@@ -89,9 +75,4 @@ export class BulkRowReader {
     }
     return id;
   }
-}
-
-/** Returns whether the row matches its checksum. */
-export function hasValidRowChecksum(partition: number, row: BackupFileRow): boolean {
-  return contiguousRowChecksum(partition, row, row.keyBytes, row.content) === row.checksum;
 }

@@ -1,14 +1,15 @@
 /** Format of backup data files: small gzip-compressed SQLite databases that `gunzip` and `sqlite3` can open. */
+import { metadataSchemaSql } from '../../platform/row-columns.js';
 
 /**
  * SQLite `application_id` of each kind of backup file. A `partition` file ('KVpb' in ASCII) stores rows, and
  * a `tail` file ('KVpt') stores log entries.
  */
 export const backupFileKinds = { partition: 0x4b567062, tail: 0x4b567074 } as const;
-export const schemaVersion = 2;
+export const schemaVersion = 3;
 
 /**
- * SQL condition that hides internal keys (expiry times, job claims) from the `entries` views of backup files.
+ * SQL condition that hides internal keys (transaction records) from the `entries` views of backup files.
  * Internal keys start with the byte 0x00.
  */
 const visibleKeysSql = `substr(key, 1, 1) <> x'00'`;
@@ -37,6 +38,7 @@ CREATE TABLE rows (
   epoch INTEGER NOT NULL,
   seq INTEGER NOT NULL,
   content_type TEXT NOT NULL,
+  ${metadataSchemaSql},
   checksum INTEGER NOT NULL,
   value BLOB NOT NULL
 ) STRICT;
@@ -61,6 +63,7 @@ CREATE TABLE changes (
   kind TEXT NOT NULL,
   key BLOB NOT NULL,
   content_type TEXT NOT NULL,
+  ${metadataSchemaSql},
   value BLOB NOT NULL
 ) STRICT;
 CREATE TABLE replies (

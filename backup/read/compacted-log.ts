@@ -16,6 +16,7 @@ import { backupFileKinds, schemaVersion } from '../format/schema.js';
 import { CorruptBackupError, BackupFileDownloader } from './backup-file-downloader.js';
 import { prefetch } from './prefetch.js';
 import type { BackupTarget } from '../targets/target.js';
+import { addChangesSql, changeColumnsSql, latestChangesSchemaSql } from './latest-changes.js';
 
 export interface LogCompactionInput {
   /** Directory in the backup target that contains the timeline's backups and log archive. */
@@ -36,11 +37,11 @@ const cacheKibibytes = 65_536;
 const schema = `
 CREATE TABLE wanted (partition INTEGER PRIMARY KEY, after_seq INTEGER, through_seq INTEGER, log_time REAL);
 CREATE TABLE ranges (partition INTEGER, after_seq INTEGER, through_seq INTEGER);
-CREATE TABLE changes (partition INTEGER, key BLOB, epoch INTEGER, seq INTEGER, log_time REAL, kind TEXT,
-  content_type TEXT, value BLOB, PRIMARY KEY (partition, key));
+${latestChangesSchemaSql}
 CREATE TABLE replies (partition INTEGER, seq INTEGER, epoch INTEGER, idempotency_key TEXT, kind TEXT,
   created INTEGER, log_time REAL, result BLOB);`;
 
+const foundColumnsSql = changeColumnsSql.replace(/\w+/g, 'found.$&');
 const requestedRangeSql = `CROSS JOIN wanted ON wanted.partition = found.partition
   WHERE found.seq > wanted.after_seq AND found.seq <= wanted.through_seq`;
 
@@ -57,12 +58,7 @@ INSERT INTO ranges SELECT found.partition, found.after_seq, found.through_seq FR
 UPDATE wanted SET log_time = max(wanted.log_time, newest.log_time) FROM
   (SELECT found.partition, max(found.log_time) AS log_time FROM part.changes AS found ${requestedRangeSql}
    GROUP BY found.partition) AS newest WHERE newest.partition = wanted.partition;
-INSERT INTO changes SELECT found.partition, found.key, found.epoch, found.seq, found.log_time, found.kind,
-  found.content_type, found.value FROM part.changes AS found ${requestedRangeSql}
-  ON CONFLICT (partition, key) DO UPDATE SET epoch = excluded.epoch, seq = excluded.seq,
-    log_time = excluded.log_time, kind = excluded.kind, content_type = excluded.content_type,
-    value = excluded.value
-  WHERE excluded.seq > changes.seq;`;
+${addChangesSql(`SELECT ${foundColumnsSql} FROM part.changes AS found ${requestedRangeSql}`)};`;
 const mergeIdempotencyRecordsSql = `
 INSERT INTO replies SELECT found.partition, found.seq, found.epoch, found.idempotency_key, found.kind,
   found.created, found.log_time, found.result FROM part.replies AS found ${requestedRangeSql}

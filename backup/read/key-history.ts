@@ -31,7 +31,7 @@ type ChangeRow = Omit<ArchivedVersion, 'isDelete' | 'isExpiring'> & { kind: 'put
 
 const downloadConcurrency = 4;
 const changesSql = `SELECT epoch, seq, kind, content_type AS contentType, value, log_time AS logTimeMs FROM changes
-  WHERE partition = ? AND key = ? ORDER BY seq DESC`;
+  WHERE partition = ? AND key = ? AND kind <> 'renew' ORDER BY seq DESC`;
 
 /**
  * Yields the past versions of a key, newest first, by reading the replication logs archived in a backup

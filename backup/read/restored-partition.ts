@@ -15,17 +15,29 @@ import {
   rowChecksum,
   type StoredIdempotencyRecord,
   type StoredRow,
+  isIntactRow,
 } from '../../platform/row-checksum.js';
 import { CorruptBackupError } from './backup-file-downloader.js';
-import { hasValidRowChecksum, BulkRowReader } from '../format/bulk-row-reader.js';
+import { BulkRowReader } from '../format/bulk-row-reader.js';
+import { addChangesSql, changeColumnsSql, latestChangesSchemaSql } from './latest-changes.js';
+import {
+  headColumnsSql,
+  metadataColumnsSql,
+  parseHeadColumns,
+  parseMetadataColumns,
+  toMetadataColumns,
+  type HeadColumns,
+  type MetadataColumns,
+  type RowHead,
+} from '../../platform/row-columns.js';
 
 type ChangeColumns = [
+  partition: number,
   key: Uint8Array,
-  epoch: number,
-  seq: number,
-  contentType: string,
+  logTime: number,
+  kind: string,
   value: Uint8Array,
-  kind: 'put' | 'delete',
+  ...HeadColumns,
 ];
 type IdempotencyColumns = [
   seq: number,
@@ -39,6 +51,7 @@ type IdempotencyColumns = [
 
 /** The range of all keys, including internal keys, which start with a zero byte. */
 const allKeys: KeyRange = { start: Uint8Array.of(0), end: null };
+const addChangeSql = addChangesSql(`VALUES (${changeColumnsSql.replace(/\w+/g, '?')})`);
 const idempotencyColumns = 'seq, epoch, idempotency_key, kind, created, log_time, result';
 
 export class RestoredPartition {
@@ -49,7 +62,7 @@ export class RestoredPartition {
   readonly logTime: number;
   /**
    * Temporary SQLite database with the changes to apply on top of the backup's rows. For each key that
-   * changed after the backup started to copy the partition, it stores the latest put or deletion.
+   * changed after the backup started to copy the partition, it stores the latest changes.
    */
   private readonly latestChanges: Database.Database;
   /**
@@ -122,28 +135,17 @@ export class RestoredPartition {
    * Returns the timestamp of the latest entry.
    */
   private loadLatestChanges(): number {
-    this.latestChanges.exec(
-      'CREATE TABLE newest (key BLOB PRIMARY KEY, epoch INTEGER, seq INTEGER, content_type TEXT, value BLOB, kind TEXT)',
-    );
-    const put = this.latestChanges.prepare(
-      `INSERT INTO newest VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (key) DO UPDATE
-       SET epoch = excluded.epoch, seq = excluded.seq, content_type = excluded.content_type,
-         value = excluded.value, kind = excluded.kind
-       WHERE excluded.seq > newest.seq`,
-    );
+    this.latestChanges.exec(latestChangesSchemaSql);
+    const put = this.latestChanges.prepare<ChangeColumns>(addChangeSql);
     const range = [this.partition, this.baseSeq, this.seq] as const;
     let logTime = 0;
     this.latestChanges.exec('BEGIN');
     for (const tail of this.tails) {
-      const changes = tail
-        .prepare<[number, number, number], [...ChangeColumns, number]>(
-          `SELECT key, epoch, seq, content_type, value, kind, log_time FROM changes
-           WHERE partition = ? AND seq > ? AND seq <= ?`,
-        )
-        .raw();
-      for (const [key, epoch, seq, contentType, value, kind, time] of changes.iterate(...range)) {
-        put.run(key, epoch, seq, contentType, value, kind);
-        logTime = Math.max(logTime, time);
+      const sql = `SELECT ${changeColumnsSql} FROM changes WHERE partition = ? AND seq > ? AND seq <= ?`;
+      const changes = tail.prepare<[number, number, number], ChangeColumns>(sql).raw();
+      for (const columns of changes.iterate(...range)) {
+        put.run(...columns);
+        logTime = Math.max(logTime, columns[2]);
       }
     }
     this.latestChanges.exec('COMMIT');
@@ -155,38 +157,44 @@ export class RestoredPartition {
     changes: readonly Omit<LogEntryChange, 'version' | 'created'>[],
     { epoch, seq }: Version,
   ): void {
-    const put = this.latestChanges.prepare('INSERT OR REPLACE INTO newest VALUES (?, ?, ?, ?, ?, ?)');
-    for (const { key, contentType, value, kind } of changes)
-      put.run(key, epoch, seq, contentType, value, kind);
+    const put = this.latestChanges.prepare<ChangeColumns>(addChangeSql);
+    for (const { key, contentType, value, kind, metadata } of changes)
+      put.run(this.partition, key, 0, kind, value, epoch, seq, contentType, ...toMetadataColumns(metadata));
   }
 
   /**
    * Yields each key in the range once: by default all keys, including internal ones. @throws CorruptBackupError
    */
   *rows({ start, end }: KeyRange = allKeys): Iterable<StoredRow> {
-    const { partition } = this;
-    const range = [start, end ?? keyspaceEnd] as const;
-    const isChanged = this.latestChanges.prepare<[Uint8Array]>('SELECT 1 FROM newest WHERE key = ?');
-    const hasChanges = this.latestChanges.prepare('SELECT 1 FROM newest LIMIT 1').get() !== undefined;
+    const { partition, latestChanges } = this;
+    const sql = `SELECT kind, ${metadataColumnsSql} FROM changes WHERE partition = ? AND key = ? AND seq >= ?`;
+    const changesSince = latestChanges
+      .prepare<[number, Uint8Array, number], [string, ...MetadataColumns]>(sql)
+      .raw();
+    const hasChanges = latestChanges.prepare('SELECT 1 FROM changes LIMIT 1').get() !== undefined;
+    const toRow = (head: RowHead, value: Uint8Array, changes: [string, ...MetadataColumns][]): StoredRow => {
+      for (const [kind, ...columns] of changes)
+        if (kind === 'renew') head.metadata = parseMetadataColumns(columns);
+      return { ...head, value, checksum: rowChecksum(partition, head, value) };
+    };
     for (const rowFile of this.rowFiles) {
-      for (const found of new BulkRowReader(rowFile).range({ start, end })) {
-        const { epoch, seq, contentType, checksum, keyBytes, content } = found;
-        const key = content.subarray(0, keyBytes);
-        if (hasChanges && isChanged.get(key) !== undefined) continue;
-        if (!hasValidRowChecksum(partition, found))
+      for (const row of new BulkRowReader(rowFile).range({ start, end })) {
+        const changes = hasChanges ? changesSince.all(partition, row.key, 0) : [];
+        if (changes.some(([kind]) => kind !== 'renew')) continue;
+        if (!isIntactRow(partition, row))
           throw new CorruptBackupError(`A row of partition ${partition} does not match its checksum.`);
-        yield { key, epoch, seq, contentType, value: content.subarray(keyBytes), checksum };
+        yield changes.length === 0 ? row : toRow(row, row.value, changes);
       }
     }
-    const changes = this.latestChanges
-      .prepare<[Uint8Array, Uint8Array], ChangeColumns>(
-        `SELECT key, epoch, seq, content_type, value, kind FROM newest
-         WHERE kind = 'put' AND key >= ? AND key < ? ORDER BY key`,
+    const puts = latestChanges
+      .prepare<[number, Uint8Array, Uint8Array], [Uint8Array, Uint8Array, ...HeadColumns]>(
+        `SELECT key, value, ${headColumnsSql} FROM changes
+         WHERE kind = 'put' AND partition = ? AND key >= ? AND key < ? ORDER BY key`,
       )
       .raw();
-    for (const [key, epoch, seq, contentType, value] of changes.iterate(...range)) {
-      const row = { key, epoch, seq, contentType, value };
-      yield { ...row, checksum: rowChecksum(partition, row) };
+    for (const [key, value, ...columns] of puts.iterate(partition, start, end ?? keyspaceEnd)) {
+      const head = parseHeadColumns(key, columns);
+      yield toRow(head, value, head.metadata === undefined ? [] : changesSince.all(partition, key, head.seq));
     }
   }
 

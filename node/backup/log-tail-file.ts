@@ -9,6 +9,7 @@ import {
 } from '../../core/protocol/wire/log-entry-changes.js';
 import { decodeEntryContent, isMultiKeyEntry, type Entry } from '../../core/protocol/wire/log-entry.js';
 import { DataFileBuilder, type CompressedBackupFile } from './data-file-builder.js';
+import { metadataColumnsSql, metadataParametersSql, toMetadataColumns } from '../../platform/row-columns.js';
 
 /** The log positions of a partition after `afterSeq`, up to and including `throughSeq`. */
 interface Range {
@@ -27,8 +28,8 @@ export class LogTailFileBuilder {
     this.file = new DataFileBuilder('tail', fileBytes);
     const { database } = this.file;
     this.insertChange = database.prepare(
-      `INSERT INTO changes (partition, epoch, seq, log_time, kind, key, content_type, value)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
+      `INSERT INTO changes (partition, epoch, seq, log_time, kind, key, content_type, value, ${metadataColumnsSql})
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ${metadataParametersSql})`,
     );
     this.insertIdempotencyRecord = database.prepare(
       `INSERT INTO replies (partition, seq, epoch, idempotency_key, kind, created, log_time, result)
@@ -67,7 +68,18 @@ export class LogTailFileBuilder {
     const { logTime, idempotencyKey, created, kind } = decodeEntryContent(entry);
     for (const change of decodeLogEntryChanges(entry)) {
       const { key, contentType, value } = change;
-      this.insertChange.run(partition, epoch, seq, logTime, change.kind, key, contentType, value);
+      const metadata = toMetadataColumns(change.metadata);
+      this.insertChange.run(
+        partition,
+        epoch,
+        seq,
+        logTime,
+        change.kind,
+        key,
+        contentType,
+        value,
+        ...metadata,
+      );
       this.file.countRow(key.length + value.length);
     }
     if (idempotencyKey === '') return;

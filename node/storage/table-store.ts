@@ -95,9 +95,9 @@ export class TableStore implements KeyValueTable {
     return table;
   }
 
-  get(partition: number, key: Uint8Array): Row | null | 'corrupt' {
+  get(partition: number, key: Uint8Array, headOnly?: boolean): Row | null | 'corrupt' {
     this.transaction.begin();
-    return this.reader.get(partition, key);
+    return this.reader.get(partition, key, headOnly);
   }
 
   has(partition: number, key: Uint8Array): boolean | 'corrupt' {

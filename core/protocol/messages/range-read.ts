@@ -26,6 +26,7 @@ import {
   type Codec,
   type CodecValue,
 } from '../wire/wire.js';
+import type { RowMetadata } from '../model/row-metadata.js';
 
 /**
  * The content of a range read: keys and versions (`keys`), also the values (`values`), or only the number of
@@ -58,6 +59,8 @@ export interface RangeRow {
   contentType: string;
   /** The key's value. Empty unless values were requested. */
   value: Uint8Array;
+  /** See `Row.metadata`. It may lack the job state unless values were requested. */
+  metadata?: RowMetadata;
 }
 
 /**

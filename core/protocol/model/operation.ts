@@ -4,6 +4,7 @@
  */
 
 import type { Transaction } from './transaction.js';
+import type { RowMetadata } from './row-metadata.js';
 
 /** The version of a value: the log position of the entry that wrote it. Its ETag is `"epoch-seq"`. */
 export interface Version {
@@ -139,6 +140,8 @@ export interface Row {
   version: Version;
   contentType: string;
   value: Uint8Array;
+  /** Current only in a linearizable read on the primary. It is not forwarded to other workers. */
+  metadata?: RowMetadata;
 }
 
 export type Consistency = 'linearizable' | 'eventual';

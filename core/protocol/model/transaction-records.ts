@@ -7,16 +7,10 @@
  *
  * A restore must copy both unchanged. The epochs in attempt IDs and tokens only identify rows.
  */
-import type { LogEntryChange } from '../wire/log-entry-changes.js';
+import { type LogEntryChange, changeCodec } from '../wire/log-entry-changes.js';
 import { toKeyString } from '../wire/log-entry.js';
-import {
-  entryBytesCodec,
-  keyCodec,
-  partitionNumberCodec,
-  shortTextCodec,
-  versionCodec,
-} from '../wire/message-fields.js';
-import { boolean, decode, encode, list, stringEnum, struct, timeCodec, type Codec } from '../wire/wire.js';
+import { keyCodec, partitionNumberCodec, versionCodec } from '../wire/message-fields.js';
+import { decode, encode, list, struct, timeCodec, type Codec } from '../wire/wire.js';
 import { buildInternalKey, formatExpiryRecord, isExpiryRecordKey, parseExpiryRecord } from './expiry.js';
 import type { KeyRange } from './key-range.js';
 import type { Version } from './operation.js';
@@ -50,14 +44,6 @@ const intentKind = 0x69;
 const commitRecordKind = 0x78;
 const noKey = new Uint8Array(0);
 
-const changeKindCodec = stringEnum(['put', 'delete']);
-const changeCodec: Codec<Intent['changes'][number]> = struct({
-  kind: changeKindCodec,
-  created: boolean,
-  key: keyCodec,
-  contentType: shortTextCodec,
-  value: entryBytesCodec,
-});
 /** Conditions, operations, generated job keys, and reads can each add a lock. */
 const lockedKeysCodec = list(keyCodec, 4 * transactionItemsMax);
 const intentCodec: Codec<Intent> = struct({

@@ -14,17 +14,22 @@ import {
 import { entryBytesCodec, keyCodec, shortTextCodec } from './message-fields.js';
 import type { Version } from '../model/operation.js';
 import { transactionItemsMax } from '../model/transaction.js';
-import { boolean, bytes, Reader, u32, Writer } from './wire.js';
+import { boolean, bytes, Reader, u32, Writer, stringEnum, type Codec } from './wire.js';
+import { metadataBytes, metadataCodec, type RowMetadata } from '../model/row-metadata.js';
 
-/** A put or delete of one key. */
+/** A change of one key. */
 export interface LogEntryChange {
-  kind: 'put' | 'delete';
+  /** `renew` replaces the metadata of an existing key, which keeps its value and its version. */
+  kind: 'put' | 'delete' | 'renew';
   version: Version;
   /** True if the key did not exist before. */
   created: boolean;
   key: Uint8Array;
   contentType: string;
   value: Uint8Array;
+  metadata?: RowMetadata;
+  /** True for the deletion of a key whose TTL has run out. */
+  isExpired?: boolean;
 }
 
 /** A change whose version is not assigned yet. */
@@ -52,15 +57,44 @@ export const maxStoredResultBytes = 64 * 1024;
 const changesMax = 4 * transactionItemsMax + 1;
 
 const resultCodec = bytes(maxStoredResultBytes);
-/** Size of an encoded change without its key, content type and value. */
-const changeOverheadBytes = 12;
+/** Size of an encoded change without its key, content type, value and metadata. */
+const changeOverheadBytes = 14;
 
 /*
  * The value of a multi-key entry. It is encoded by hand, because every replica decodes every change.
  *
  *   value:   count u32 | change ... | result
- *   change:  isDelete | created | key | content type | value
+ *   change:  kind | created | isExpired | key | content type | value | metadata
  */
+const kindCodec = stringEnum(['put', 'delete', 'renew']);
+const unassignedVersion: Version = { epoch: 0, seq: 0 };
+
+/** Codec for a change whose version is not assigned yet. */
+export const changeCodec: Codec<Omit<LogEntryChange, 'version'>> = {
+  write(writer, change) {
+    kindCodec.write(writer, change.kind);
+    boolean.write(writer, change.created);
+    boolean.write(writer, change.isExpired === true);
+    keyCodec.write(writer, change.key);
+    shortTextCodec.write(writer, change.contentType);
+    entryBytesCodec.write(writer, change.value);
+    metadataCodec.write(writer, change.metadata);
+  },
+  read: (reader) => readChange(reader, unassignedVersion),
+};
+
+function readChange(reader: Reader, version: Version): LogEntryChange {
+  return {
+    kind: kindCodec.read(reader),
+    version,
+    created: boolean.read(reader),
+    isExpired: boolean.read(reader),
+    key: keyCodec.read(reader),
+    contentType: shortTextCodec.read(reader),
+    value: entryBytesCodec.read(reader),
+    metadata: metadataCodec.read(reader),
+  };
+}
 
 /**
  * Encodes the key changes and the result of a transaction as the value of one log entry. Each key may occur
@@ -73,33 +107,18 @@ export function encodeLogEntryChanges(
   assert(changes.length <= changesMax, 'a log entry must not exceed the maximum number of changes');
   const stored = result.length > maxStoredResultBytes ? result.subarray(0, 0) : result;
   let size = 8 + stored.length;
-  for (const { key, contentType, value } of changes)
-    size += changeOverheadBytes + key.length + contentType.length + value.length;
+  for (const { key, contentType, value, metadata } of changes)
+    size += changeOverheadBytes + key.length + contentType.length + value.length + metadataBytes(metadata);
   const writer = new Writer(size);
   u32.write(writer, changes.length);
-  for (const change of changes) {
-    boolean.write(writer, change.kind === 'delete');
-    boolean.write(writer, change.created);
-    keyCodec.write(writer, change.key);
-    shortTextCodec.write(writer, change.contentType);
-    entryBytesCodec.write(writer, change.value);
-  }
+  for (const change of changes) changeCodec.write(writer, change);
   resultCodec.write(writer, stored);
   return writer.written;
 }
 
 function readChanges(reader: Reader, version: Version): LogEntryChange[] {
   const changes: LogEntryChange[] = [];
-  for (let left = u32.read(reader); left > 0; left -= 1) {
-    changes.push({
-      kind: boolean.read(reader) ? 'delete' : 'put',
-      version,
-      created: boolean.read(reader),
-      key: keyCodec.read(reader),
-      contentType: shortTextCodec.read(reader),
-      value: entryBytesCodec.read(reader),
-    });
-  }
+  for (let left = u32.read(reader); left > 0; left -= 1) changes.push(readChange(reader, version));
   return changes;
 }
 
@@ -110,8 +129,8 @@ export function decodeLogEntryChanges(entry: Entry): LogEntryChange[] {
 
 /** Like {@link decodeLogEntryChanges}, for an entry whose fields are already decoded. */
 export function changesOfContent(content: EntryContent): LogEntryChange[] {
-  const { kind, version, created, key, contentType, value } = content;
-  if (kind !== 'changes') return [{ kind, version, created, key, contentType, value }];
+  const { kind, version, created, key, contentType, value, metadata } = content;
+  if (kind !== 'changes') return [{ kind, version, created, key, contentType, value, metadata }];
   return readChanges(new Reader(value), version);
 }
 
@@ -127,10 +146,12 @@ export function readEntryTransactionResult(entry: Entry): Uint8Array {
   return resultCodec.read(reader);
 }
 
-/** Returns the keys that an entry changes, as `toKeyString` strings. */
+/** Returns the keys that an entry puts or deletes, as `toKeyString` strings. */
 export function keysChangedByEntry(entry: Entry): string[] {
   if (!isMultiKeyEntry(entry)) return [toKeyString(readEntryKey(entry))];
-  return decodeLogEntryChanges(entry).map((change) => toKeyString(change.key));
+  return decodeLogEntryChanges(entry)
+    .filter(({ kind }) => kind !== 'renew')
+    .map((change) => toKeyString(change.key));
 }
 
 /** Cache of decoded changes by key, so that looking up many keys decodes an entry only once. */

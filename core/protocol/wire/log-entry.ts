@@ -11,9 +11,9 @@
  *   20      f64   log time
  *   28      u16   key length
  *   30      u8    content type length
- *   31      u8    reserved
+ *   31      u8    metadata length
  *   32      u32   value length
- *   36            key, content type, idempotency key, value
+ *   36            key, content type, idempotency key, metadata (see `row-metadata.ts`), value
  *   last    u32   CRC-32 of all preceding bytes
  *
  * Numbers are big-endian. An entry includes its own outcome (created or replaced), so a retry with the same
@@ -32,6 +32,13 @@ import {
 import { allocateArenaBytes } from './byte-arena.js';
 import { readLatin1, WireError } from './wire.js';
 import type { Version } from '../model/operation.js';
+import {
+  checkMetadataLength,
+  metadataBytes,
+  readMetadata,
+  writeMetadata,
+  type RowMetadata,
+} from '../model/row-metadata.js';
 
 /** Computes the CRC-32 of `bytes`. */
 export type ChecksumFunction = (bytes: Uint8Array) => number;
@@ -67,6 +74,7 @@ export interface EntryContent {
   contentType: string;
   /** The ID of the entry's idempotency record (see `../model/idempotency.ts`); '' if it has none. */
   idempotencyKey: string;
+  metadata?: RowMetadata;
   value: Uint8Array;
 }
 
@@ -76,13 +84,20 @@ function writeAscii(target: Uint8Array, at: number, text: string): void {
 
 /** Encodes a log entry and appends its checksum. */
 export function encodeEntry(content: EntryContent, checksum: ChecksumFunction): Entry {
-  const { key, contentType, idempotencyKey, value, version } = content;
+  const { key, contentType, idempotencyKey, value, version, metadata } = content;
+  const metadataLength = metadataBytes(metadata);
   assert(key.length > 0 && key.length <= 0xffff, 'the key length is out of range');
   assert(
-    contentType.length <= 255 && idempotencyKey.length <= 255,
-    'the content type or idempotency key is too long',
+    contentType.length <= 255 && idempotencyKey.length <= 255 && metadataLength <= 255,
+    'the content type, idempotency key or metadata is too long',
   );
-  const length = entryHeaderBytes + key.length + contentType.length + idempotencyKey.length + value.length;
+  const length =
+    entryHeaderBytes +
+    key.length +
+    contentType.length +
+    idempotencyKey.length +
+    metadataLength +
+    value.length;
   const bytes = allocateArenaBytes(length + 4);
   bytes[0] = entryFormat;
   bytes[1] = entryKinds[content.kind];
@@ -93,13 +108,14 @@ export function encodeEntry(content: EntryContent, checksum: ChecksumFunction): 
   setFloat64(bytes, 20, content.logTime);
   setUint16(bytes, 28, key.length);
   bytes[30] = contentType.length;
-  bytes[31] = 0;
+  bytes[31] = metadataLength;
   setUint32(bytes, 32, value.length);
   let at = entryHeaderBytes;
   bytes.set(key, at);
   writeAscii(bytes, (at += key.length), contentType);
   writeAscii(bytes, (at += contentType.length), idempotencyKey);
-  bytes.set(value, at + idempotencyKey.length);
+  writeMetadata(bytes, (at += idempotencyKey.length), metadata);
+  bytes.set(value, at + metadataLength);
   setUint32(bytes, length, checksum(bytes.subarray(0, length)));
   return { epoch: version.epoch, seq: version.seq, bytes };
 }
@@ -115,8 +131,9 @@ export function parseEntry(bytes: Uint8Array, checksum: ChecksumFunction): Entry
   if (bytes[0] !== entryFormat) throw new WireError(`the log entry has the unknown format ${bytes[0]}`);
   if ((bytes[1] ?? 0) < entryKinds.put || (bytes[1] ?? 0) > entryKinds.changes)
     throw new WireError(`the log entry has the unknown kind ${bytes[1]}`);
-  const texts = (bytes[3] ?? 0) + (bytes[30] ?? 0);
-  const length = entryHeaderBytes + getUint16(bytes, 28) + texts + getUint32(bytes, 32);
+  checkMetadataLength(bytes[31] ?? 0);
+  const shortFields = (bytes[3] ?? 0) + (bytes[30] ?? 0) + (bytes[31] ?? 0);
+  const length = entryHeaderBytes + getUint16(bytes, 28) + shortFields + getUint32(bytes, 32);
   if (bytes.length !== length + 4 || getUint16(bytes, 28) === 0)
     throw new WireError('the log entry has an invalid length or an empty key');
   if (checksum(bytes.subarray(0, length)) !== getUint32(bytes, length))
@@ -134,7 +151,8 @@ export function decodeEntryContent(entry: Entry): EntryContent {
   const { bytes } = entry;
   const contentTypeAt = entryHeaderBytes + getUint16(bytes, 28);
   const idempotencyAt = contentTypeAt + (bytes[30] ?? 0);
-  const valueAt = idempotencyAt + (bytes[3] ?? 0);
+  const metadataAt = idempotencyAt + (bytes[3] ?? 0);
+  const valueAt = metadataAt + (bytes[31] ?? 0);
   return {
     kind: bytes[1] === entryKinds.put ? 'put' : bytes[1] === entryKinds.delete ? 'delete' : 'changes',
     version: { epoch: entry.epoch, seq: entry.seq },
@@ -143,6 +161,7 @@ export function decodeEntryContent(entry: Entry): EntryContent {
     key: bytes.subarray(entryHeaderBytes, contentTypeAt),
     contentType: readLatin1(bytes, contentTypeAt, bytes[30] ?? 0),
     idempotencyKey: readLatin1(bytes, idempotencyAt, bytes[3] ?? 0),
+    metadata: readMetadata(bytes, metadataAt, bytes[31] ?? 0),
     value: bytes.subarray(valueAt, valueAt + getUint32(bytes, 32)),
   };
 }

@@ -69,8 +69,8 @@ function countOf({ count }: RangeChunk, recent: UnappliedEntriesByKey): number {
 }
 
 function rowOf(
-  { key, version, contentType, value }: LogEntryChange,
+  { key, version, contentType, value, metadata }: LogEntryChange,
   { wanted }: PartitionRangeRead,
 ): RangeRow {
-  return { key, version, contentType, value: wanted === 'values' ? value : noValue };
+  return { key, version, contentType, value: wanted === 'values' ? value : noValue, metadata };
 }

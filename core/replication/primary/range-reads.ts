@@ -10,12 +10,13 @@ import type {
   PartitionRangeRead,
   RangeReadOutcome,
   TableRangeResult,
+  RangeRow,
 } from '../../protocol/messages/range-read.js';
 import { readKeyRange } from '../../protocol/model/key-range.js';
 import type { NotAppliedOutcome } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import type { LeaderState, UnappliedEntry } from '../state/leader.js';
+import { type LeaderState, type UnappliedEntry, withRenewal } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import {
   mergeRowsWithUnapplied,
@@ -24,6 +25,7 @@ import {
 } from './merge-unapplied-entries.js';
 import { highestReadableSeq, type ReadHandler } from './reads.js';
 import { checkCanServePartition } from './request-admission.js';
+import { toKeyString } from '../../protocol/wire/log-entry.js';
 
 export type RangeReadCallback = (outcome: RangeReadOutcome) => void;
 
@@ -80,7 +82,8 @@ export class RangeReader {
         settle();
       });
     }
-    const found = { type: 'found', ...mergeRowsWithUnapplied(table, recent.entries, read) } as const;
+    const merged = mergeRowsWithUnapplied(table, recent.entries, read);
+    const found = { type: 'found', ...merged, rows: recent.withRenewals(merged.rows) } as const;
     context.answer(settle);
   }
 }
@@ -89,6 +92,8 @@ export class RangeReader {
 class UnappliedInRange {
   readonly entries: UnappliedEntriesByKey = new Map();
   private readonly isInRange;
+  /** The primaries that have unapplied renewals. */
+  private readonly renewing: { leader: LeaderState; throughSeq: number }[] = [];
 
   constructor({ range, isReverse }: PartitionRangeRead, { next }: TableRangeResult) {
     this.isInRange = createKeyRangePredicate(readKeyRange(range, next, isReverse));
@@ -96,8 +101,9 @@ class UnappliedInRange {
 
   /** Adds the entries after `appliedSeq` from the primary's index of unapplied entries. */
   addFromPrimary(replica: Replica, leader: LeaderState, appliedSeq: number): void {
-    if (leader.unapplied.size === 0) return;
     const throughSeq = highestReadableSeq(replica);
+    if (leader.renewals.size > 0) this.renewing.push({ leader, throughSeq });
+    if (leader.unapplied.size === 0) return;
     const { log } = replica;
     for (const key of leader.unapplied.keys()) {
       if (!this.isInRange(key)) continue;
@@ -109,6 +115,17 @@ class UnappliedInRange {
       while (oldest.previous !== null && oldest.previous.seq > appliedSeq) oldest = oldest.previous;
       this.entries.set(key, { newest: log.unappliedAt(newest.seq), oldest: log.unappliedAt(oldest.seq) });
     }
+  }
+
+  /** Applies the committed renewals of the added primaries to `rows`. */
+  withRenewals(rows: RangeRow[]): RangeRow[] {
+    if (this.renewing.length === 0) return rows;
+    return rows.map((row) => {
+      if (row.metadata === undefined) return row;
+      const key = toKeyString(row.key);
+      const primary = this.renewing.find(({ leader }) => leader.renewals.has(key));
+      return primary === undefined ? row : withRenewal(primary.leader, key, row, primary.throughSeq);
+    });
   }
 
   /** Adds the entries after `appliedSeq` by scanning the log tail, which works on any replica. */

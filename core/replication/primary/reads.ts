@@ -21,7 +21,7 @@ import type {
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { ReadCallback } from '../state/replica-effect.js';
-import { latestUnappliedSeq, type LeaderState, type PendingRead } from '../state/leader.js';
+import { latestUnappliedSeq, type LeaderState, type PendingRead, withRenewal } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import type { CachedRow } from '../state/row-cache.js';
 import { notAppliedOutcome } from './request-admission.js';
@@ -65,13 +65,11 @@ export class ReadHandler {
     const leader = replica.leader;
     assert(leader !== null && isServingPrimary(replica), 'a linearizable read requires a serving primary');
     const key = operationKeyString(operation);
-    const seq = latestUnappliedSeq(leader, key, highestReadableSeq(replica));
+    const throughSeq = highestReadableSeq(replica);
+    const seq = latestUnappliedSeq(leader, key, throughSeq);
     if (seq === null) this.context.rowCache.read(leader.generation, key, row);
-    const outcome = buildReadOutcome(
-      replica,
-      seq === null ? row : rowOf(replica.log.unappliedAt(seq), key),
-      null,
-    );
+    const written = seq === null ? row : rowOf(replica.log.unappliedAt(seq), key);
+    const outcome = buildReadOutcome(replica, written && withRenewal(leader, key, written, throughSeq), null);
     if (this.confirmByLease(replica, leader)) this.context.answer(() => done(outcome));
     else this.confirm(replica, leader, outcome, done);
   }
@@ -223,7 +221,8 @@ export function highestReadableSeq(replica: Replica): number {
 function rowOf(entry: Entry, key: string): Row | null {
   const content = isMultiKeyEntry(entry) ? findKeyChange(entry, key) : decodeEntryContent(entry);
   if (content.kind === 'delete') return null;
-  return { version: content.version, contentType: content.contentType, value: content.value };
+  const { version, contentType, value, metadata } = content;
+  return { version, contentType, value, metadata };
 }
 
 export function buildReadOutcome(replica: Replica, row: Row | null, staleMs: number | null): ReadOutcome {

@@ -112,7 +112,7 @@ export class WriteHandler {
     const kind = operation.type === 'delete' ? 'delete' : 'put';
     const part = { kind, created: current === null, contentType, value, result: null } as const;
     const recordId = stored.idempotency?.recordId ?? '';
-    indexUnappliedEntry(leader, key, this.add(replica, leader, operation.key, recordId, part, done));
+    indexUnappliedEntry(leader, key, this.add(replica, leader, operation.key, recordId, part, done), part);
     leader.queues?.wrote(key, kind === 'delete');
   }
 
@@ -145,9 +145,10 @@ export class WriteHandler {
     const value = encodeLogEntryChanges(changes, stored);
     const part = { kind: 'changes', created: false, contentType: '', value, result } as const;
     const seq = this.add(replica, leader, entry.key, recordId, part, done);
-    for (const { key, kind } of changes) {
+    for (const change of changes) {
+      const { key, kind } = change;
       const text = toKeyString(key);
-      indexUnappliedEntry(leader, text, seq);
+      indexUnappliedEntry(leader, text, seq, change);
       leader.queues?.wrote(text, kind === 'delete');
     }
   }

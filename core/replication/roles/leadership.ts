@@ -4,8 +4,8 @@
  * epoch, a newer configuration replaces it, or a write to its own log fails.
  */
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/messages/control-message.js';
-import { keysChangedByEntry } from '../../protocol/wire/log-entry-changes.js';
-import { decodeEntryContent } from '../../protocol/wire/log-entry.js';
+import { decodeLogEntryChanges } from '../../protocol/wire/log-entry-changes.js';
+import { decodeEntryContent, toKeyString } from '../../protocol/wire/log-entry.js';
 import { idempotencyLookupId } from '../../protocol/model/idempotency.js';
 import {
   commitQuorumSize,
@@ -99,6 +99,7 @@ export class Leadership {
       pendingBytes: 0,
       reads: [],
       unapplied: new Map(),
+      renewals: new Map(),
       generation: this.context.rowCache.newGeneration(),
       idempotency: new Map(),
       queues: null,
@@ -167,7 +168,8 @@ export class Leadership {
     replica.log.markCommitted(leader.startSeq - 1);
     for (const entry of replica.log.tail) {
       if (entry.seq <= replica.log.appliedSeq) continue;
-      for (const key of keysChangedByEntry(entry)) indexUnappliedEntry(leader, key, entry.seq);
+      for (const change of decodeLogEntryChanges(entry))
+        indexUnappliedEntry(leader, toKeyString(change.key), entry.seq, change);
       const { idempotencyKey } = decodeEntryContent(entry);
       if (idempotencyKey !== '') leader.idempotency.set(idempotencyLookupId(idempotencyKey), entry.seq);
     }

@@ -18,6 +18,8 @@ import type { WriteCallback } from './replica-effect.js';
 import type { QueueCache } from './unclaimed-jobs.js';
 import type { RowCache, RowCacheGeneration } from './row-cache.js';
 import type { LockTable } from '../transactions/lock-table.js';
+import type { RowMetadata } from '../../protocol/model/row-metadata.js';
+import type { RangeRow } from '../../protocol/messages/range-read.js';
 
 /**
  * The replication state of a follower or learner, as seen by the leader.
@@ -146,6 +148,8 @@ export interface OutgoingSnapshot {
 /** An entry that is not applied to the table yet. The entries of one key form a linked list, latest first. */
 export interface UnappliedEntry {
   seq: number;
+  /** The metadata that the key has after this entry. */
+  metadata: RowMetadata | undefined;
   previous: UnappliedEntry | null;
 }
 
@@ -209,8 +213,10 @@ export interface LeaderState {
   pending: PendingWrite[];
   pendingBytes: number;
   reads: PendingRead[];
-  /** Index of the unapplied entries: the latest one for each key. */
+  /** Index of the unapplied puts and deletes: the latest one for each key. */
   unapplied: Map<string, UnappliedEntry>;
+  /** Index of the unapplied renewals. It is separate, so that the search for a value need not skip them. */
+  renewals: Map<string, UnappliedEntry>;
   /**
    * The rows that this leader has cached in the worker's shared {@link RowCache}. Each new leader starts with
    * no cached rows, because those of an earlier leader may be stale.
@@ -316,12 +322,33 @@ function counts(progress: FollowerProgress): boolean {
   return progress.voter || !isRuleEnabled('voters-only');
 }
 
-export function indexUnappliedEntry(leader: LeaderState, key: string, seq: number): void {
-  leader.unapplied.set(key, { seq, previous: leader.unapplied.get(key) ?? null });
+export function indexUnappliedEntry(
+  leader: LeaderState,
+  key: string,
+  seq: number,
+  { kind, metadata }: Pick<LogEntryChange, 'kind' | 'metadata'>,
+): void {
+  const index = kind === 'renew' ? leader.renewals : leader.unapplied;
+  index.set(key, { seq, metadata, previous: index.get(key) ?? null });
+}
+
+/** Returns `row` with the metadata of its latest unapplied renewal up to `throughSeq`, if it has one. */
+export function withRenewal<T extends Pick<RangeRow, 'version' | 'metadata'>>(
+  leader: LeaderState,
+  key: string,
+  row: T,
+  throughSeq: number,
+): T {
+  if (row.metadata === undefined) return row;
+  let renewal = leader.renewals.get(key) ?? null;
+  while (renewal !== null && renewal.seq > throughSeq) renewal = renewal.previous;
+  return renewal === null || renewal.seq < (row.version?.seq ?? 0)
+    ? row
+    : { ...row, metadata: renewal.metadata };
 }
 
 /**
- * Returns the position of the latest unapplied entry for `key` up to `throughSeq`, or null if there is none.
+ * Returns the position of the latest unapplied put or delete of `key` up to `throughSeq`, or null.
  */
 export function latestUnappliedSeq(leader: LeaderState, key: string, throughSeq: number): number | null {
   for (let item = leader.unapplied.get(key) ?? null; item !== null; item = item.previous) {
@@ -341,9 +368,9 @@ export function unindexAppliedEntries(
   appliedSeq: number,
   known: RowCache,
 ): void {
-  // Keys that are already handled and still have later unapplied entries. Iterating backwards, only the first
-  // entry found for a key matters.
-  const settled = new Set<string>();
+  // The lists that are already handled and still have later unapplied entries. Iterating backwards, only the
+  // first entry found for a list matters.
+  const settled = new Set<UnappliedEntry>();
   for (let at = applied.length - 1; at >= 0; at -= 1) {
     const entry = applied[at];
     if (entry === undefined) continue;
@@ -361,20 +388,21 @@ function releaseChange(
   change: LogEntryChange,
   appliedSeq: number,
   known: RowCache,
-  settled: Set<string>,
+  settled: Set<UnappliedEntry>,
 ): void {
   const key = toKeyString(change.key);
-  const newest = leader.unapplied.get(key);
-  if (newest === undefined || settled.has(key)) return;
+  const index = change.kind === 'renew' ? leader.renewals : leader.unapplied;
+  const newest = index.get(key);
+  if (newest === undefined || settled.has(newest)) return;
   if (isRuleEnabled('row-cache-follows-table')) cacheChange(known, leader.generation, key, change);
   if (newest.seq <= appliedSeq) {
-    leader.unapplied.delete(key);
+    index.delete(key);
     return;
   }
   let item = newest;
   while (item.previous !== null && item.previous.seq > appliedSeq) item = item.previous;
   item.previous = null;
-  settled.add(key);
+  settled.add(newest);
 }
 
 function cacheChange(
@@ -383,10 +411,11 @@ function cacheChange(
   key: string,
   change: LogEntryChange,
 ): void {
-  const { version, contentType, value } = change;
+  if (change.kind === 'renew') return known.renewed(generation, key);
+  const { version, contentType, value, metadata } = change;
   known.applied(generation, key, change.kind === 'delete' ? null : version, () => {
     // Copy the value. The entry's bytes are a slice of a large buffer, which they would keep alive.
-    return { version, contentType, value: new Uint8Array(value) };
+    return { version, contentType, value: new Uint8Array(value), metadata };
   });
 }
 

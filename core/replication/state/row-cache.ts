@@ -92,6 +92,11 @@ export class RowCache {
     if (rowIn(generation, key) !== undefined) this.putRow(generation, key, version === null ? null : row());
   }
 
+  /** Evicts the row of a key after a renewal was applied to the table. A cached version stays valid. */
+  renewed(generation: RowCacheGeneration, key: string): void {
+    this.putRow(generation, key, null);
+  }
+
   /**
    * Caches a row that was read from the table. The caller must ensure that the log has no newer committed
    * entry for the key.

@@ -164,10 +164,10 @@ function contentBytes(record: SnapshotRecord): number {
 
 function* toSnapshotRecords(source: RestoredPartition, epoch: number): Generator<SnapshotRecord> {
   const { partition, seq, logTime } = source;
-  for (const { key, seq: at, contentType, value: old } of source.rows()) {
+  for (const { key, seq: at, contentType, metadata, value: old } of source.rows()) {
     if (isIntentKey(key) && !isRuleEnabled('restore-keeps-intents')) continue;
-    const row = { key, epoch, seq: at, contentType, value: rewriteValueEpoch(key, old, epoch) };
-    yield { type: 'row', ...row, checksum: rowChecksum(partition, row) };
+    const row = { key, epoch, seq: at, contentType, metadata, value: rewriteValueEpoch(key, old, epoch) };
+    yield { type: 'row', ...row, checksum: rowChecksum(partition, row, row.value) };
   }
   for (const record of source.idempotencyRecords()) {
     const result = record.result === undefined ? {} : { result: rewriteResult(record.result, epoch) };

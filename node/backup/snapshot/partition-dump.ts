@@ -13,11 +13,10 @@ import { StorageError, toStorageError } from '../../storage/storage-error.js';
 import { parseIdempotencyBlock, type IdempotencyRow } from '../../storage/table/idempotency-blocks.js';
 import { DataFileBuilder, type CompressedBackupFile } from '../data-file-builder.js';
 import { runThrottled } from './cpu-throttle.js';
-import {
-  hasValidRowChecksum,
-  BulkRowReader,
-  rowReadBatchBytes,
-} from '../../../backup/format/bulk-row-reader.js';
+import { BulkRowReader, rowReadBatchBytes } from '../../../backup/format/bulk-row-reader.js';
+import { isIntactRow } from '../../../platform/row-checksum.js';
+import { headColumnsSql } from '../../../platform/row-columns.js';
+import { rowColumnsSql, valueBytesSql } from '../../storage/table/table-schema.js';
 
 /** A row of this replica does not match its checksum, so the partition must be read from another replica. */
 export class CorruptPartitionError extends Error {
@@ -40,10 +39,10 @@ type BlockColumns = [lastSeq: number, records: string, checksum: number];
 const cacheKibibytes = 8_192;
 
 // Table names without a schema refer to the new file's temporary tables.
-const columns = 'key, epoch, seq, content_type, checksum, value';
-const lengthsSql = `SELECT length(key) + length(value) FROM main.rows
+const lengthsSql = `SELECT length(key) + ${valueBytesSql} FROM main.rows
   WHERE slot = ? AND key > ? ORDER BY key`;
-const copySql = `INSERT INTO rows (${columns}) SELECT ${columns} FROM main.rows
+const copySql = `INSERT INTO rows (key, value, checksum, ${headColumnsSql})
+  SELECT ${rowColumnsSql} FROM main.rows
   WHERE slot = ? AND key > ? ORDER BY key LIMIT ?`;
 const replicaSql = 'SELECT slot, applied_seq, applied_log_time FROM main.replicas WHERE partition = ?';
 const lastKeySql = 'SELECT key FROM rows WHERE id = ?';
@@ -143,7 +142,7 @@ function createSliceCopier(partition: number, slot: number, file: DataFileBuilde
     }
     copy.run(slot, after, file.rows - before);
     for (const row of copied.slice(before, file.rows))
-      if (!hasValidRowChecksum(partition, row))
+      if (!isIntactRow(partition, row))
         throw new CorruptPartitionError(`a row of partition ${partition} is corrupt`);
     return isExhausted ? null : (lastKey.get(file.rows) ?? null);
   };

@@ -129,7 +129,7 @@ function changesIn(entry: Entry, { key, hasValues }: HistoryRequest, epoch: numb
   if (entry.epoch !== epoch || (!isMultiKeyEntry(entry) && toKeyString(readEntryKey(entry)) !== text))
     return [];
   const change = decodeLogEntryChanges(entry).findLast((candidate) => toKeyString(candidate.key) === text);
-  if (change === undefined) return [];
+  if (change === undefined || change.kind === 'renew') return [];
   const { kind, version, created, contentType, value } = change;
   const metadata = { version, isDelete: kind === 'delete', created, contentType, valueBytes: value.length };
   return [{ ...metadata, value: hasValues ? value : noValue }];

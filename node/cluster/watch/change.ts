@@ -17,8 +17,8 @@ export class Change {
     readonly isClaimed = false,
   ) {}
 
-  get kind(): LogEntryChange['kind'] {
-    return this.content.kind;
+  get kind(): 'put' | 'delete' {
+    return this.content.kind === 'delete' ? 'delete' : 'put';
   }
 
   get key(): Uint8Array {
@@ -53,8 +53,8 @@ export class Change {
 
 /** Extracts the changes in a log entry whose keys match `isWanted`, excluding internal keys. */
 export function extractChanges(entry: Entry, isWanted: (key: string) => boolean): Change[] {
-  const isVisible = ({ key }: LogEntryChange) =>
-    !isInternalKey(toKeyString(key)) && isWanted(toKeyString(key));
+  const isVisible = ({ kind, key }: LogEntryChange) =>
+    kind !== 'renew' && !isInternalKey(toKeyString(key)) && isWanted(toKeyString(key));
   const changes = decodeLogEntryChanges(entry);
   if (changes.length === 1) return changes.filter(isVisible).map((change) => new Change(change, false));
   const deleted = changes.filter(({ kind }) => kind === 'delete').map(({ key }) => toKeyString(key));

@@ -31,15 +31,18 @@ const entryParts = `CASE ${byteAt(2)} WHEN 1 THEN 'put' WHEN 2 THEN 'delete' ELS
     ${byteAt(3)} & 1 AS created,
     ${byteAt(4)} AS idempotency_bytes,
     ${byteAt(29)} * 256 + ${byteAt(30)} AS key_bytes,
-    ${byteAt(31)} AS content_type_bytes`;
+    ${byteAt(31)} AS content_type_bytes,
+    ${byteAt(32)} AS metadata_bytes`;
 
 const keyOffset = entryHeaderBytes + 1;
 const entryColumns = `SELECT partition, seq, epoch, kind, created,
   CAST(substr(entry, ${keyOffset}, key_bytes) AS TEXT) AS key,
   CAST(substr(entry, ${keyOffset} + key_bytes, content_type_bytes) AS TEXT) AS content_type,
   CAST(substr(entry, ${keyOffset} + key_bytes + content_type_bytes, idempotency_bytes) AS TEXT) AS idempotency_key,
-  CASE kind WHEN 'put' THEN CAST(substr(entry, ${keyOffset} + key_bytes + content_type_bytes + idempotency_bytes,
-    length(entry) - ${entryHeaderBytes + 4} - key_bytes - content_type_bytes - idempotency_bytes) AS TEXT) END AS value,
+  CASE kind WHEN 'put' THEN CAST(substr(entry,
+    ${keyOffset} + key_bytes + content_type_bytes + idempotency_bytes + metadata_bytes,
+    length(entry) - ${entryHeaderBytes + 4} - key_bytes - content_type_bytes - idempotency_bytes - metadata_bytes
+  ) AS TEXT) END AS value,
   length(entry) AS entry_bytes
 FROM parts ORDER BY partition, seq`;
 

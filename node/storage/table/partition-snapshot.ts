@@ -10,12 +10,8 @@ import Database from 'better-sqlite3';
 import { Writer } from '../../../core/protocol/wire/wire.js';
 import { withStorageError } from '../storage-error.js';
 import { parseIdempotencyBlock } from './idempotency-blocks.js';
-import {
-  snapshotRecordCodec,
-  type TableRowColumns,
-  createLogTimestampRecord,
-  toSnapshotRecord,
-} from './snapshot-record.js';
+import { snapshotRecordCodec, createLogTimestampRecord, toSnapshotRecord } from './snapshot-record.js';
+import { parseRowColumns, rowColumnsSql, type TableRowColumns } from './table-schema.js';
 
 export interface SnapshotChunk {
   rows: Uint8Array;
@@ -23,7 +19,7 @@ export interface SnapshotChunk {
 }
 
 const replicaSql = 'SELECT slot, applied_seq, applied_log_time FROM replicas WHERE partition = ?';
-const rowsSql = `SELECT key, epoch, seq, content_type, checksum, value FROM rows
+const rowsSql = `SELECT ${rowColumnsSql} FROM rows
   WHERE slot = ? AND key > ? ORDER BY key`;
 const blocksSql = `SELECT last_seq, replies, checksum FROM reply_blocks
   WHERE slot = ? AND last_seq > ? ORDER BY last_seq`;
@@ -71,8 +67,18 @@ export class PartitionSnapshotReader {
   private readRows(writer: Writer, maxBytes: number): boolean {
     if (this.rowsDone) return true;
     const rows = this.rowStatement.iterate(this.slot, this.lastKey);
-    for (const [key, epoch, seq, contentType, checksum, value] of rows) {
-      snapshotRecordCodec.write(writer, { type: 'row', key, epoch, seq, contentType, value, checksum });
+    for (const columns of rows) {
+      const { key, epoch, seq, contentType, metadata, value, checksum } = parseRowColumns(columns);
+      snapshotRecordCodec.write(writer, {
+        type: 'row',
+        key,
+        epoch,
+        seq,
+        contentType,
+        metadata,
+        value,
+        checksum,
+      });
       this.lastKey = key;
       if (writer.at >= maxBytes) return false;
     }

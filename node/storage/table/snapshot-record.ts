@@ -1,4 +1,4 @@
-/** The column layout of table rows, and the encoding of rows and idempotency records in a snapshot transfer. */
+/** The encoding of rows and idempotency records in a snapshot transfer. */
 import {
   ascii,
   bytes,
@@ -20,16 +20,7 @@ import {
   type StoredIdempotencyRecord,
 } from '../../../platform/row-checksum.js';
 import type { IdempotencyRow } from './idempotency-blocks.js';
-
-/** The result of selecting key, epoch, seq, content_type, checksum and value. */
-export type TableRowColumns = [
-  key: Uint8Array,
-  epoch: number,
-  seq: number,
-  contentType: string,
-  checksum: number,
-  value: Uint8Array,
-];
+import { metadataCodec } from '../../../core/protocol/model/row-metadata.js';
 
 const maxKeyBytes = 0xffff;
 const maxValueBytes = 0x4000_0000;
@@ -50,6 +41,7 @@ export const snapshotRecordCodec = taggedUnion({
     epoch: safeIntegerCodec,
     seq: safeIntegerCodec,
     contentType: ascii(255),
+    metadata: metadataCodec,
     value: bytes(maxValueBytes),
     checksum: u32,
   }),
@@ -102,7 +94,7 @@ export function parseSnapshotChunk(
       const record = snapshotRecordCodec.read(reader);
       const storedChecksum =
         record.type === 'row'
-          ? rowChecksum(partition, record)
+          ? rowChecksum(partition, record, record.value)
           : idempotencyRecordChecksum(partition, toIdempotencyRecord(record));
       if (storedChecksum !== record.checksum || record.seq > atSeq) return null;
       records.push(record);

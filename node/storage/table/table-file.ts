@@ -118,8 +118,8 @@ export class TableFile {
   }
 
   /** Returns the row of a key, or null if the key does not exist. @throws StorageError */
-  get(partition: number, key: Uint8Array): Row | null | 'corrupt' {
-    return this.reader.get(partition, key);
+  get(partition: number, key: Uint8Array, headOnly?: boolean): Row | null | 'corrupt' {
+    return this.reader.get(partition, key, headOnly);
   }
 
   /** Returns whether a key exists, without reading its value. @throws StorageError */
@@ -191,7 +191,7 @@ export class TableFile {
     this.format = format;
   }
 
-  /** Applies one partition's entries. Only the last change of each key is written, in key order. */
+  /** Applies one partition's entries. Only the final state of each key is written, in key order. */
   private applyTo(replica: TableReplica, entries: readonly Entry[]): void {
     const { partition, slot } = replica;
     const latestChanges = new Map<string, LogEntryChange>();
@@ -203,7 +203,11 @@ export class TableFile {
       const content = decodeEntryContent(entry);
       replica.appliedSeq = entry.seq;
       replica.appliedLogTime = Math.max(replica.appliedLogTime, content.logTime);
-      for (const change of changesOfContent(content)) latestChanges.set(toKeyString(change.key), change);
+      for (const change of changesOfContent(content)) {
+        const key = toKeyString(change.key);
+        const renewed = change.kind === 'renew' ? latestChanges.get(key) : undefined;
+        latestChanges.set(key, renewed === undefined ? change : { ...renewed, metadata: change.metadata });
+      }
       if (content.idempotencyKey === '') continue;
       const result = isMultiKeyEntry(entry) ? readEntryTransactionResult(entry) : null;
       idempotencyRows.push(toIdempotencyRow(content, replica.appliedLogTime, result));
@@ -290,7 +294,7 @@ export class TableFile {
     const idempotencyRows: IdempotencyRow[] = [];
     for (const record of records) {
       if (record.type === 'row') {
-        this.rows.putRow(stage.slot, record);
+        this.rows.putRow(stage.partition, stage.slot, record);
         continue;
       }
       stage.appliedLogTime = Math.max(stage.appliedLogTime, record.logTime);

@@ -25,14 +25,22 @@ import {
 } from '../../../core/protocol/messages/range-read.js';
 import { getUint32 } from '../../../core/protocol/wire/big-endian.js';
 import { assert } from '../../../core/assert.js';
-import { rowChecksum } from '../../../platform/row-checksum.js';
+import { isIntactRow } from '../../../platform/row-checksum.js';
 import type { ReplicaPositions } from './replica-positions.js';
-import type { TableRowColumns } from './snapshot-record.js';
+import { parseRowColumns, rowColumnsSql, type TableRowColumns } from './table-schema.js';
+import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
 
 /** `slots` is one slot number or a JSON array of them, depending on the statement. */
 type RangeValues = [slots: number | string, start: Uint8Array, end: Uint8Array, limit: number];
 /** The concatenated keys, and a JSON array for each other column. This is much faster than separate rows. */
-type KeyColumns = [keys: Uint8Array | null, lengths: string, epochs: string, seqs: string, types: string];
+type KeyColumns = [
+  keys: Uint8Array | null,
+  lengths: string,
+  epochs: string,
+  seqs: string,
+  types: string,
+  expiries: string,
+];
 
 const noValue = new Uint8Array(0);
 /**
@@ -48,15 +56,16 @@ const limitParameter = '? + 0';
 
 const countSql = `SELECT count(*) FROM (SELECT 1 FROM ${inSlot} LIMIT ${limitParameter})`;
 const nextUncountedSql = `SELECT key FROM ${inSlot} ORDER BY key LIMIT 1 OFFSET ${limitParameter}`;
-const rowsSql = (order: string) => `SELECT key, epoch, seq, content_type, checksum, value
+const rowsSql = (order: string) => `SELECT ${rowColumnsSql}
   FROM ${inSlot} ORDER BY key ${order} LIMIT ${limitParameter}`;
 // SQLite leaves each slot at its first key that sorts after the result so far, so this reads few keys.
 const keyAtOffsetSql = (order: string) => `SELECT key FROM rows
   WHERE slot IN (SELECT value FROM json_each(?)) AND ${inRange}
   ORDER BY key ${order} LIMIT 1 OFFSET ${limitParameter}`;
 const keysSql = (source: string) => `SELECT CAST(group_concat(key, '') AS BLOB),
-    json_group_array(length(key)), json_group_array(epoch), json_group_array(seq), json_group_array(content_type)
-  FROM (SELECT rows.key AS key, epoch, seq, content_type FROM ${source} LIMIT ${limitParameter})`;
+    json_group_array(length(key)), json_group_array(epoch), json_group_array(seq), json_group_array(content_type),
+    json_group_array(expires_at)
+  FROM (SELECT rows.key AS key, epoch, seq, content_type, expires_at FROM ${source} LIMIT ${limitParameter})`;
 const slotKeysSql = (order: string) => keysSql(`${inSlot} ORDER BY key ${order}`);
 const unsortedKeysSql = keysSql(`json_each(?) AS slots CROSS JOIN rows ON slot = slots.value AND ${inRange}`);
 
@@ -155,9 +164,10 @@ export class TableRangeScanner {
     const rows: RangeRow[] = [];
     let bytes = 0;
     for (const columns of this.rowsStatement(isReverse).iterate(...rangeValues(slot, range, limit))) {
-      const [key, epoch, seq, contentType, checksum, value] = columns;
-      if (rowChecksum(partition, { key, epoch, seq, contentType, value }) !== checksum) return 'corrupt';
-      rows.push({ key, version: { epoch, seq }, contentType, value });
+      const row = parseRowColumns(columns);
+      if (!isIntactRow(partition, row)) return 'corrupt';
+      const { key, epoch, seq, contentType, value, metadata } = row;
+      rows.push({ key, version: { epoch, seq }, contentType, value, metadata });
       bytes += value.length;
       if (bytes >= bytesMax || rows.length >= limit)
         return { rows, count: 0, next: isReverse ? key : rangeBoundAfterKey(key) };
@@ -172,18 +182,25 @@ function rangeValues(slots: number | string, { start, end }: KeyRange, limit: nu
 
 function parseKeyColumns(columns: KeyColumns | undefined): RangeRow[] {
   if (columns === undefined) return [];
-  const [keys, lengthsJson, epochsJson, seqsJson, typesJson] = columns;
+  const [keys, lengthsJson, epochsJson, seqsJson, typesJson, expiriesJson] = columns;
   if (keys === null) return [];
   const epochs = JSON.parse(epochsJson) as number[];
   const seqs = JSON.parse(seqsJson) as number[];
   const types = JSON.parse(typesJson) as string[];
+  const expiries = JSON.parse(expiriesJson) as number[];
   const { buffer } = keys;
   let offset = keys.byteOffset;
   return (JSON.parse(lengthsJson) as number[]).map((length, at) => {
     const key = new Uint8Array(buffer, offset, length);
     offset += length;
     const version = { epoch: epochs[at] ?? 0, seq: seqs[at] ?? 0 };
-    return { key, version, contentType: types[at] ?? '', value: noValue };
+    return {
+      key,
+      version,
+      contentType: types[at] ?? '',
+      value: noValue,
+      metadata: createMetadata(expiries[at]),
+    };
   });
 }
 

@@ -10,14 +10,19 @@ import { StorageError, isCorruptionError, toStorageError } from '../storage-erro
 import { IdempotencyReader } from './idempotency-index.js';
 import { ReplicaPositions } from './replica-positions.js';
 import { TableRangeScanner } from './table-range-scanner.js';
-import { rowChecksum } from '../../../platform/row-checksum.js';
+import { rowChecksum, xorHeadChecksum } from '../../../platform/row-checksum.js';
+import { headColumnsSql, parseHeadColumns, type HeadColumns } from '../../../platform/row-columns.js';
+import { largeValueSql, valueBytesSql, valueSql } from './table-schema.js';
 
-type RowColumns = [epoch: number, seq: number, contentType: string, value: Uint8Array, checksum: number];
+/** `content` is the value, or the checksum of a large value that was not read. */
+type RowColumns = [content: Uint8Array | number, checksum: number, ...HeadColumns];
 
+const noValue = new Uint8Array(0);
 const isKeyOfPartition = 'slot = (SELECT slot FROM replicas WHERE partition = ?) AND key = ?';
 
 export class TableReader {
   private readonly rowStatement;
+  private readonly headStatement;
   private readonly keyStatement;
   private readonly sizeStatement;
   private readonly idempotencyRecords: IdempotencyReader;
@@ -27,9 +32,11 @@ export class TableReader {
   constructor(database: Database.Database) {
     const select = <Result>(columns: string) =>
       database.prepare<[number, Uint8Array], Result>(`SELECT ${columns} FROM rows WHERE ${isKeyOfPartition}`);
-    this.rowStatement = select<RowColumns>('epoch, seq, content_type, value, checksum').raw();
+    this.rowStatement = select<RowColumns>(`${valueSql}, checksum, ${headColumnsSql}`).raw();
+    const valueOrChecksum = `coalesce(value, ${largeValueSql('checksum')}, 0)`;
+    this.headStatement = select<RowColumns>(`${valueOrChecksum}, checksum, ${headColumnsSql}`).raw();
     this.keyStatement = select<number>('1').pluck();
-    this.sizeStatement = select<number>('length(value)').pluck();
+    this.sizeStatement = select<number>(valueBytesSql).pluck();
     this.idempotencyRecords = new IdempotencyReader(database);
     this.positions = new ReplicaPositions(database);
     this.ranges = new TableRangeScanner(database, this.positions);
@@ -38,13 +45,19 @@ export class TableReader {
   /**
    * Returns the row, or null if the key does not exist. @throws StorageError if the file cannot be read.
    */
-  get(partition: number, key: Uint8Array): Row | null | 'corrupt' {
-    const found = catchCorruption(() => this.rowStatement.get(partition, key));
+  get(partition: number, key: Uint8Array, headOnly = false): Row | null | 'corrupt' {
+    const found = catchCorruption(() =>
+      (headOnly ? this.headStatement : this.rowStatement).get(partition, key),
+    );
     if (found === undefined) return null;
     if (found === 'corrupt') return found;
-    const [epoch, seq, contentType, value, checksum] = found;
-    if (rowChecksum(partition, { key, epoch, seq, contentType, value }) !== checksum) return 'corrupt';
-    return { version: { epoch, seq }, contentType, value };
+    const [content, checksum, ...columns] = found;
+    const head = parseHeadColumns(key, columns);
+    const isRead = typeof content !== 'number';
+    const actual = isRead ? rowChecksum(partition, head, content) : xorHeadChecksum(partition, head, content);
+    if (actual !== checksum) return 'corrupt';
+    const { epoch, seq, contentType, metadata } = head;
+    return { version: { epoch, seq }, contentType, value: isRead && !headOnly ? content : noValue, metadata };
   }
 
   /**

@@ -1,26 +1,25 @@
 /**
  * Background scrub, which continuously scans the table for corruption in small steps. It verifies every
- * checksum, and looks up every row by key, because a corrupt index could hide an intact row.
+ * checksum, and looks up every row in its indexes, because a corrupt index could hide an intact row.
  */
 import type Database from 'better-sqlite3';
 import { isCorruptionError, toStorageError } from '../storage-error.js';
 import { isValidIdempotencyBlock } from './idempotency-blocks.js';
-import { rowChecksum } from '../../../platform/row-checksum.js';
-import type { TableRowColumns } from './snapshot-record.js';
+import { isIntactRow } from '../../../platform/row-checksum.js';
+import { parseRowColumns, rowColumnsSql, type TableRowColumns } from './table-schema.js';
 
-/**
- * The columns that the corruption check reads for one row. `idByKey` is the row ID found by looking up the
- * row's key in the index. It equals `id` unless the index is corrupt.
- */
-type ScrubColumns = [id: number, partition: number | null, idByKey: number | null, ...row: TableRowColumns];
+/** The columns that the check reads for one row. `isIndexed` is 1 unless an index fails to find the row. */
+type ScrubColumns = [id: number, partition: number | null, isIndexed: number | null, ...row: TableRowColumns];
 type BlockColumns = [id: number, partition: number | null, lastSeq: number, json: string, checksum: number];
 
+const isFoundBy = (index: string, condition = 'TRUE') => `rows.id = (SELECT id FROM rows AS same
+  INDEXED BY ${index} WHERE same.slot = rows.slot AND same.key = rows.key AND ${condition})`;
 const rowsSql = `
-SELECT found.id, replicas.partition, (SELECT id FROM rows AS same INDEXED BY sqlite_autoindex_rows_1
-      WHERE same.slot = found.slot AND same.key = found.key),
-    found.key, found.epoch, found.seq, found.content_type, found.checksum, found.value
-FROM (SELECT * FROM rows WHERE id > ? ORDER BY id LIMIT ?) AS found
-LEFT JOIN replicas ON replicas.slot = found.slot`;
+SELECT id, (SELECT partition FROM replicas WHERE replicas.slot = rows.slot),
+  ${isFoundBy('sqlite_autoindex_rows_1')}
+    AND (due_at = 0 OR ${isFoundBy('rows_by_deadline', 'same.due_at > 0 AND same.due_at = rows.due_at')}),
+  ${rowColumnsSql}
+FROM rows WHERE id > ? ORDER BY id LIMIT ?`;
 
 /**
  * SQL that scans the key index for corruption. It also selects a column that is not in the index, which makes
@@ -107,12 +106,11 @@ export class TableScrubber {
   private stepRows(maxRows: number): Set<number | null> {
     const corrupt = new Set<number | null>();
     const rows = this.rowStatement.all(this.lastId, maxRows);
-    for (const [id, partition, idByKey, key, epoch, seq, contentType, checksum, value] of rows) {
+    for (const [id, partition, isIndexed, ...columns] of rows) {
       this.lastId = id;
       // Skip the rows of staged and discarded slots.
       if (partition === null) continue;
-      const actualChecksum = rowChecksum(partition, { key, epoch, seq, contentType, value });
-      if (actualChecksum !== checksum || idByKey !== id) corrupt.add(partition);
+      if (isIndexed !== 1 || !isIntactRow(partition, parseRowColumns(columns))) corrupt.add(partition);
     }
     this.rows += rows.length;
     if (rows.length < maxRows) this.startPhase('keys');

@@ -132,8 +132,15 @@ export class MemoryStore implements KvBackend {
     onTransactionChanges: () => undefined,
     logTime: () => Date.now(),
     readRange: (_partitions, read, reply) => {
-      const rows = [...this.rows].map(([key, { version, contentType, value }]) => {
-        const row = { key: Buffer.from(key, 'latin1'), ...version, contentType, value, corrupt: false };
+      const rows = [...this.rows].map(([key, { version, contentType, value, metadata }]) => {
+        const row = {
+          key: Buffer.from(key, 'latin1'),
+          ...version,
+          contentType,
+          value,
+          metadata,
+          corrupt: false,
+        };
         return [key, row] as const;
       });
       const found = readModelRange([{ rows: new Map(rows), appliedSeq: this.seq }], read);

@@ -22,7 +22,7 @@ import { createTempDirectory, open, removeTempDirectory } from './temp-directory
 
 const epoch = 900;
 const bytes = (text: string) => new TextEncoder().encode(text);
-const row = { epoch: 3, contentType: 'text/plain', checksum: 0 };
+const row = { epoch: 3, contentType: 'text/plain', metadata: undefined, checksum: 0 };
 const response = { outcome: 'done' as const, results: [{ type: 'increment' as const, value: 4 }], rows: [] };
 const deadline = { at: 70_000, ttlMs: 9_000, version: { epoch: 3, seq: 4 } };
 

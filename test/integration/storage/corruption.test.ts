@@ -177,7 +177,7 @@ it('the background corruption scan slows down on a small table, so that a full p
   const directory = createTempDirectory('memory');
   const table = new TableFile(path.join(directory, 'table.db'), { newStoreId: 'a1', limits: defaultLimits });
   const scrub = new TableScrubber(table.database);
-  const insert = table.database.prepare(`INSERT INTO rows VALUES (?, 1, ?, 1, 1, '', 0, x'')`);
+  const insert = table.database.prepare(`INSERT INTO rows VALUES (?, 1, ?, 1, 1, '', 0, 0, NULL, 0, x'')`);
   const paces = [1, 60_000, 10_000_000].map((id) => {
     insert.run(id, bytesOf(String(id)));
     return scrub.rowsPerSecond;
@@ -191,7 +191,7 @@ it('the background corruption scan reports a corrupt last page of the table inst
   const directory = createTempDirectory('memory');
   const file = path.join(directory, 'table.db');
   const table = new TableFile(file, { newStoreId: 'a1', limits: defaultLimits });
-  const insert = table.database.prepare(`INSERT INTO rows VALUES (?, 1, ?, 1, 1, '', 0, ?)`);
+  const insert = table.database.prepare(`INSERT INTO rows VALUES (?, 1, ?, 1, 1, '', 0, 0, NULL, 0, ?)`);
   for (let id = 1; id <= 100; id += 1) insert.run(id, bytesOf(String(id)), new Uint8Array(500));
   const { page } = table.database
     .prepare<[], { page: number }>(`SELECT max(pageno) AS page FROM dbstat WHERE name = 'rows'`)

@@ -87,7 +87,7 @@ describe('reclaiming free space in the table file', () => {
     const table = openTable();
     fill(table, 270, 265);
     const reader = new Database(file, { readonly: true });
-    const count = reader.prepare('SELECT count(*) FROM rows WHERE length(value) > 0').pluck();
+    const count = reader.prepare('SELECT count(*) FROM entries WHERE length(value) > 0').pluck();
     expect(count.get()).toBe(5);
     new TableVacuum(table.database, restMs).step(0, plenty);
     expect(fileMebibytes()).toBeLessThan(6);

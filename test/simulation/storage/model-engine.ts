@@ -87,12 +87,17 @@ export class ModelEngine implements StorageEngine {
     return this.openLog().entriesFrom(partition, fromSeq, bytesMax);
   }
 
-  get(partition: number, key: Uint8Array): Row | null | 'corrupt' {
+  get(partition: number, key: Uint8Array, headOnly = false): Row | null | 'corrupt' {
     const row = this.table.partitions.get(partition)?.rows.get(keyText(key));
     if (row === undefined) return null;
     if (row.corrupt) return 'corrupt';
-    const { epoch, seq, contentType, value } = row;
-    return { version: { epoch, seq }, contentType, value: value.slice() };
+    const { epoch, seq, contentType, value, metadata } = row;
+    return {
+      version: { epoch, seq },
+      contentType,
+      value: headOnly ? new Uint8Array(0) : value.slice(),
+      metadata,
+    };
   }
 
   readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {

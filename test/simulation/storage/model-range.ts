@@ -3,6 +3,7 @@ import { rangeBoundAfterKey } from '../../../core/protocol/model/key-range.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import { createKeyRangePredicate } from '../../../core/replication/primary/merge-unapplied-entries.js';
 import type { ModelRow } from './model-table.js';
+import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
 
 /** Reads a range from several partitions. An undefined partition is not in the table. */
 export function readModelRange(
@@ -33,7 +34,8 @@ export function readModelRange(
     const value = wanted === 'values' ? row.value.slice() : new Uint8Array(0);
     bytes += value.length;
     const { key, epoch, seq, contentType } = row;
-    part.rows.push({ key, version: { epoch, seq }, contentType, value });
+    const metadata = wanted === 'values' ? row.metadata : createMetadata(row.metadata?.expiresAt);
+    part.rows.push({ key, version: { epoch, seq }, contentType, value, metadata });
   }
   return part;
 }

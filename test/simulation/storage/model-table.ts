@@ -26,6 +26,7 @@ import {
 import { idempotencyRetentionMs } from '../../../core/replication/state/partition-clock.js';
 import type { IdempotencyRecord } from '../../../node/ports.js';
 import type { StagedChunk } from './storage-engine.js';
+import { metadataCodec, type RowMetadata } from '../../../core/protocol/model/row-metadata.js';
 
 export interface ModelRow {
   key: Uint8Array;
@@ -33,6 +34,7 @@ export interface ModelRow {
   seq: number;
   contentType: string;
   value: Uint8Array;
+  metadata: RowMetadata | undefined;
   corrupt: boolean;
 }
 
@@ -69,6 +71,7 @@ const packedCodec = struct({
       seq: safeIntegerCodec,
       contentType: ascii(255),
       value: bytes(24 * 1024 * 1024),
+      metadata: metadataCodec,
       corrupt: boolean,
     }),
     1_000_000,
@@ -132,10 +135,13 @@ export function partitionOfTable(state: ModelTableState, partition: number): Mod
 
 export function applyEntry(partition: ModelTablePartition, entry: Entry, limits: Limits): void {
   const content = decodeEntryContent(entry);
-  for (const { kind, key, contentType, value } of decodeLogEntryChanges(entry)) {
+  for (const { kind, key, contentType, value, metadata } of decodeLogEntryChanges(entry)) {
     const { epoch, seq } = entry;
+    const before = partition.rows.get(keyText(key));
     if (kind === 'delete') partition.rows.delete(keyText(key));
-    else partition.rows.set(keyText(key), { key, epoch, seq, contentType, value, corrupt: false });
+    else if (kind === 'put')
+      partition.rows.set(keyText(key), { key, epoch, seq, contentType, value, metadata, corrupt: false });
+    else if (before !== undefined) partition.rows.set(keyText(key), { ...before, metadata });
   }
   partition.appliedSeq = entry.seq;
   partition.logTime = content.logTime;

@@ -174,8 +174,8 @@ export class SimulatedDisk {
     };
     // The synchronous reads check `alive`, because the process may have been killed while it hung in an earlier one.
     return {
-      get: (partition, key) => {
-        const row = process.alive ? engine.get(partition, key) : null;
+      get: (partition, key, headOnly) => {
+        const row = process.alive ? engine.get(partition, key, headOnly) : null;
         this.maybeHang(process);
         return row;
       },

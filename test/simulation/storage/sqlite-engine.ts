@@ -34,6 +34,7 @@ import type {
   TableView,
 } from './storage-engine.js';
 import { valueText } from './value-text.js';
+import { valueSql } from '../../../node/storage/table/table-schema.js';
 
 interface ShippingImage {
   log: Buffer;
@@ -42,7 +43,7 @@ interface ShippingImage {
 
 type RowColumns = [key: Uint8Array, epoch: number, seq: number, value: Uint8Array];
 
-const rowsOfPartition = `SELECT key, epoch, seq, value FROM rows
+const rowsOfPartition = `SELECT key, epoch, seq, ${valueSql} FROM rows
   WHERE slot = (SELECT slot FROM replicas WHERE partition = ?)`;
 
 export class SqliteEngine implements StorageEngine {
@@ -83,8 +84,8 @@ export class SqliteEngine implements StorageEngine {
     return this.openLog().read(partition, fromSeq, bytesMax);
   }
 
-  get(partition: number, key: Uint8Array): Row | null | 'corrupt' {
-    return this.openTable().get(partition, key);
+  get(partition: number, key: Uint8Array, headOnly?: boolean): Row | null | 'corrupt' {
+    return this.openTable().get(partition, key, headOnly);
   }
 
   readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {

@@ -72,7 +72,7 @@ export interface StorageEngine {
   execute(commands: LogWriterCommand[]): LogWriterResult[];
   readLog(partition: number, fromSeq: number, bytesMax: number): Entry[];
 
-  get(partition: number, key: Uint8Array): Row | null | 'corrupt';
+  get(partition: number, key: Uint8Array, headOnly?: boolean): Row | null | 'corrupt';
   has(partition: number, key: Uint8Array): boolean | 'corrupt';
   valueBytes(partition: number, key: Uint8Array): number;
   readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt';

@@ -22,7 +22,15 @@ class Partition {
   private readonly stored = new Map<string, StoredRow>();
 
   put(key: Uint8Array, value: Uint8Array, contentType = ''): this {
-    this.stored.set(toKeyString(key), { key, epoch: 7, seq: 3, contentType, value, checksum: 0 });
+    this.stored.set(toKeyString(key), {
+      key,
+      epoch: 7,
+      seq: 3,
+      contentType,
+      value,
+      metadata: undefined,
+      checksum: 0,
+    });
     return this;
   }
 

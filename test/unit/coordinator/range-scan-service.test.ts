@@ -59,7 +59,15 @@ class Cluster {
     const rows = this.partitions.get(partition) ?? new Map<string, ModelRow>();
     this.partitions.set(partition, rows);
     const value = new Uint8Array(valueBytes).fill(120);
-    const row = { key: bytes(name), epoch: 1, seq, contentType: '', value, corrupt: false };
+    const row = {
+      key: bytes(name),
+      epoch: 1,
+      seq,
+      contentType: '',
+      value,
+      metadata: undefined,
+      corrupt: false,
+    };
     rows.set(Buffer.from(name).toString('latin1'), row);
   }
 

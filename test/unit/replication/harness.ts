@@ -215,8 +215,15 @@ export class ScriptedWorker {
   }
 
   private rangeOf(read: PartitionRangeRead): TableRangeResult | 'corrupt' {
-    const rows = [...this.rows].map(([key, { version, contentType, value }]) => {
-      const row = { key: new TextEncoder().encode(key), ...version, contentType, value, corrupt: false };
+    const rows = [...this.rows].map(([key, { version, contentType, value, metadata }]) => {
+      const row = {
+        key: new TextEncoder().encode(key),
+        ...version,
+        contentType,
+        value,
+        metadata,
+        corrupt: false,
+      };
       return [key, row] as const;
     });
     return readModelRange([{ rows: new Map(rows), appliedSeq: this.tableSeq }], read);
@@ -226,8 +233,11 @@ export class ScriptedWorker {
     this.tableSeq = applied.seq;
     const content = decodeEntryContent(applied);
     this.replies.set(idempotencyLookupId(content.idempotencyKey), { ...content, kind: 'put' });
-    for (const { kind, key, version, contentType, value } of decodeLogEntryChanges(applied)) {
-      if (kind === 'put') this.rows.set(textOf.decode(key), { version, contentType, value });
+    for (const { kind, key, version, contentType, value, metadata } of decodeLogEntryChanges(applied)) {
+      const before = this.rows.get(textOf.decode(key));
+      if (kind === 'put') this.rows.set(textOf.decode(key), { version, contentType, value, metadata });
+      else if (kind === 'renew' && before !== undefined)
+        this.rows.set(textOf.decode(key), { ...before, metadata });
       else this.rows.delete(textOf.decode(key));
     }
   }
