@@ -177,8 +177,6 @@ export const safetyRules = {
     'A partition with pending TTLs persists its clock, so a restart does not reset them.',
   'renewal-only-extends':
     'A renewal extends an existing TTL or claim, and never adds a TTL to a permanent key.',
-  'expiry-matches-version':
-    'A listing reports a key as permanent only if the listed version has no expiry time.',
   'one-claim-per-job': 'A claimed job is not delivered to another consumer, even after a failover.',
   'claim-changes-version':
     'Each claim changes the version of a job, so only the current consumer can complete it.',

@@ -50,8 +50,8 @@ import type {
   LogRangeReadCallback,
 } from '../core/replication/primary/change-feed-reads.js';
 import type { RangeReadCallback } from '../core/replication/primary/range-reads.js';
-import type { TransactionHost } from '../core/replication/transactions/transaction-runtime.js';
 import type { KeyLockState } from '../core/replication/transactions/lock-table.js';
+import type { Deadline, DeadlineRead, DeadlineScan } from '../core/replication/primary/deadline-scan.js';
 
 export type { Clock };
 
@@ -103,6 +103,8 @@ export interface KeyValueTable {
    * the database index. The row's checksum is not verified.
    */
   has(partition: number, key: Uint8Array): boolean | 'corrupt';
+  /** Reads the index of deadlines. Checksums are not verified. */
+  readDeadlines(partition: number, read: DeadlineRead): Deadline[] | 'corrupt';
   /** Returns the size of a value without reading it, or 0 if the row is missing or unreadable. */
   valueBytes(partition: number, key: Uint8Array): number;
   /**
@@ -260,16 +262,13 @@ export interface LocalReplicas {
   awaitCommit(partition: number, run: () => void): void;
   /** Returns whether a cross-partition transaction has locked a key in a partition that this worker leads. */
   lockState(partition: number, key: Uint8Array): KeyLockState;
-  /**
-   * Sets the listener for the changes that cross-partition transactions commit in the partitions that this
-   * worker leads. Those changes do not pass through `write`.
-   */
-  onTransactionChanges(listener: TransactionChangesListener): void;
+  /** Sets the listener for the earliest deadline of each commit in the partitions that this worker leads. */
+  onDeadlineCommitted(listener: (partition: number, at: number) => void): void;
+  /** Starts a scan for the keys that are due between two log times. Returns null unless this is the primary. */
+  scanDeadlines(partition: number, from: number, through: number): DeadlineScan | null;
   /** Returns the latest ring configuration that this worker has received, or null if it has none yet. */
   ring(): RingRecord | null;
 }
-
-export type TransactionChangesListener = TransactionHost['committed'];
 
 export interface WatchRequest {
   watched: readonly WatchTarget[];

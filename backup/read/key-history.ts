@@ -8,7 +8,6 @@ import type { RecoveryTarget } from '../../core/backup/select-recovery-point.js'
 import type { ArchivedLogFile, RestorePoint } from '../../core/backup/restore-point.js';
 import { logArchiveDirectory } from '../../core/backup/target-layout.js';
 import { timelineTimeRange, type Timeline } from '../../core/backup/timelines.js';
-import { expiryRecordKey } from '../../core/protocol/model/expiry.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { BackupCatalog } from './backup-catalog.js';
 import { BackupFileDownloader } from './backup-file-downloader.js';
@@ -27,11 +26,14 @@ export interface ArchivedVersion {
   isExpiring: boolean;
 }
 
-type ChangeRow = Omit<ArchivedVersion, 'isDelete' | 'isExpiring'> & { kind: 'put' | 'delete' };
+type ChangeRow = Omit<ArchivedVersion, 'isDelete' | 'isExpiring'> & {
+  kind: 'put' | 'delete';
+  expiresAt: number;
+};
 
 const downloadConcurrency = 4;
-const changesSql = `SELECT epoch, seq, kind, content_type AS contentType, value, log_time AS logTimeMs FROM changes
-  WHERE partition = ? AND key = ? AND kind <> 'renew' ORDER BY seq DESC`;
+const changesSql = `SELECT epoch, seq, kind, content_type AS contentType, value, log_time AS logTimeMs,
+  expires_at AS expiresAt FROM changes WHERE partition = ? AND key = ? AND kind <> 'renew' ORDER BY seq DESC`;
 
 /**
  * Yields the past versions of a key, newest first, by reading the replication logs archived in a backup
@@ -85,13 +87,10 @@ async function readVersions(
     const database = new Database(localPath, { readonly: true });
     const changes = database.prepare<[number, Uint8Array], ChangeRow>(changesSql);
     const rows = changes.all(partition, key);
-    // The log entry of an expiring version also writes the key's expiry record.
-    const records = changes.all(partition, expiryRecordKey(key)).filter(({ kind }) => kind === 'put');
-    const expiring = new Set(records.map(({ seq }) => seq));
     database.close();
     downloads.release(file);
-    for (const { kind, ...change } of rows)
-      versions.push({ ...change, isDelete: kind === 'delete', isExpiring: expiring.has(change.seq) });
+    for (const { kind, expiresAt, ...change } of rows)
+      versions.push({ ...change, isDelete: kind === 'delete', isExpiring: expiresAt > 0 });
   }
   return versions.sort((a, b) => b.seq - a.seq);
 }

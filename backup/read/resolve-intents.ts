@@ -6,7 +6,6 @@
 import {
   attemptIdOfKey,
   commitRecordRange,
-  committedChanges,
   committedToken,
   coordinatorPartitionOf,
   decodeCommitRecord,
@@ -47,7 +46,7 @@ export async function resolveIntents(
     const token = committedToken(records.get(attemptIdOfKey(key)) ?? [], participant.partition);
     const isCommitted = hasToken(intent, token) || !isRuleEnabled('restore-checks-commit-record');
     const isApplied = isCommitted && isRuleEnabled('restore-keeps-intents');
-    const changes = isApplied ? committedChanges(intent, { epoch, seq }) : [];
+    const changes = isApplied ? intent.changes : [];
     const removal = { kind: 'delete', key, contentType: '', value: new Uint8Array(0) } as const;
     participant.applyChanges([...changes, removal], { epoch, seq });
   }

@@ -34,7 +34,7 @@ export interface KeyRead {
   need: 'existence' | 'metadata' | 'value';
 }
 
-/** Locks on data keys, which also cover their internal rows. */
+/** Locks on data keys. */
 export interface OperationLocks {
   shared?: Uint8Array[];
   exclusive?: Uint8Array[];
@@ -91,6 +91,10 @@ export class KeyView {
     this.operationKeys ??= new Set(this.operations.map(({ key }) => toKeyString(key)));
     return this.operationKeys.has(text) || this.partition.isLocked(text);
   }
+}
+
+export function readMetadataOf({ key }: { key: Uint8Array }): KeyRead[] {
+  return [{ key, need: 'metadata' }];
 }
 
 export function readValue(key: Uint8Array): KeyRead {

@@ -1,37 +1,37 @@
 /** The operations that write, delete, increment or renew one key. */
-import { expiringKeyBytesMax, expiryRecordKey } from '../protocol/model/expiry.js';
-import { claimSecondsMax, jobClaimRecordKey, keyStringToBytes } from '../protocol/model/queue.js';
-import type { OperationOf } from '../protocol/model/transaction-operations.js';
-import { buildDeleteChange, type Change } from '../protocol/wire/log-entry-changes.js';
+import { claimSecondsMax, keyStringToBytes } from '../protocol/model/queue.js';
+import { buildDeleteChange, type Change, emptyValueBytes } from '../protocol/wire/log-entry-changes.js';
 import { isRuleEnabled } from '../safety-rules.js';
-import { lockKey, readValue, type KeyRead, type OperationDefinition } from './definition.js';
-import { delayWrittenJob, renewClaim } from './queue-operations.js';
-import {
-  buildTtlChanges,
-  preserveExpiry,
-  readExpiry,
-  remainingTtlMs,
-  remainingTtlMsFromChanges,
-} from './ttl-operations.js';
+import { lockKey, readValue, type OperationDefinition, readMetadataOf } from './definition.js';
+import { createMetadata, remainingTtlMs, type RowMetadata } from '../protocol/model/row-metadata.js';
+import { jobRecordOf } from '../protocol/model/job-records.js';
+
+/**
+ * Returns the metadata of a key that a client writes at `logTime`. A write discards any previous job state.
+ *
+ * @param current - The key's metadata, whose expiry time is preserved if `ttlMs` is `keep`.
+ */
+export function metadataOfPut(
+  { ttlMs = null, delayMs = 0 }: { key: Uint8Array; ttlMs?: number | 'keep' | null; delayMs?: number },
+  logTime: number,
+  current?: RowMetadata,
+): RowMetadata | undefined {
+  const expiresAt = ttlMs === 'keep' ? current?.expiresAt : ttlMs === null ? 0 : logTime + ttlMs;
+  return createMetadata(expiresAt, delayMs > 0 ? logTime + delayMs : 0);
+}
 
 export const putKey: OperationDefinition<'put'> = {
-  readSet({ key, ttlMs, delayMs }) {
-    const reads: KeyRead[] = [{ key, need: ttlMs === 'keep' ? 'metadata' : 'existence' }];
-    if (ttlMs !== null) reads.push(readValue(expiryRecordKey(key)));
-    if (delayMs > 0) reads.push(readValue(jobClaimRecordKey(key)));
-    return reads;
-  },
+  readSet: ({ key, ttlMs }) => [{ key, need: ttlMs === 'keep' ? 'metadata' : 'existence' }],
   locks: lockKey,
-  isValidAcrossPartitions: (put) => put.delayMs === 0 && fitsTtl(put),
+  isValidAcrossPartitions: (put) => put.delayMs === 0,
 
   evaluate({ type, key, contentType, value, ttlMs, delayMs }, view) {
-    const created = view.get(key) === null;
+    const current = view.get(key);
+    const created = current === null;
     if (ttlMs === 'keep' && created) return 'condition';
-    const changes: Change[] = [{ kind: 'put', created, key, contentType, value }];
-    if (ttlMs === 'keep') changes.push(...preserveExpiry(key, view));
-    else if (ttlMs !== null) changes.push(...buildTtlChanges(key, ttlMs, view.version, view));
-    if (delayMs > 0) changes.push(...delayWrittenJob(key, delayMs, view));
-    const expiresInMs = ttlMs === 'keep' ? remainingTtlMs(key, view) : ttlMs;
+    const metadata = metadataOfPut({ key, ttlMs, delayMs }, view.logTime, current?.metadata);
+    const changes: Change[] = [{ kind: 'put', created, key, contentType, value, metadata }];
+    const expiresInMs = remainingTtlMs(metadata, view.logTime);
     return { changes, result: { type, created, expiresInMs } };
   },
 };
@@ -52,9 +52,9 @@ const integerPattern = /^-?\d{1,16}(?:\r?\n)?$/;
 
 /** Adds to an integer that is stored as text. An absent key counts as 0. */
 export const incrementKey: OperationDefinition<'increment'> = {
-  readSet: ({ key }) => [key, expiryRecordKey(key)].map(readValue),
+  readSet: ({ key }) => [readValue(key)],
   locks: lockKey,
-  isValidAcrossPartitions: fitsTtl,
+  isValidAcrossPartitions: () => true,
   rejectsWithValue: true,
 
   evaluate({ type, key, by, min, max, ttlMs }, view) {
@@ -66,16 +66,18 @@ export const incrementKey: OperationDefinition<'increment'> = {
     if (!Number.isSafeInteger(sum) || sum < (min ?? -Infinity) || sum > (max ?? Infinity))
       return 'outOfBounds';
     const value = keyStringToBytes(String(sum));
-    const change: Change = { kind: 'put', created, key, contentType: current?.contentType ?? '', value };
-    const expiry =
-      created && ttlMs !== null ? buildTtlChanges(key, ttlMs, view.version, view) : preserveExpiry(key, view);
-    return { changes: [change, ...expiry], result: { type, value: sum } };
+    const metadata = metadataOfPut({ key, ttlMs: created ? ttlMs : 'keep' }, view.logTime, current?.metadata);
+    const contentType = current?.contentType ?? '';
+    return {
+      changes: [{ kind: 'put', created, key, contentType, value, metadata }],
+      result: { type, value: sum },
+    };
   },
 };
 
 /** Extends the claim on a job, or else the TTL of a key. Fails if the key has neither. */
 export const renewKey: OperationDefinition<'renew'> = {
-  readSet: (renew) => [...readExpiry(renew), readValue(jobClaimRecordKey(renew.key))],
+  readSet: readMetadataOf,
   // A renewal changes neither the value nor the version.
   locks: ({ key }) => ({ shared: [key] }),
   isAllowedWhenFull: true,
@@ -83,15 +85,17 @@ export const renewKey: OperationDefinition<'renew'> = {
   evaluate({ type, key, ttlMs }, view) {
     const current = view.get(key);
     if (current === null) return 'condition';
-    const claim = renewClaim(key, Math.min(ttlMs, claimSecondsMax * 1_000), view);
-    if (claim === null && remainingTtlMs(key, view) === null && isRuleEnabled('renewal-only-extends'))
-      return 'condition';
-    const changes = claim ?? buildTtlChanges(key, ttlMs, current.version, view);
-    const target = claim === null ? 'ttl' : 'claim';
-    return { changes, result: { type, target, expiresInMs: remainingTtlMsFromChanges(changes, view) } };
+    const { expiresAt = 0, releaseAt = 0, job } = current.metadata ?? {};
+    const isClaim = jobRecordOf(current.metadata).delivery !== null;
+    if (!isClaim && expiresAt === 0 && isRuleEnabled('renewal-only-extends')) return 'condition';
+    // A delayed renewal must not shorten the time that a later renewal has set.
+    const until = isClaim
+      ? Math.max(releaseAt, view.logTime + Math.min(ttlMs, claimSecondsMax * 1_000))
+      : Math.max(expiresAt, view.logTime + ttlMs);
+    const metadata = isClaim ? createMetadata(expiresAt, until, job) : createMetadata(until, releaseAt, job);
+    return {
+      changes: [{ kind: 'renew', created: false, key, contentType: '', value: emptyValueBytes, metadata }],
+      result: { type, target: isClaim ? 'claim' : 'ttl', expiresInMs: until - view.logTime },
+    };
   },
 };
-
-function fitsTtl({ key, ttlMs }: OperationOf<'put' | 'increment'>): boolean {
-  return typeof ttlMs !== 'number' || key.length <= expiringKeyBytesMax;
-}

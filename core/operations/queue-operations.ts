@@ -10,20 +10,14 @@
 import { rangeOfPrefix } from '../protocol/model/key-range.js';
 import { buildDeleteChange, emptyValueBytes, type Change } from '../protocol/wire/log-entry-changes.js';
 import { toKeyString } from '../protocol/wire/log-entry.js';
-import { expiryRecordKey, expiryIndexKey, expiringKeyBytesMax } from '../protocol/model/expiry.js';
 import {
-  jobAttemptCountKey,
-  jobAttemptsExpiryName,
-  jobAttemptCountRetentionMs,
-  isJobDelayRecord,
-  parseJobRecord,
-  toExpiryRecord,
   type JobRecord,
+  encodeJobRecord,
+  isJobUnavailable,
+  jobRecordOf,
 } from '../protocol/model/job-records.js';
-import { isSameVersion, type Row, type Version } from '../protocol/model/operation.js';
+import type { Row } from '../protocol/model/operation.js';
 import {
-  jobClaimRecordKey,
-  jobClaimExpiryName,
   deadLetterKey,
   deadLetterToJobKey,
   jobKey,
@@ -35,14 +29,16 @@ import { assert } from '../assert.js';
 import { keyBytesUpperBound } from '../limits.js';
 import { hasHashTag } from '../ring/hash.js';
 import { isRuleEnabled } from '../safety-rules.js';
-import { KeyView, lockKey, readValue, type KeyRead, type OperationDefinition } from './definition.js';
 import {
-  preserveExpiry,
-  replaceExpiry,
-  getCurrentExpiryRecord,
-  getStoredExpiryRecord,
-  readExpiry,
-} from './ttl-operations.js';
+  KeyView,
+  lockKey,
+  readValue,
+  type KeyRead,
+  type OperationDefinition,
+  readMetadataOf,
+} from './definition.js';
+import { createMetadata } from '../protocol/model/row-metadata.js';
+import { metadataOfPut } from './key-operations.js';
 
 interface JobChanges {
   changes: Change[];
@@ -59,10 +55,6 @@ interface Target {
   view: KeyView;
 }
 
-type Progress = Pick<JobRecord, 'attempts' | 'delivery'>;
-
-const undelivered: Progress = { attempts: 0, delivery: null };
-
 /**
  * Size limit, in bytes, for a log entry that returns several jobs to their queues. It applies to the total
  * size of the values written. An entry with only one job may be larger.
@@ -78,9 +70,9 @@ export const enqueueJob: OperationDefinition<'enqueue'> = {
 
   evaluate({ type, key: queue, contentType, value, delayMs }, view) {
     const job = nextJobKey(queue, view);
-    const changes: Change[] = [{ kind: 'put', created: true, key: job, contentType, value }];
-    if (delayMs > 0 && isRuleEnabled('delayed-job-not-early'))
-      changes.push(...writeRecord(jobClaimExpiryName(job), null, delayMs, undelivered, view));
+    const put = { key: job, delayMs: isRuleEnabled('delayed-job-not-early') ? delayMs : 0 };
+    const metadata = metadataOfPut(put, view.logTime);
+    const changes: Change[] = [{ kind: 'put', created: true, key: job, contentType, value, metadata }];
     return { changes, result: { type, job } };
   },
 };
@@ -100,13 +92,13 @@ export const claimJob: OperationDefinition<'claim'> = {
     const current = view.get(job);
     assert(current !== null, 'an available job must exist');
     const target = { job, current, view };
-    const attempts = attemptsOf(target) + 1;
+    const attempts = jobRecordOf(current.metadata).attempts + 1;
     const delivery = { queueBytes: queue.length, policy };
     const isRewritten = isRuleEnabled('claim-changes-version');
     const version = isRewritten ? view.version : current.version;
-    const held = hold(target, durationMs, { attempts, delivery }, version);
+    const held = rewrite(target, durationMs, { attempts, delivery });
     return {
-      changes: [...(isRewritten ? rewrite(target) : []), ...held],
+      changes: [isRewritten ? held : { ...held, kind: 'renew' }],
       result: { type, job: { ...current, key: job, version, attempt: attempts } },
     };
   },
@@ -141,7 +133,7 @@ export const releaseExpiredJob: OperationDefinition<'releaseExpired'> = {
 
 /** Moves a dead-lettered job back to its original key. Fails if that key exists. */
 export const redriveJob: OperationDefinition<'redrive'> = {
-  readSet: ({ key }) => [...readJob({ key }), ...readExpiry({ key: deadLetterToJobKey(key) ?? key })],
+  readSet: ({ key }) => [...readJob({ key }), ...readMetadataOf({ key: deadLetterToJobKey(key) ?? key })],
   locks: ({ key }) => ({ exclusive: [key, deadLetterToJobKey(key) ?? key] }),
 
   evaluate({ type, key: job }, view) {
@@ -153,7 +145,7 @@ export const redriveJob: OperationDefinition<'redrive'> = {
 };
 
 function readJob({ key }: { key: Uint8Array }): KeyRead[] {
-  return [key, expiryRecordKey(key), jobClaimRecordKey(key), jobAttemptCountKey(key)].map(readValue);
+  return [readValue(key)];
 }
 
 /** Generates a key that sorts after all jobs of a queue, including those that the transaction has added. */
@@ -168,14 +160,6 @@ function nextJobKey(queue: Uint8Array, view: KeyView): Uint8Array {
   return jobKey(queue, version, number - 1);
 }
 
-/** Extends the claim on the current version of a job, but never shortens it. Returns null if there is none. */
-export function renewClaim(job: Uint8Array, ttlMs: number, view: KeyView): Change[] | null {
-  const held = getCurrentExpiryRecord(job, view, jobClaimExpiryName(job));
-  if (held === null || isJobDelayRecord(held)) return null;
-  const at = Math.max(held.at, Math.ceil(view.logTime) + ttlMs);
-  return replaceExpiry(jobClaimExpiryName(job), held, { ...held, at, ttlMs });
-}
-
 /**
  * Returns the changes that make a claimed or delayed job available to consumers again. A job that has used
  * all of its delivery attempts is moved to the dead-letter queue instead.
@@ -183,19 +167,14 @@ export function renewClaim(job: Uint8Array, ttlMs: number, view: KeyView): Chang
  * @param at - The expiry time that must be current and have passed, or 0 to release the job immediately.
  */
 function endClaim(job: Uint8Array, at: number, isCanceled: boolean, view: KeyView): JobChanges {
-  const stored = view.get(jobClaimRecordKey(job));
-  const held = stored === null ? null : parseJobRecord(stored.value);
-  const wasRenewed = at !== 0 && held?.at !== at && isRuleEnabled('expiry-rechecks-ttl');
-  if (held === null || wasRenewed)
-    return { changes: at === 0 ? [] : [buildDeleteChange(expiryIndexKey(at, jobClaimExpiryName(job)))] };
-  if (at > view.logTime) return { changes: [] };
   const current = view.get(job);
-  // Only expiry removes an obsolete record. A client would take that entry's version for the job's.
-  if (current === null || !isSameVersion(current.version, held.version))
-    return { changes: at === 0 ? [] : removeRecord(jobClaimExpiryName(job), view) };
+  if (current === null || !isJobUnavailable(current.metadata) || at > view.logTime) return { changes: [] };
+  if (at !== 0 && current.metadata.releaseAt !== at && isRuleEnabled('expiry-rechecks-ttl'))
+    return { changes: [] };
+  const held = jobRecordOf(current.metadata);
   const target = { job, current, view };
-  if (isCanceled && held.delivery !== null) return makeAvailable(target, held.attempts - 1);
-  return deadLetterIfExhausted(target, held) ?? makeAvailable(target, held.attempts);
+  if (isCanceled && held.delivery !== null) return delay(target, 0, held.attempts - 1);
+  return deadLetterIfExhausted(target, held) ?? delay(target, 0, held.attempts);
 }
 
 /**
@@ -206,16 +185,11 @@ function deferJob(job: Uint8Array, retry: number | 'backoff', minAttempt: number
   const current = view.get(job);
   if (current === null) return { changes: [] };
   const target = { job, current, view };
-  const held = recordFor(current, view.get(jobClaimRecordKey(job)));
-  const attempts = Math.max(attemptsOf(target), minAttempt);
+  const held = jobRecordOf(current.metadata);
+  const attempts = Math.max(jobRecordOf(current.metadata).attempts, minAttempt);
   const delayMs =
-    retry === 'backoff' ? backoffMs(held?.delivery?.policy ?? defaultRetryPolicy, attempts) : retry;
-  return deadLetterIfExhausted(target, held && { ...held, attempts }) ?? delay(target, delayMs, attempts);
-}
-
-/** Returns the changes that delay a job that is being written by a put. */
-export function delayWrittenJob(job: Uint8Array, delayMs: number, view: KeyView): Change[] {
-  return writeRecord(jobClaimExpiryName(job), view.get(jobClaimRecordKey(job)), delayMs, undelivered, view);
+    retry === 'backoff' ? backoffMs(held.delivery?.policy ?? defaultRetryPolicy, attempts) : retry;
+  return deadLetterIfExhausted(target, { ...held, attempts }) ?? delay(target, delayMs, attempts);
 }
 
 /**
@@ -241,8 +215,7 @@ function deadLetterIfExhausted(target: Target, held: JobRecord | null): JobChang
   const moved = move(target, key);
   // A job that cannot be moved stays in the queue, and must not block it.
   if (moved === null) return delay(target, policy.maxRetryAfterMs, attempts);
-  const changes = [...moved, ...removeRecord(jobClaimExpiryName(job), view)];
-  return { changes, deadLetter: key };
+  return { changes: moved, deadLetter: key };
 }
 
 /**
@@ -251,88 +224,24 @@ function deadLetterIfExhausted(target: Target, held: JobRecord | null): JobChang
  * Returns null if `key` is too long or locked, or if another operation of the transaction uses it.
  */
 function move({ job, current, view }: Target, key: Uint8Array): Change[] | null {
-  const expiry = getCurrentExpiryRecord(job, view);
-  if (key.length > (expiry === null ? keyBytesUpperBound : expiringKeyBytesMax)) return null;
-  if (view.isReserved(toKeyString(key))) return null;
+  if (key.length > keyBytesUpperBound || view.isReserved(toKeyString(key))) return null;
   const { contentType, value } = current;
-  const created: Change = { kind: 'put', created: true, key, contentType, value };
-  const changes = isRuleEnabled('dead-letter-keeps-job')
+  const metadata = metadataOfPut({ key, ttlMs: 'keep' }, view.logTime, current.metadata);
+  const created: Change = { kind: 'put', created: true, key, contentType, value, metadata };
+  return isRuleEnabled('dead-letter-keeps-job')
     ? [buildDeleteChange(job), created]
     : [buildDeleteChange(job)];
-  if (expiry === null) return changes;
-  const moved = { ...expiry, version: view.version };
-  return [...changes, ...replaceExpiry(key, getStoredExpiryRecord(key, view), moved)];
 }
 
 function delay(target: Target, delayMs: number, attempts: number): JobChanges {
-  if (delayMs === 0) return makeAvailable(target, attempts);
-  const held = hold(target, delayMs, { attempts, delivery: null }, target.view.version);
-  return { changes: [...rewrite(target), ...held] };
+  const isCounted = delayMs > 0 || isRuleEnabled('attempts-are-counted');
+  return { changes: [rewrite(target, delayMs, { attempts: isCounted ? attempts : 0, delivery: null })] };
 }
 
-/**
- * Returns the changes that hide a queue job from consumers for `ttlMs` milliseconds. They write the job's
- * claim record, an internal row that also stores the number of delivery attempts. Any separate row with that
- * number is therefore deleted.
- */
-function hold({ job, view }: Target, ttlMs: number, progress: Progress, version: Version): Change[] {
-  const evaluation = { logTime: view.logTime, version };
-  return [
-    ...writeRecord(jobClaimExpiryName(job), view.get(jobClaimRecordKey(job)), ttlMs, progress, evaluation),
-    ...removeRecord(jobAttemptsExpiryName(job), view),
-  ];
-}
-
-function makeAvailable(target: Target, attempts: number): JobChanges {
-  const { job, view } = target;
-  const changes = [...removeRecord(jobClaimExpiryName(job), view), ...rewrite(target)];
-  if (attempts === 0 || !isRuleEnabled('attempts-are-counted')) return { changes };
-  const [stored, progress] = [view.get(jobAttemptCountKey(job)), { attempts, delivery: null }];
-  const count = writeRecord(jobAttemptsExpiryName(job), stored, jobAttemptCountRetentionMs, progress, view);
-  return { changes: [...changes, ...count] };
-}
-
-/**
- * Returns the changes that give a queue job a new version without changing its value. The job's TTL is
- * preserved.
- */
-function rewrite({ job, current, view }: Target): Change[] {
+/** Returns the change that gives a job a new version and state, and hides it from consumers for `holdMs`. */
+function rewrite({ job, current, view }: Target, holdMs: number, record: JobRecord): Change {
   const { contentType, value } = current;
-  return [{ kind: 'put', created: false, key: job, contentType, value }, ...preserveExpiry(job, view)];
-}
-
-function attemptsOf({ job, current, view }: Target): number {
-  const record =
-    recordFor(current, view.get(jobClaimRecordKey(job))) ??
-    recordFor(current, view.get(jobAttemptCountKey(job)));
-  return record?.attempts ?? 0;
-}
-
-/**
- * Parses an internal row that stores the claim or the delivery count of a queue job. Returns null if the row
- * is missing or belongs to a different version of the job.
- *
- * @param current - The current row of the job itself.
- * @param stored - The internal row to parse.
- */
-function recordFor(current: Row | null, stored: Row | null): JobRecord | null {
-  const record = stored === null ? null : parseJobRecord(stored.value);
-  return record !== null && isSameVersion(current?.version, record.version) ? record : null;
-}
-
-function writeRecord(
-  name: Uint8Array,
-  stored: Row | null,
-  ttlMs: number,
-  progress: Progress,
-  { logTime, version }: Pick<KeyView, 'logTime' | 'version'>,
-): Change[] {
-  const record = { at: Math.ceil(logTime) + ttlMs, ttlMs, version, ...progress };
-  return replaceExpiry(name, stored === null ? null : parseJobRecord(stored.value), toExpiryRecord(record));
-}
-
-function removeRecord(name: Uint8Array, view: KeyView): Change[] {
-  const record = getStoredExpiryRecord(name, view);
-  if (record === null) return [];
-  return [buildDeleteChange(expiryRecordKey(name)), buildDeleteChange(expiryIndexKey(record.at, name))];
+  const releaseAt = holdMs > 0 ? view.logTime + holdMs : 0;
+  const metadata = createMetadata(current.metadata?.expiresAt, releaseAt, encodeJobRecord(record));
+  return { kind: 'put', created: false, key: job, contentType, value, metadata };
 }

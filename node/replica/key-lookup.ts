@@ -9,8 +9,7 @@ import { readSetOf, returnedKeys } from '../../core/operations/registry.js';
 import type { ReadOperation, Row, Version, WriteOperation } from '../../core/protocol/model/operation.js';
 import { findKeyChange } from '../../core/protocol/wire/log-entry-changes.js';
 import { toKeyString } from '../../core/protocol/wire/log-entry.js';
-import { expiryRecordKey, isInternalKey } from '../../core/protocol/model/expiry.js';
-import { jobClaimRecordKey, claimRecordRange } from '../../core/protocol/model/queue.js';
+import { isInternalKey } from '../../core/protocol/model/internal-keys.js';
 import { tryDecodeTransaction, type Transaction } from '../../core/protocol/model/transaction.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../core/protocol/messages/range-read.js';
 import type { StoredRowsByKey } from '../../core/replication/primary/latest-state.js';
@@ -18,7 +17,7 @@ import { partitionOf } from '../../core/ring/hash.js';
 import type { ReplicaStateMachine } from '../../core/replication/replica-state-machine.js';
 import { latestUnappliedSeq } from '../../core/replication/state/leader.js';
 import type { KeyValueTable } from '../ports.js';
-import { jobAttemptCountKey } from '../../core/protocol/model/job-records.js';
+import { scanDeadlines, type DeadlineScan } from '../../core/replication/primary/deadline-scan.js';
 
 /**
  * Maximum total size of the stored values that one client transaction may load, in bytes. They are loaded
@@ -88,6 +87,17 @@ export class KeyLookup {
     const corrupt = affected.length > 0 ? affected : partitions;
     for (const partition of corrupt) this.foundCorruption(partition);
     return { corrupt };
+  }
+
+  /** Implements `LocalReplicas.scanDeadlines`. */
+  scanDeadlines(partition: number, from: number, through: number): DeadlineScan | null {
+    const replica = this.machine.context.replicas.get(partition);
+    if (replica?.leader?.active !== true) return null;
+    return scanDeadlines(replica, replica.leader, from, through, (read) => {
+      const found = this.table.readDeadlines(partition, read);
+      if (found === 'corrupt') this.foundCorruption(partition);
+      return found;
+    });
   }
 
   /** Returns whether the values that a transaction checks, reads or increments are too large to load. */
@@ -161,13 +171,11 @@ export class KeyLookup {
    * key with an unapplied log entry, which takes precedence over it.
    */
   private load(partition: number, { key, need }: KeyRead, keyText: string): Row | null | 'corrupt' {
-    const version = this.machine.known(partition, { key, keyText }, false)?.version;
-    if (version === null) return null;
-    if (version !== undefined && need !== 'value') return { version, contentType: '', value: noValue };
-    if (need !== 'existence') {
-      const row = this.rowForWrite(partition, key);
-      return need === 'value' || row === null || row === 'corrupt' ? row : { ...row, value: noValue };
-    }
+    const known = this.machine.known(partition, { key, keyText }, false);
+    if (known?.version === null) return null;
+    if (need === 'value') return this.rowForWrite(partition, key);
+    if (need === 'metadata') return known?.row ?? this.rowInTable(partition, key, true);
+    if (known !== undefined) return placeholderRow;
     const found = this.table.has(partition, key);
     if (found !== 'corrupt') return found ? placeholderRow : null;
     this.foundCorruption(partition);
@@ -181,8 +189,8 @@ export class KeyLookup {
     return row;
   }
 
-  private rowInTable(partition: number, key: Uint8Array): Row | null | 'corrupt' {
-    const row = this.table.get(partition, key);
+  private rowInTable(partition: number, key: Uint8Array, headOnly = false): Row | null | 'corrupt' {
+    const row = this.table.get(partition, key, headOnly);
     if (row === 'corrupt') this.foundCorruption(partition);
     return row;
   }
@@ -195,7 +203,6 @@ const jobsPerRead = 256;
  * prefix.
  */
 const tailKeys = 64;
-const claimsPerRead = 1_024;
 /**
  * Maximum number of table reads per attempt to find an unclaimed job. It keeps a queue with many claimed jobs
  * from blocking the event loop.
@@ -225,7 +232,7 @@ class QueueLookup {
       const found = this.find(partition, key);
       if (found !== 'found') return found;
       const job = this.machine.queues.first(partition, key);
-      if (job !== null) keys.push(job, expiryRecordKey(job), jobClaimRecordKey(job), jobAttemptCountKey(job));
+      if (job !== null) keys.push(job);
     }
     return keys;
   }
@@ -256,14 +263,16 @@ class QueueLookup {
     for (let reads = 0; reads < maxReadsPerIteration; reads += 1) {
       const range = queues.unread(partition, queue);
       if (range === null) return 'found';
-      const jobsRead = { ...readDefaults, range, wanted: 'keys', limit: jobsPerRead } as const;
+      const jobsRead = {
+        ...readDefaults,
+        range,
+        wanted: 'values',
+        bytesMax: 1 << 20,
+        limit: jobsPerRead,
+      } as const;
       const jobs = this.table.readRange([partition], jobsRead);
       if (jobs === 'corrupt') return jobs;
-      const claimRange = claimRecordRange({ start: range.start, end: jobs.next ?? range.end });
-      const read = { ...readDefaults, range: claimRange, wanted: 'values', limit: claimsPerRead } as const;
-      const claims = this.table.readRange([partition], read);
-      if (claims === 'corrupt') return claims;
-      queues.found(partition, queue, { jobs, claims });
+      queues.found(partition, queue, jobs);
     }
     return queues.unread(partition, queue) === null ? 'found' : 'long';
   }

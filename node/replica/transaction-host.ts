@@ -27,10 +27,10 @@ const readDefaults = {
 export function createTransactionHost(
   table: KeyValueTable,
   lookup: () => KeyLookup,
-  callbacks: Pick<TransactionHost, 'resume' | 'committed'>,
+  resume: TransactionHost['resume'],
 ): TransactionHost {
   return {
-    ...callbacks,
+    resume,
     loadPart: (partition, operation, valueBytesMax) =>
       loadPart(table, lookup(), partition, operation, valueBytesMax),
     findIdempotencyRecord: (partition, recordId) => table.getIdempotencyRecord(partition, recordId),

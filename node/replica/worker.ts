@@ -32,12 +32,7 @@ import { CheckpointScheduler } from './checkpoint-scheduler.js';
 import { ControllerRelay } from './controller-relay.js';
 import { EffectRunner } from './effect-runner.js';
 import { lookUpIdempotency } from './idempotency-lookup.js';
-import type {
-  LocalReplicas,
-  WorkerNetworkHandlers,
-  WorkerOptions,
-  TransactionChangesListener,
-} from '../ports.js';
+import type { LocalReplicas, WorkerNetworkHandlers, WorkerOptions } from '../ports.js';
 import { KeyLookup } from './key-lookup.js';
 import { EventLoopBudget } from '../cluster/event-loop-budget.js';
 import { TransactionMemoryBudget } from './transaction-memory-budget.js';
@@ -49,9 +44,10 @@ import type { RangeReadCallback } from '../../core/replication/primary/range-rea
 import { notAppliedOutcome } from '../../core/replication/primary/request-admission.js';
 import { LockGate } from './lock-gate.js';
 import { corruptRow, createTransactionHost } from './transaction-host.js';
-import { lockNameOf } from '../../core/replication/transactions/lock-set.js';
 import { malformedTransaction } from '../../core/replication/transactions/transaction-runtime.js';
 import type { KeyLockState } from '../../core/replication/transactions/lock-table.js';
+import { toKeyString } from '../../core/protocol/wire/log-entry.js';
+import type { DeadlineScan } from '../../core/replication/primary/deadline-scan.js';
 
 /** Budget for reading large values in one event loop iteration, in bytes. */
 const largeBytesPerIteration = 512 * 1024;
@@ -79,7 +75,6 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
   private onRing: (ring: RingRecord) => void = () => undefined;
   private readonly clockReading: ClockReading = { now: 0, wall: 0 };
   private beforeCut: () => void = () => undefined;
-  private transactionListener: TransactionChangesListener = () => undefined;
   /** Replication counters and timings, which are exported as metrics. */
   readonly stats: ReplicaStats;
 
@@ -90,10 +85,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     };
     this.machine = new ReplicaStateMachine({
       ...options,
-      transactionHost: createTransactionHost(options.table, () => this.lookup, {
-        resume,
-        committed: (partition, changes) => this.transactionListener(partition, changes),
-      }),
+      transactionHost: createTransactionHost(options.table, () => this.lookup, resume),
       stats: this.stats,
       position: () => options.log.position,
       heldAccess: options.access?.stored,
@@ -197,12 +189,16 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     return !this.machine.transactions.isIdle;
   }
 
-  onTransactionChanges(listener: TransactionChangesListener): void {
-    this.transactionListener = listener;
+  onDeadlineCommitted(listener: (partition: number, at: number) => void): void {
+    this.machine.context.deadlineCommitted = listener;
+  }
+
+  scanDeadlines(partition: number, from: number, through: number): DeadlineScan | null {
+    return this.lookup.scanDeadlines(partition, from, through);
   }
 
   lockState(partition: number, key: Uint8Array): KeyLockState {
-    return this.machine.transactions.locksOf(partition)?.stateOf(lockNameOf(key)) ?? 'unlocked';
+    return this.machine.transactions.locksOf(partition)?.stateOf(toKeyString(key)) ?? 'unlocked';
   }
 
   get controllerCount(): number {

@@ -10,7 +10,6 @@
  * original result, which the marker identifies.
  */
 import { defaultLimits } from '../../core/limits.js';
-import { clockTickPlaceholderKey } from '../../core/protocol/model/expiry.js';
 import type { WriteOperation } from '../../core/protocol/model/operation.js';
 import type { KvBackend } from '../ports.js';
 import { encodeTransactionWrite, type WriteResult } from './store-operations.js';
@@ -69,9 +68,11 @@ export function recordNoOpWrite<Result extends ResultKind & { reason?: string }>
 function markerOf({ key, idempotencyKey }: Identity, { type }: ResultKind): WriteOperation {
   const operations = [
     {
-      type: 'deleteExpired',
-      key: clockTickPlaceholderKey,
-      expiresAt: noOps.findIndex((noOp) => noOp.type === type),
+      type: 'checkpointClock',
+      key: Uint8Array.of(
+        0,
+        noOps.findIndex((noOp) => noOp.type === type),
+      ),
     } as const,
   ];
   const transaction = { conditions: [], operations, reads: [] };

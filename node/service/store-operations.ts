@@ -62,8 +62,8 @@ export type WriteResult = AppliedWrite | PreconditionFailed | { type: 'absent' }
 const noValue = new Uint8Array(0);
 
 /**
- * Converts a validated put or delete to the operation that is sent to the primary. A put with an expiry or a
- * job delay becomes a transaction. Any other write becomes a plain put or delete.
+ * Converts a validated put or delete to the operation that is sent to the primary. A put that keeps its TTL
+ * or delays a job becomes a transaction. Any other write becomes a plain put or delete.
  * @param idempotencyKey - Empty if the write has none.
  * @param wallMs - The current time in Unix milliseconds, from which absolute times are converted to
  *   durations. A key whose expiry time has already passed is written and expires immediately, so callers
@@ -78,8 +78,9 @@ export function toStoreOperation(
   const { type, key, condition: precondition } = write;
   if (type === 'delete') return { type, key, value: noValue, contentType: '', precondition, idempotencyKey };
   const { value, contentType, expiry } = write;
-  if (expiry === null && write.notBeforeMs === undefined)
-    return { type, key, value, contentType, precondition, idempotencyKey };
+  const ttlMs = expiry === null ? undefined : ttlOf(expiry, wallMs);
+  if (ttlMs !== 'keep' && write.notBeforeMs === undefined)
+    return { type, key, value, contentType, precondition, idempotencyKey, ttlMs };
   return buildSingleKeyTransaction(
     key,
     precondition,
@@ -206,10 +207,11 @@ export function toWriteResult(write: Write, outcome: WriteOutcome): WriteResult 
   if (outcome.type !== 'applied' || expiry === null) return outcome;
   const [put] = resultsOfType('put', decodeTransactionOutcome(outcome)?.results);
   const { version, partition, replayed, acks } = outcome;
-  const { created = false, expiresInMs = null } = put ?? {};
+  const created = put?.created ?? outcome.created;
   const applied: AppliedWrite = { type: 'applied', version, partition, created, replayed, acks };
+  if (expiry.type === 'ttl') applied.expiresInMs = expiry.ttlMs;
   // The time that remained for the first attempt would be misleading in a retry.
-  if (expiresInMs !== null && (expiry.type === 'ttl' || !replayed)) applied.expiresInMs = expiresInMs;
+  else if (!replayed) applied.expiresInMs = put?.expiresInMs ?? undefined;
   return applied;
 }
 

@@ -4,7 +4,6 @@
  */
 import type { RequiredPermission } from '../../core/access/permissions.js';
 import type { KvorumError, ErrorCode } from '../../core/errors.js';
-import { expiringKeyBytesMax } from '../../core/protocol/model/expiry.js';
 import type { Precondition } from '../../core/protocol/model/operation.js';
 import { hasHashTag } from '../../core/ring/hash.js';
 import { malformedBodyError, notAppliedError } from './json-fields.js';
@@ -84,13 +83,6 @@ export function toTtlMs(seconds: number, parameter: string): number {
   throw malformedQueryError(`${parameter} must be a number of seconds above 0, up to ${ttlSecondsMax}`);
 }
 
-/** Throws {@link KvorumError} if a key is too long to have a TTL. */
-export function checkKeyLengthForTtl(key: Uint8Array, where: string | null): void {
-  if (key.length <= expiringKeyBytesMax) return;
-  const problem = `a key with a TTL is at most ${expiringKeyBytesMax} bytes long`;
-  throw validationError('malformed-key', where, problem);
-}
-
 /** Throws {@link KvorumError} if a condition cannot be evaluated as part of a transaction. */
 export function checkTransactionalCondition({ type, versions }: Condition, where: string | null): void {
   if (type === 'ifMatch' && versions !== null && versions.length !== 1)
@@ -98,16 +90,15 @@ export function checkTransactionalCondition({ type, versions }: Condition, where
 }
 
 /**
- * Validates the combination of a put's key, condition and expiry.
+ * Validates the combination of a put's condition and expiry.
  *
  * @param where - See {@link validationError}.
  * @throws {@link KvorumError} if the combination is invalid.
  */
-export function checkPut({ key, condition, expiry }: Put, where: string | null): void {
+export function checkPut({ condition, expiry }: Put, where: string | null): void {
   if (expiry === null) return;
   checkTransactionalCondition(condition, where);
-  if (expiry.type !== 'keep') checkKeyLengthForTtl(key, where);
-  else if (requiresAbsentKey(condition))
+  if (expiry.type === 'keep' && requiresAbsentKey(condition))
     throw malformedQueryError('ttl=keep cannot be used in a write that requires the key to be absent', where);
 }
 

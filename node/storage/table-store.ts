@@ -23,6 +23,7 @@ import { TableReader } from './table/table-reader.js';
 import { databaseBytes } from './file-growth.js';
 import { freePageBytes } from './vacuum.js';
 import { SharedReadTransaction } from './table/shared-read-transaction.js';
+import type { Deadline, DeadlineRead } from '../../core/replication/primary/deadline-scan.js';
 
 export interface TableStoreOptions extends StoreFileOptions {
   path: string;
@@ -108,6 +109,11 @@ export class TableStore implements KeyValueTable {
   readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {
     this.transaction.begin();
     return this.reader.readRange(partitions, read);
+  }
+
+  readDeadlines(partition: number, read: DeadlineRead): Deadline[] | 'corrupt' {
+    this.transaction.begin();
+    return this.reader.readDeadlines(partition, read);
   }
 
   valueBytes(partition: number, key: Uint8Array): number {

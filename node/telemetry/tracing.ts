@@ -5,7 +5,6 @@
 import type { WriteOperation, WriteOutcome } from '../../core/protocol/model/operation.js';
 import type { Attributes, Tracer } from '../../platform/traces/tracer.js';
 import type { Clock, KvBackend, LocalReplicas } from '../ports.js';
-import { interceptWrites } from '../cluster/intercept-writes.js';
 
 /**
  * Wraps `store` to trace writes on the worker that receives them from the client. Each write gets a `write`
@@ -70,7 +69,7 @@ function spanError(outcome: WriteOutcome): string {
  * `replicate` span is the wait until a quorum has stored it.
  */
 export function withReplicaTracing(local: LocalReplicas, tracer: Tracer, clock: Clock): LocalReplicas {
-  return interceptWrites(local, (partition, epoch, operation, done) => {
+  const write: LocalReplicas['write'] = (partition, epoch, operation, done) => {
     const commit = tracer.start('commit', 'server', operation.trace ?? '', clock.now());
     local.write(partition, epoch, operation, (outcome) => {
       const times = outcome.type === 'applied' ? outcome.times : undefined;
@@ -82,5 +81,18 @@ export function withReplicaTracing(local: LocalReplicas, tracer: Tracer, clock: 
       commit.end(clock.now(), spanAttributes(operation, outcome), spanError(outcome));
       done(outcome);
     });
-  });
+  };
+  return {
+    write,
+    read: (...args) => local.read(...args),
+    readRange: (...args) => local.readRange(...args),
+    readChanges: (...args) => local.readChanges(...args),
+    readHistory: (...args) => local.readHistory(...args),
+    awaitCommit: (...args) => local.awaitCommit(...args),
+    lockState: (...args) => local.lockState(...args),
+    onDeadlineCommitted: (...args) => local.onDeadlineCommitted(...args),
+    scanDeadlines: (...args) => local.scanDeadlines(...args),
+    logTime: (...args) => local.logTime(...args),
+    ring: () => local.ring(),
+  };
 }

@@ -4,10 +4,7 @@
  * it survives. The surviving history must be linearizable.
  */
 import type { ConsistentCut } from '../../core/backup/consistent-cut.js';
-import {
-  rewriteTransactionResultEpoch,
-  rewriteValueEpoch,
-} from '../../core/backup/rewrite-restored-versions.js';
+import { rewriteTransactionResultEpoch } from '../../core/backup/rewrite-restored-versions.js';
 import {
   isSameRestoreCommand,
   type RestoreSourceBackup,
@@ -272,13 +269,9 @@ function stateOf({ order, storeId }: MadeStore): RestoreState['made'] {
 
 function entryInEpoch(entry: Entry, epoch: number): Entry {
   const content = decodeEntryContent(entry);
-  const { kind, key, value } = content;
-  let renewed = kind === 'put' ? rewriteValueEpoch(key, value, epoch) : value;
+  let renewed = content.value;
   if (isMultiKeyEntry(entry)) {
-    const changes = decodeLogEntryChanges(entry).map((change) => {
-      if (change.kind === 'delete') return change;
-      return { ...change, value: rewriteValueEpoch(change.key, change.value, epoch) };
-    });
+    const changes = decodeLogEntryChanges(entry);
     renewed = encodeLogEntryChanges(
       changes,
       rewriteTransactionResultEpoch(readEntryTransactionResult(entry), epoch),

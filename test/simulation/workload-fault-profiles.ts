@@ -54,7 +54,6 @@ export const workloadFaultProfiles: Partial<Record<MutationName, FaultProfile>> 
   'delayed-job-not-early': jobsDuringFailovers,
   'renewal-only-extends': (profile) => run(profile, { claimer: 1 }),
   'retry-returns-first-result': (profile) => run(profile, { cache: 3 }, { lossChance: 0.2 }),
-  'expiry-matches-version': (profile) => run(profile, { exporter: 1, rateLimit: 3 }),
   'txn-sees-in-flight': (profile) => {
     run(profile, { counter: 4, transfer: 2 });
     slowDisks(profile);

@@ -19,6 +19,7 @@ import { scalability } from './scenarios/scalability.js';
 import { scan } from './scenarios/scan.js';
 import { sustained } from './scenarios/sustained.js';
 import { throughput } from './scenarios/throughput.js';
+import { massExpiry } from './scenarios/mass-expiry.js';
 
 const scenarios: Scenario[] = [
   compare,
@@ -27,6 +28,7 @@ const scenarios: Scenario[] = [
   idempotency,
   sustained,
   bulkLoad,
+  massExpiry,
   scalability,
   scan,
   backup,

@@ -37,6 +37,7 @@ const change = struct({
   isDelete: boolean,
   /** True if the key did not exist before. */
   created: boolean,
+  hasTtl: boolean,
   contentType: shortTextCodec,
   valueBytes: u32,
   /** The value of this version. Empty unless values were requested. */

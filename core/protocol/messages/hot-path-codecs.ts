@@ -137,6 +137,7 @@ export const forwardWriteCodec: Codec<PeerMessageOf<'forwardWrite'>> = {
     shortTextCodec.write(writer, message.contentType);
     writePrecondition(writer, message.precondition);
     shortTextCodec.write(writer, message.idempotencyKey);
+    safeIntegerCodec.write(writer, message.ttlMs);
     u32.write(writer, message.deadlineMs);
   },
   read: (reader) => ({
@@ -150,6 +151,7 @@ export const forwardWriteCodec: Codec<PeerMessageOf<'forwardWrite'>> = {
     contentType: shortTextCodec.read(reader),
     precondition: readPrecondition(reader),
     idempotencyKey: shortTextCodec.read(reader),
+    ttlMs: safeIntegerCodec.read(reader),
     deadlineMs: u32.read(reader),
   }),
 };

@@ -174,6 +174,8 @@ const forwardWrite = struct({
   contentType: shortTextCodec,
   precondition: preconditionCodec,
   idempotencyKey: shortTextCodec,
+  /** The TTL of a put, or 0 if it has none. */
+  ttlMs: safeIntegerCodec,
   deadlineMs: u32,
 });
 const forwardRead = struct({

@@ -25,6 +25,7 @@ import {
   stringEnum,
   type Codec,
   type CodecValue,
+  timeCodec,
 } from '../wire/wire.js';
 import type { RowMetadata } from '../model/row-metadata.js';
 
@@ -61,6 +62,8 @@ export interface RangeRow {
   value: Uint8Array;
   /** See `Row.metadata`. It may lack the job state unless values were requested. */
   metadata?: RowMetadata;
+  /** The remaining TTL and job delay in milliseconds, which replace `metadata` in a linearizable listing. */
+  remaining?: { ttlMs: number | null; delayMs: number | null };
 }
 
 /**
@@ -112,6 +115,11 @@ export function resumeBoundAfterRow({ key, version }: RangeRow, isReverse: boole
   return version === null ? prefixUpperBound(key) : rangeBoundAfterKey(key);
 }
 
+/** Returns the key after which the next page starts; null on the last page. */
+export function nextPageAfterKey({ rows, next }: RangeChunk): Uint8Array | null {
+  return next === null ? null : (rows.at(-1)?.key ?? null);
+}
+
 /**
  * Truncates the result of a range read to `limit` rows and `bytesMax` bytes of values. The first row is kept
  * regardless of its size.
@@ -139,9 +147,10 @@ export const maxRangeBoundBytes = 1_025;
 export const maxDelimiterBytes = 255;
 const boundCodec = bytes(maxRangeBoundBytes);
 const rowsMax = 65_536;
+const remainingCodec = optional(struct({ ttlMs: optional(timeCodec), delayMs: optional(timeCodec) }));
 /** Codec for a row. It is written by hand, because `struct` would take a large part of a listing's time. */
 const rowCodec: Codec<RangeRow> = {
-  write(writer, { key, version, contentType, value }) {
+  write(writer, { key, version, contentType, value, remaining }) {
     boundCodec.write(writer, key);
     boolean.write(writer, version !== null);
     if (version !== null) {
@@ -150,6 +159,7 @@ const rowCodec: Codec<RangeRow> = {
     }
     shortTextCodec.write(writer, contentType);
     entryBytesCodec.write(writer, value);
+    remainingCodec.write(writer, remaining ?? null);
   },
   read: (reader) => ({
     key: boundCodec.read(reader),
@@ -158,6 +168,7 @@ const rowCodec: Codec<RangeRow> = {
       : null,
     contentType: shortTextCodec.read(reader),
     value: entryBytesCodec.read(reader),
+    remaining: remainingCodec.read(reader) ?? undefined,
   }),
 };
 

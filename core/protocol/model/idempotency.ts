@@ -24,11 +24,11 @@ const scopeLength = scopedPrefix.length + hashLength;
  * followed by a hash of the rest of the request.
  */
 export function buildIdempotencyRecordId(operation: WriteOperation, hash: HashFunction): string {
-  const { idempotencyKey, type, precondition, contentType, value } = operation;
+  const { idempotencyKey, type, precondition, contentType, value, ttlMs = 0 } = operation;
   const versions = precondition.versions?.map(({ epoch, seq }) => `${epoch}-${seq}`).join() ?? '*';
   // Only the last input of each hash can contain a line feed, so the encoding is unambiguous.
   const scope = hash(`${idempotencyKey}\n${scopeOf(operation)}`);
-  const fingerprint = hash(`${type} ${precondition.type} ${versions} ${contentType}\n`, value);
+  const fingerprint = hash(`${type} ${precondition.type} ${versions} ${ttlMs} ${contentType}\n`, value);
   return scopedPrefix + scope.slice(0, hashLength) + fingerprint.slice(0, hashLength);
 }
 

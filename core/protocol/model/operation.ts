@@ -39,6 +39,8 @@ export interface WriteOperation {
   precondition: Precondition;
   /** The client's idempotency key, as at most 255 printable ASCII characters. '' if there is none. */
   idempotencyKey: string;
+  /** The TTL of a put, in whole milliseconds above 0. Without it, the key is permanent. */
+  ttlMs?: number;
   /** W3C `traceparent` of the calling span, if any. It does not affect the outcome. */
   trace?: string;
   /** Cached `toKeyString` of the key, set on the first lookup. */

@@ -5,11 +5,9 @@
  *   QUEUE REST                    a job
  *   QUEUE ~dead/ REST ~ SUFFIX    the same job after its last attempt has failed
  *
- * Claims and attempt counts are stored under internal keys (`job-records.ts`).
+ * Claims and attempt counts are stored in the metadata of a job (`job-records.ts`).
  */
 import { toKeyString } from '../wire/log-entry.js';
-import { buildInternalKey, expiryRecordKey, expiringKeyBytesMax } from './expiry.js';
-import type { KeyRange } from './key-range.js';
 import type { Version } from './operation.js';
 import { hasHashTag } from '../../ring/hash.js';
 
@@ -20,52 +18,23 @@ const seqDigits = 16;
  */
 const jobKeyEnd = /(0\d{15})(?:\.[\da-z-]{1,21})?$/;
 /**
- * Maximum length of a queue name, in bytes. It is shorter than the key limit, because job keys and the
- * internal keys that track their claims are derived from the name.
+ * Maximum length of a queue name, in bytes. It is shorter than the key limit, because job keys
+ * are derived from the name.
  */
-export const maxQueueNameBytes = expiringKeyBytesMax - 2 * (seqDigits + 1);
-/**
- * Maximum time for which a consumer can claim a job, in seconds. The internal record of a claim can stay on
- * disk until the claim would have expired, even if the job is finished earlier. The limit keeps such records
- * from accumulating.
- */
+export const maxQueueNameBytes = 966;
+/** Maximum time for which a consumer can claim a job, in seconds. */
 export const claimSecondsMax = 86_400;
 /** The longest delay of a new job: 365 days. */
 export const delaySecondsMax = 365 * 86_400;
 
 const deadLetterSegment = '~dead/';
 const deadLetterSuffix = /~[\da-z]+-[\da-z]+$/;
-const claimKind = 0x63;
-
-/**
- * Key prefix of the internal records that store consumers' claims on jobs, as a string with one character per
- * byte. A record's key is this prefix followed by the job's key.
- */
-export const claimRecordPrefix = toKeyString(jobClaimRecordKey(new Uint8Array(0)));
 
 /** Converts a `toKeyString` string back to bytes. */
 export function keyStringToBytes(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
   return bytes;
-}
-
-/**
- * Returns the internal key name under which a job queue tracks a consumer's claim on a job. No value is
- * stored under this name. The claim is stored in the name's expiry record, so that it expires like a TTL.
- */
-export function jobClaimExpiryName(job: Uint8Array): Uint8Array {
-  return buildInternalKey(claimKind, '', job);
-}
-
-/** Returns the internal key of a job's claim record. */
-export function jobClaimRecordKey(job: Uint8Array): Uint8Array {
-  return expiryRecordKey(jobClaimExpiryName(job));
-}
-
-/** Extracts the job's key from a key built by `jobClaimExpiryName`. Returns null for any other key. */
-export function claimNameToJobKey(name: Uint8Array): Uint8Array | null {
-  return name[0] === 0 && name[1] === claimKind ? name.subarray(2) : null;
 }
 
 /**
@@ -106,25 +75,11 @@ export function parseJobKey(key: string): { queue: string; number: number } | nu
   return found === null ? null : { queue: key.slice(0, found.index), number: Number(found[1]) };
 }
 
-/** Returns the key range of the claim records for a range of jobs. */
-export function claimRecordRange({ start, end }: KeyRange): KeyRange {
-  // The expiry records of data keys follow the last claim record.
-  return {
-    start: jobClaimRecordKey(start),
-    end: end === null ? expiryRecordKey(Uint8Array.of(1)) : jobClaimRecordKey(end),
-  };
-}
-
 /**
- * Returns whether `key` is a job that consumers of `queue` can claim. Dead-lettered jobs and keys that are
- * too long are excluded.
+ * Returns whether `key` is a job that consumers of `queue` can claim. Dead-lettered jobs are excluded.
  */
 export function belongsToQueue(queue: string, key: string): boolean {
-  return (
-    key.startsWith(queue) &&
-    key.length <= expiringKeyBytesMax &&
-    !key.includes(deadLetterSegment, queue.length)
-  );
+  return key.startsWith(queue) && !key.includes(deadLetterSegment, queue.length);
 }
 
 /**

@@ -32,6 +32,20 @@ export function createMetadata(
   return expiresAt === 0 && releaseAt === 0 && job.length === 0 ? undefined : { expiresAt, releaseAt, job };
 }
 
+/** Returns the earlier of a key's deadlines, or infinity if it has none. */
+export function earliestDeadline(metadata: RowMetadata | undefined): number {
+  return metadata === undefined
+    ? Infinity
+    : Math.min(metadata.expiresAt || Infinity, metadata.releaseAt || Infinity);
+}
+
+/** Returns the remaining TTL of a key in milliseconds, or null if it is permanent. */
+export function remainingTtlMs(metadata: RowMetadata | undefined, logTime: number): number | null {
+  return metadata === undefined || metadata.expiresAt === 0
+    ? null
+    : Math.max(0, metadata.expiresAt - logTime);
+}
+
 /** Returns the size of the encoded metadata, in bytes. */
 export function metadataBytes(metadata: RowMetadata | undefined): number {
   return metadata === undefined ? 0 : timesBytes + metadata.job.length;

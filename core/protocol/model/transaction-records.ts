@@ -11,10 +11,10 @@ import { type LogEntryChange, changeCodec } from '../wire/log-entry-changes.js';
 import { toKeyString } from '../wire/log-entry.js';
 import { keyCodec, partitionNumberCodec, versionCodec } from '../wire/message-fields.js';
 import { decode, encode, list, struct, timeCodec, type Codec } from '../wire/wire.js';
-import { buildInternalKey, formatExpiryRecord, isExpiryRecordKey, parseExpiryRecord } from './expiry.js';
 import type { KeyRange } from './key-range.js';
 import type { Version } from './operation.js';
 import { transactionItemsMax, transactionPartitionsMax } from './transaction.js';
+import { keyStringToBytes } from './queue.js';
 
 /**
  * Identifies one attempt to execute a transaction, as `PARTITION-EPOCH-COUNTER`. The partition is the
@@ -33,7 +33,7 @@ export interface Intent {
   preparedAt: number;
   sharedKeys: Uint8Array[];
   exclusiveKeys: Uint8Array[];
-  /** The changes, computed as if `token` were their version. Apply them with {@link committedChanges}. */
+  /** The changes that a commit applies. */
   changes: Omit<LogEntryChange, 'version'>[];
 }
 
@@ -42,7 +42,6 @@ export type CommitRecord = { partition: number; token: Version }[];
 
 const intentKind = 0x69;
 const commitRecordKind = 0x78;
-const noKey = new Uint8Array(0);
 
 /** Conditions, operations, generated job keys, and reads can each add a lock. */
 const lockedKeysCodec = list(keyCodec, 4 * transactionItemsMax);
@@ -81,11 +80,11 @@ export function coordinatorPartitionOf(attempt: AttemptId): number {
 }
 
 export function intentKey(attempt: AttemptId): Uint8Array {
-  return buildInternalKey(intentKind, attempt, noKey);
+  return keyStringToBytes(String.fromCharCode(0, intentKind) + attempt);
 }
 
 export function commitRecordKey(attempt: AttemptId): Uint8Array {
-  return buildInternalKey(commitRecordKind, attempt, noKey);
+  return keyStringToBytes(String.fromCharCode(0, commitRecordKind) + attempt);
 }
 
 export function isIntentKey(key: Uint8Array): boolean {
@@ -118,18 +117,4 @@ export function committedToken(record: CommitRecord, partition: number): Version
 /** Returns whether `token`, from a commit record, identifies this intent. */
 export function hasToken(intent: Pick<Intent, 'token'>, token: Version | null): boolean {
   return intent.token.epoch === token?.epoch && intent.token.seq === token.seq;
-}
-
-/**
- * Returns the changes that commit an intent, not including the deletion of the intent itself.
- *
- * @param version - The version that the written keys receive. Their expiry records are updated to refer to it.
- */
-export function committedChanges(intent: Intent, version: Version): Intent['changes'] {
-  return intent.changes.map((change) => {
-    if (change.kind === 'delete' || !isExpiryRecordKey(change.key)) return change;
-    const record = parseExpiryRecord(change.value);
-    if (!hasToken(intent, record.version)) return change;
-    return { ...change, value: formatExpiryRecord({ ...record, version }) };
-  });
 }

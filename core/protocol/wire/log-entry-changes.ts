@@ -51,10 +51,10 @@ export function buildDeleteChange(key: Uint8Array): Change {
 export const maxStoredResultBytes = 64 * 1024;
 
 /**
- * Maximum number of key changes in one log entry. Each operation of a transaction changes its own key and up
- * to three internal keys. A cross-partition transaction also writes its commit record or deletes its intent.
+ * Maximum number of key changes in one log entry. Each operation of a transaction changes at most two keys.
+ * A cross-partition transaction also writes its commit record or deletes its intent.
  */
-const changesMax = 4 * transactionItemsMax + 1;
+const changesMax = 2 * transactionItemsMax + 1;
 
 const resultCodec = bytes(maxStoredResultBytes);
 /** Size of an encoded change without its key, content type, value and metadata. */

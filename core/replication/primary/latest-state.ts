@@ -6,7 +6,7 @@ import type { PartitionState } from '../../operations/definition.js';
 import type { Row, Version } from '../../protocol/model/operation.js';
 import { findKeyChange } from '../../protocol/wire/log-entry-changes.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { latestUnappliedSeq, type LeaderState } from '../state/leader.js';
+import { latestUnappliedSeq, type LeaderState, withRenewal } from '../state/leader.js';
 import { nextLogTime } from '../state/partition-clock.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { Replica } from '../state/replica.js';
@@ -34,10 +34,10 @@ export class LatestState implements PartitionState {
     const { log } = this.replica;
     const through = isRuleEnabled('txn-sees-in-flight') ? Infinity : log.commitSeq;
     const seq = latestUnappliedSeq(this.leader, key, through);
-    if (seq === null) return this.stored?.get(key) ?? null;
-    this.needSeq = Math.max(this.needSeq, seq);
-    const change = findKeyChange(log.unappliedAt(seq), key);
-    return change.kind === 'delete' ? null : change;
+    this.needSeq = Math.max(this.needSeq, seq ?? 0, this.leader.renewals.get(key)?.seq ?? 0);
+    const change = seq === null ? undefined : findKeyChange(log.unappliedAt(seq), key);
+    const row = change ?? this.stored?.get(key) ?? null;
+    return row === null || change?.kind === 'delete' ? null : withRenewal(this.leader, key, row, through);
   }
 
   isLocked(key: string): boolean {

@@ -4,28 +4,15 @@
  */
 import { findKeyChange } from '../../protocol/wire/log-entry-changes.js';
 import { toKeyString } from '../../protocol/wire/log-entry.js';
-import { parseExpiryRecord } from '../../protocol/model/expiry.js';
 import { prefixUpperBound, type KeyRange } from '../../protocol/model/key-range.js';
-import { isSameVersion, type Version } from '../../protocol/model/operation.js';
-import {
-  keyStringToBytes,
-  claimRecordPrefix,
-  belongsToQueue,
-  jobKeyRangeFromNumber,
-} from '../../protocol/model/queue.js';
+import { keyStringToBytes, belongsToQueue, jobKeyRangeFromNumber } from '../../protocol/model/queue.js';
 import type { TableRangeResult } from '../../protocol/messages/range-read.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import { QueueCache, type UnclaimedJobs } from '../state/unclaimed-jobs.js';
 import type { LeaderState } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-
-/** The table rows for one key range of a queue. */
-export interface StoredJobRows {
-  jobs: TableRangeResult;
-  /** The records of the consumers' claims on the jobs in the same key range, including their values. */
-  claims: TableRangeResult;
-}
+import { isJobUnavailable } from '../../protocol/model/job-records.js';
 
 /** Fills and queries the primary's cache of unclaimed jobs and last job numbers. */
 export class QueueReader {
@@ -44,12 +31,12 @@ export class QueueReader {
    * Caches the unclaimed jobs among the table rows in `stored`. The rows must cover the range that {@link
    * unread} returned, and must have been read in the same event loop iteration.
    */
-  found(partition: number, queue: Uint8Array, stored: StoredJobRows): void {
+  found(partition: number, queue: Uint8Array, stored: TableRangeResult): void {
     const replica = this.context.replicas.get(partition);
     const jobs = this.jobsOf(partition, queue);
     const start = jobs?.readFrom ?? null;
     if (jobs === null || start === null || replica === undefined || replica.leader === null) return;
-    const end = endOf(stored);
+    const end = stored.next && toKeyString(stored.next);
     const name = toKeyString(queue);
     const isInPart = (job: string) =>
       job >= start && belongsToQueue(name, job) && (end === null || job < end);
@@ -90,43 +77,24 @@ export class QueueReader {
   }
 }
 
-/**
- * Returns the job key at which a partial read of a queue ends, or null if the whole queue was read. Jobs and
- * their claims are read in two separate scans, so this is where the shorter scan stopped.
- */
-function endOf({ jobs, claims }: StoredJobRows): string | null {
-  const ends = [
-    ...(jobs.next === null ? [] : [toKeyString(jobs.next)]),
-    ...(claims.next === null ? [] : [toKeyString(claims.next).slice(claimRecordPrefix.length)]),
-  ];
-  return ends.sort()[0] ?? null;
-}
-
 /** Returns the sorted keys of the unclaimed jobs, as `toKeyString` strings. */
 function freeIn(
   { log }: Replica,
   leader: LeaderState,
-  { jobs, claims }: StoredJobRows,
+  { rows }: TableRangeResult,
   isInPart: (job: string) => boolean,
 ): string[] {
-  const versions = new Map(jobs.rows.map(({ key, version }) => [toKeyString(key), version]));
-  const held = new Map<string, Version>();
-  for (const { key, value } of claims.rows)
-    held.set(toKeyString(key).slice(claimRecordPrefix.length), parseExpiryRecord(value).version);
-  for (const [key, { seq }] of leader.unapplied) {
-    const isClaim = key.startsWith(claimRecordPrefix);
-    const job = isClaim ? key.slice(claimRecordPrefix.length) : key;
-    if (!isInPart(job)) continue;
-    const entry = log.unappliedAt(seq);
-    const { kind, version, value } = findKeyChange(entry, key);
-    const known = isClaim ? held : versions;
-    if (kind === 'delete') known.delete(job);
-    else known.set(job, isClaim ? parseExpiryRecord(value).version : version);
+  const jobs = new Map(rows.map(({ key, metadata }) => [toKeyString(key), metadata]));
+  for (const [key, { seq, metadata }] of leader.unapplied) {
+    if (!isInPart(key)) continue;
+    if (findKeyChange(log.unappliedAt(seq), key).kind === 'delete') jobs.delete(key);
+    else jobs.set(key, metadata);
   }
-  const isFree = (job: string, version: Version | null) =>
-    version === null || !isSameVersion(held.get(job), version) || !isRuleEnabled('one-claim-per-job');
-  return [...versions]
-    .filter(([job, version]) => isInPart(job) && isFree(job, version))
+  return [...jobs]
+    .filter(
+      ([job, metadata]) =>
+        isInPart(job) && (!isJobUnavailable(metadata) || !isRuleEnabled('one-claim-per-job')),
+    )
     .map(([job]) => job)
     .sort();
 }

@@ -16,7 +16,7 @@ import { readKeyRange } from '../../protocol/model/key-range.js';
 import type { NotAppliedOutcome } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import { type LeaderState, type UnappliedEntry, withRenewal } from '../state/leader.js';
+import { type LeaderState, withRenewal, latestEntryIn } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import {
   mergeRowsWithUnapplied,
@@ -107,8 +107,7 @@ class UnappliedInRange {
     const { log } = replica;
     for (const key of leader.unapplied.keys()) {
       if (!this.isInRange(key)) continue;
-      let newest: UnappliedEntry | null = leader.unapplied.get(key) ?? null;
-      while (newest !== null && newest.seq > throughSeq) newest = newest.previous;
+      const newest = latestEntryIn(leader.unapplied, key, throughSeq);
       // The table may have applied entries that the index still lists.
       if (newest === null || newest.seq <= appliedSeq) continue;
       let oldest = newest;

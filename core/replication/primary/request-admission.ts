@@ -43,7 +43,7 @@ export function checkWriteAdmission(
   if (leader.pending.length >= limits.maxUncommittedEntries) {
     return notAppliedOutcome('overloaded', 'the partition has too many uncommitted writes');
   }
-  // A single write is always admitted: a transaction, such as a write with a TTL, can exceed a low limit.
+  // A single write is always admitted: a transaction can exceed a low limit.
   const uncommittedBytes = leader.pendingBytes + operation.value.length;
   if (leader.pending.length > 0 && uncommittedBytes > limits.maxUncommittedBytes) {
     return notAppliedOutcome('overloaded', 'the partition has too many uncommitted bytes');

@@ -49,6 +49,8 @@ import type { IdempotencyLookup } from './idempotency.js';
 import { isServingPrimary } from './read-lease.js';
 import { operationKeyString, type ReadHandler } from './reads.js';
 import { keyStringToBytes } from '../../protocol/model/queue.js';
+import { metadataOfPut } from '../../operations/key-operations.js';
+import { earliestDeadline } from '../../protocol/model/row-metadata.js';
 
 /**
  * The table state that a write needs. It must be read in the same event loop iteration in which the write is
@@ -110,10 +112,21 @@ export class WriteHandler {
       return this.answerAsRead(replica, leader, newestSeq ?? 0, { type: 'absent' }, done);
     const { contentType, value } = operation;
     const kind = operation.type === 'delete' ? 'delete' : 'put';
-    const part = { kind, created: current === null, contentType, value, result: null } as const;
+    const metadata =
+      kind === 'put' ? metadataOfPut(operation, nextLogTime(this.context, replica)) : undefined;
+    const deadline = earliestDeadline(metadata);
+    const part = {
+      kind,
+      created: current === null,
+      contentType,
+      value,
+      metadata,
+      deadline,
+      result: null,
+    } as const;
     const recordId = stored.idempotency?.recordId ?? '';
     indexUnappliedEntry(leader, key, this.add(replica, leader, operation.key, recordId, part, done), part);
-    leader.queues?.wrote(key, kind === 'delete');
+    leader.queues?.wrote(key, part);
   }
 
   private transact(
@@ -143,13 +156,13 @@ export class WriteHandler {
     const { changes, recordId = '' } = entry;
     const { result, stored } = entry.result === undefined ? noResult : encodeResultForLog(entry.result);
     const value = encodeLogEntryChanges(changes, stored);
-    const part = { kind: 'changes', created: false, contentType: '', value, result } as const;
+    const deadline = changes.reduce((at, { metadata }) => Math.min(at, earliestDeadline(metadata)), Infinity);
+    const part = { kind: 'changes', created: false, contentType: '', value, deadline, result } as const;
     const seq = this.add(replica, leader, entry.key, recordId, part, done);
     for (const change of changes) {
-      const { key, kind } = change;
-      const text = toKeyString(key);
+      const text = toKeyString(change.key);
       indexUnappliedEntry(leader, text, seq, change);
-      leader.queues?.wrote(text, kind === 'delete');
+      leader.queues?.wrote(text, change);
     }
   }
 
@@ -213,11 +226,12 @@ export class WriteHandler {
     leader: LeaderState,
     key: Uint8Array,
     idempotencyKey: string,
-    part: Pick<EntryContent, 'kind' | 'created' | 'contentType' | 'value'> & Pick<PendingWrite, 'result'>,
+    part: Pick<EntryContent, 'kind' | 'created' | 'contentType' | 'value' | 'metadata'> &
+      Pick<PendingWrite, 'result' | 'deadline'>,
     done: WriteCallback,
   ): number {
     const { context } = this;
-    const { kind, created, contentType, value, result } = part;
+    const { kind, created, contentType, value, metadata, result, deadline } = part;
     const content: EntryContent = {
       kind,
       version: { epoch: leader.epoch, seq: replica.log.lastSeq + 1 },
@@ -226,6 +240,7 @@ export class WriteHandler {
       key,
       contentType,
       idempotencyKey,
+      metadata,
       value,
     };
     const entry = encodeEntry(content, context.checksum);
@@ -237,6 +252,7 @@ export class WriteHandler {
       version,
       created,
       bytes: entry.bytes.length,
+      deadline,
       acceptedAt: context.now,
       submittedAt: context.now,
       done,
@@ -292,9 +308,11 @@ export class WriteHandler {
 
   private answerCommitted(replica: Replica, leader: LeaderState): void {
     let count = 0;
+    let deadline = Infinity;
     for (const write of leader.pending) {
       if (write.seq > replica.log.commitSeq) break;
       count += 1;
+      deadline = Math.min(deadline, write.deadline);
       leader.pendingBytes -= write.bytes;
       this.context.stats.committed(write.acceptedAt, this.context.now);
       const outcome: AppliedOutcome = {
@@ -314,6 +332,8 @@ export class WriteHandler {
       for (const repeat of write.retries) this.context.answer(() => repeat({ ...outcome, replayed: true }));
     }
     leader.pending.splice(0, count);
+    if (deadline < Infinity)
+      this.context.answer(() => this.context.deadlineCommitted(replica.partition, deadline));
   }
 
   private ackCount(leader: LeaderState, seq: number): number {

@@ -159,6 +159,8 @@ export interface PendingWrite {
   version: Version;
   created: boolean;
   bytes: number;
+  /** The earliest deadline that the write sets, as a log time, or infinity. */
+  deadline: number;
   /** Monotonic time, in milliseconds. */
   acceptedAt: number;
   submittedAt: number;
@@ -340,8 +342,7 @@ export function withRenewal<T extends Pick<RangeRow, 'version' | 'metadata'>>(
   throughSeq: number,
 ): T {
   if (row.metadata === undefined) return row;
-  let renewal = leader.renewals.get(key) ?? null;
-  while (renewal !== null && renewal.seq > throughSeq) renewal = renewal.previous;
+  const renewal = latestEntryIn(leader.renewals, key, throughSeq);
   return renewal === null || renewal.seq < (row.version?.seq ?? 0)
     ? row
     : { ...row, metadata: renewal.metadata };
@@ -351,10 +352,18 @@ export function withRenewal<T extends Pick<RangeRow, 'version' | 'metadata'>>(
  * Returns the position of the latest unapplied put or delete of `key` up to `throughSeq`, or null.
  */
 export function latestUnappliedSeq(leader: LeaderState, key: string, throughSeq: number): number | null {
-  for (let item = leader.unapplied.get(key) ?? null; item !== null; item = item.previous) {
-    if (item.seq <= throughSeq) return item.seq;
-  }
-  return null;
+  return latestEntryIn(leader.unapplied, key, throughSeq)?.seq ?? null;
+}
+
+/** Returns the latest entry for `key` up to `throughSeq` in an index of unapplied entries, or null. */
+export function latestEntryIn(
+  index: ReadonlyMap<string, UnappliedEntry>,
+  key: string,
+  throughSeq: number,
+): UnappliedEntry | null {
+  let item = index.get(key) ?? null;
+  while (item !== null && item.seq > throughSeq) item = item.previous;
+  return item;
 }
 
 /**

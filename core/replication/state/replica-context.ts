@@ -136,6 +136,8 @@ export class ReplicaContext {
   /** The read mode of this worker. */
   reads: ReadMode = 'lease';
   stopped = false;
+  /** See `LocalReplicas.onDeadlineCommitted`. It is called only from effects. */
+  deadlineCommitted: (partition: number, at: number) => void = () => undefined;
   /** Returns the size of a peer's send queue, in bytes. */
   queuedTo: (peer: WorkerId) => number = () => 0;
   resourceUsage: () => ResourceUsage = () => ({ cpuMs: 0, peerBytes: 0, lagMs: 0 });

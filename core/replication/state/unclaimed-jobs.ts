@@ -5,13 +5,10 @@
  * Only the oldest unclaimed jobs of each queue are cached. More are read from the table when those run out. A
  * new leader starts with an empty cache.
  */
-import {
-  claimRecordPrefix,
-  belongsToQueue,
-  skipDeadLetters,
-  parseJobKey,
-} from '../../protocol/model/queue.js';
+import { belongsToQueue, skipDeadLetters, parseJobKey } from '../../protocol/model/queue.js';
 import { isRuleEnabled } from '../../safety-rules.js';
+import { isJobUnavailable } from '../../protocol/model/job-records.js';
+import type { Change } from '../../protocol/wire/log-entry-changes.js';
 
 /** Maximum number of cached jobs per queue. Beyond it, the later half is evicted. */
 const cachedJobsMax = 512;
@@ -57,18 +54,12 @@ export class UnclaimedJobs {
     this.evictExcess();
   }
 
-  /**
-   * Updates the cache after a put or delete of `key`. Writing a job adds it to the cache. Deleting the job,
-   * or writing its claim record, removes it.
-   */
-  wrote(key: string, isDelete: boolean): void {
-    const isClaim = key.startsWith(claimRecordPrefix);
-    if (isClaim && (isDelete || !isRuleEnabled('one-claim-per-job'))) return;
-    const job = isClaim ? key.slice(claimRecordPrefix.length) : key;
+  /** Updates the cache after a change of a key. */
+  wrote(job: string, { kind, metadata }: Pick<Change, 'kind' | 'metadata'>): void {
     if (!belongsToQueue(this.queue, job) || (this.unread !== null && job >= this.unread)) return;
     const at = this.indexOf(job);
     const isKnown = this.free[at] === job;
-    const isFree = !isClaim && !isDelete;
+    const isFree = kind !== 'delete' && (!isJobUnavailable(metadata) || !isRuleEnabled('one-claim-per-job'));
     if (isFree && !isKnown) this.free.splice(at, 0, job);
     if (!isFree && isKnown) this.free.splice(at, 1);
     this.evictExcess();
@@ -110,9 +101,9 @@ export class QueueCache {
     return found;
   }
 
-  wrote(key: string, isDelete: boolean): void {
-    if (!isDelete) this.tails.observe(key);
-    for (const jobs of this.byName.values()) jobs.wrote(key, isDelete);
+  wrote(key: string, change: Pick<Change, 'kind' | 'metadata'>): void {
+    if (change.kind === 'put') this.tails.observe(key);
+    for (const jobs of this.byName.values()) jobs.wrote(key, change);
   }
 }
 

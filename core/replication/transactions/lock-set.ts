@@ -1,6 +1,5 @@
 /** Determines which locks a request needs, and which sets of locks conflict. */
 import { definitionOf } from '../../operations/registry.js';
-import { internalKeyToDataKey } from '../../protocol/model/expiry.js';
 import type { KeyRange } from '../../protocol/model/key-range.js';
 import type { WriteOperation } from '../../protocol/model/operation.js';
 import { tryDecodeTransaction, type Transaction } from '../../protocol/model/transaction.js';
@@ -9,8 +8,7 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import { createKeyRangePredicate } from '../primary/merge-unapplied-entries.js';
 
 /**
- * The locks of one request. Keys are `toKeyString` strings of data keys, which need not exist. The lock on a
- * key also covers its internal rows, such as its expiry record.
+ * The locks of one request. Keys are `toKeyString` strings of data keys, which need not exist.
  */
 export interface LockSet {
   shared: string[];
@@ -27,14 +25,9 @@ export interface LockSet {
 /** Returns whether a key is in a range. */
 type LockRange = (key: string) => boolean;
 
-/** Returns the name of the lock that covers a data key or an internal key. */
-export function lockNameOf(key: Uint8Array): string {
-  return toKeyString(internalKeyToDataKey(key));
-}
-
 export function locksOfRead(key: Uint8Array): LockSet {
   return {
-    shared: isRuleEnabled('reads-wait-for-locks') ? [lockNameOf(key)] : [],
+    shared: isRuleEnabled('reads-wait-for-locks') ? [toKeyString(key)] : [],
     exclusive: [],
     ranges: [],
   };
@@ -50,7 +43,7 @@ export function locksOfWrite(operation: WriteOperation): LockSet {
   if (!isRuleEnabled('writes-wait-for-locks')) return { shared: [], exclusive: [], ranges: [] };
   const transaction = operation.type === 'transaction' ? tryDecodeTransaction(operation) : null;
   if (transaction !== null) return locksOfTransaction(transaction);
-  return { shared: [], exclusive: [lockNameOf(operation.key)], ranges: [] };
+  return { shared: [], exclusive: [toKeyString(operation.key)], ranges: [] };
 }
 
 export function locksOfTransaction({ conditions, operations, reads }: Transaction): LockSet {
@@ -67,7 +60,7 @@ export function locksOfTransaction({ conditions, operations, reads }: Transactio
 }
 
 function distinctLockNames(keys: readonly Uint8Array[]): string[] {
-  const names = keys.map(lockNameOf);
+  const names = keys.map(toKeyString);
   return names.length < 2 ? names : [...new Set(names)];
 }
 

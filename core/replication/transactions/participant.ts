@@ -10,7 +10,7 @@
 import { largeValueThresholdBytes, lockWaitMs } from '../../limits.js';
 import { isValidAcrossPartitions } from '../../operations/registry.js';
 import type { PartResult, TransactionMessageOf } from '../../protocol/messages/transaction-message.js';
-import { isInternalKey } from '../../protocol/model/expiry.js';
+import { isInternalKey } from '../../protocol/model/internal-keys.js';
 import {
   isSameVersion,
   type NotAppliedOutcome,
@@ -19,7 +19,6 @@ import {
 } from '../../protocol/model/operation.js';
 import { keyStringToBytes } from '../../protocol/model/queue.js';
 import {
-  committedChanges,
   coordinatorPartitionOf,
   encodeIntent,
   hasToken,
@@ -246,11 +245,8 @@ export class Participant {
     const { runtime } = this;
     const { primary, attempt } = part;
     const key = intentKey(attempt);
-    const version = { epoch: primary.leader.epoch, seq: primary.replica.log.lastSeq + 1 };
-    const changes = [
-      ...(committed === null ? [] : committedChanges(committed, version)),
-      buildDeleteChange(key),
-    ];
+const version = { epoch: primary.leader.epoch, seq: primary.replica.log.lastSeq + 1 };
+    const changes = [...(committed?.changes ?? []), buildDeleteChange(key)];
     const recordId = committed === null ? '' : resolveRecordId(attempt);
     part.isResolving = true;
     part.requester = null;

@@ -6,7 +6,6 @@ import type { RangeRow } from '../../protocol/messages/range-read.js';
 import type { TransactionMessage } from '../../protocol/messages/transaction-message.js';
 import type { KeyRange } from '../../protocol/model/key-range.js';
 import type { NotAppliedOutcome, WriteOperation, WriteOutcome } from '../../protocol/model/operation.js';
-import type { Change } from '../../protocol/wire/log-entry-changes.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { IdempotencyRecord } from '../primary/idempotency.js';
@@ -42,8 +41,6 @@ export interface TransactionHost {
   findIdempotencyRecord(partition: number, recordId: string): IdempotencyRecord | null;
   /** Returns all table rows in a range, with their values. */
   readAll(partition: number, range: KeyRange): RangeRow[] | 'corrupt';
-  /** Reports the changes of a committed entry, before their keys are unlocked. */
-  committed(partition: number, changes: readonly Change[]): void;
 }
 
 export interface RuntimeDependencies {
@@ -153,10 +150,7 @@ export class TransactionRuntime {
   /** Appends an entry. The outcome is `applied` once it is committed, even if the primary has stepped down. */
   append({ replica, leader }: Primary, entry: ChangesEntry, done: (outcome: WriteOutcome) => void): void {
     const { host } = this.dependencies;
-    this.writes.appendChanges(replica, leader, entry, (outcome) => {
-      if (outcome.type === 'applied') host.committed(replica.partition, entry.changes);
-      host.resume(() => done(outcome));
-    });
+    this.writes.appendChanges(replica, leader, entry, (outcome) => host.resume(() => done(outcome)));
   }
 
   /**

@@ -8,10 +8,7 @@
 import { statSync } from 'node:fs';
 import path from 'node:path';
 import { assert } from '../../../core/assert.js';
-import {
-  rewriteTransactionResultEpoch,
-  rewriteValueEpoch,
-} from '../../../core/backup/rewrite-restored-versions.js';
+import { rewriteTransactionResultEpoch } from '../../../core/backup/rewrite-restored-versions.js';
 import type { RestoreCommand } from '../../../core/backup/restore-message.js';
 import { isIntentKey } from '../../../core/protocol/model/transaction-records.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
@@ -164,10 +161,10 @@ function contentBytes(record: SnapshotRecord): number {
 
 function* toSnapshotRecords(source: RestoredPartition, epoch: number): Generator<SnapshotRecord> {
   const { partition, seq, logTime } = source;
-  for (const { key, seq: at, contentType, metadata, value: old } of source.rows()) {
+  for (const { key, seq: at, contentType, metadata, value } of source.rows()) {
     if (isIntentKey(key) && !isRuleEnabled('restore-keeps-intents')) continue;
-    const row = { key, epoch, seq: at, contentType, metadata, value: rewriteValueEpoch(key, old, epoch) };
-    yield { type: 'row', ...row, checksum: rowChecksum(partition, row, row.value) };
+    const row = { key, epoch, seq: at, contentType, metadata, value };
+    yield { type: 'row', ...row, checksum: rowChecksum(partition, row, value) };
   }
   for (const record of source.idempotencyRecords()) {
     const result = record.result === undefined ? {} : { result: rewriteResult(record.result, epoch) };

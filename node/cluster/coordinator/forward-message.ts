@@ -44,6 +44,7 @@ export function toForwardWriteMessage(
     contentType: operation.contentType,
     precondition: operation.precondition,
     idempotencyKey: operation.idempotencyKey,
+    ttlMs: operation.ttlMs ?? 0,
     deadlineMs: header.deadlineMs,
   };
 }
@@ -67,7 +68,8 @@ export function fromForwardWriteMessage(message: PeerMessageOf<'forwardWrite'>):
       idempotencyKey,
       isCrossPartition: true,
     };
-  return { type: kind, key, value, contentType, precondition, idempotencyKey };
+  const ttlMs = message.ttlMs === 0 ? undefined : message.ttlMs;
+  return { type: kind, key, value, contentType, precondition, idempotencyKey, ttlMs };
 }
 
 export function toForwardReadMessage(

@@ -37,10 +37,9 @@ export class Gateway implements KvBackend {
   private readonly histories: HistoryService;
 
   constructor(private readonly options: GatewayOptions) {
-    const { id, clock, isConnected, send, limits, defer, nextSlice, checksum } = options;
-    this.expiry = new ExpirySweeper(id, clock, options.local);
-    const local = this.expiry.replicas;
-    this.coordinator = new Coordinator({ ...options, local });
+    const { id, clock, local, isConnected, send, limits, defer, nextSlice, checksum } = options;
+    this.expiry = new ExpirySweeper(id, clock, local);
+    this.coordinator = new Coordinator(options);
     this.rpc = new PeerRpc({ clock, send, isConnected });
     const budget = new EventLoopBudget(thresholds.listingCostPerIteration, defer);
     const shared = { id, clock, local, isConnected, rpc: this.rpc };

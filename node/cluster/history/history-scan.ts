@@ -132,5 +132,6 @@ function changesIn(entry: Entry, { key, hasValues }: HistoryRequest, epoch: numb
   if (change === undefined || change.kind === 'renew') return [];
   const { kind, version, created, contentType, value } = change;
   const metadata = { version, isDelete: kind === 'delete', created, contentType, valueBytes: value.length };
-  return [{ ...metadata, value: hasValues ? value : noValue }];
+  const hasTtl = (change.metadata?.expiresAt ?? 0) > 0;
+  return [{ ...metadata, hasTtl, value: hasValues ? value : noValue }];
 }

@@ -11,7 +11,6 @@ import {
   type HistoryResult,
 } from '../../../core/protocol/messages/history-message.js';
 import { decode, encode } from '../../../core/protocol/wire/wire.js';
-import { internalKeyToDataKey } from '../../../core/protocol/model/expiry.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { decodeRpcResponse, type RpcServiceOptions } from '../coordinator/peer-rpc.js';
@@ -91,7 +90,7 @@ export class HistoryService {
     pending.retryAt = Infinity;
     const ring = local.ring();
     // An internal key is stored in the partition of the key that it belongs to.
-    const partition = partitionOf(internalKeyToDataKey(pending.query.key), ring?.partitionCount ?? 1);
+    const partition = partitionOf(pending.query.key, ring?.partitionCount ?? 1);
     const record = ring?.partitions[partition];
     const primary = record?.primary.id ?? '';
     const isReachable = (worker: WorkerId) => worker === id || isConnected(worker);

@@ -2,20 +2,24 @@
 import { Buffer } from 'node:buffer';
 import { decodeLogEntryChanges, type LogEntryChange } from '../../../core/protocol/wire/log-entry-changes.js';
 import { toKeyString, type Entry } from '../../../core/protocol/wire/log-entry.js';
-import { expiryRecordKey, isInternalKey } from '../../../core/protocol/model/expiry.js';
-import { claimRecordPrefix } from '../../../core/protocol/model/queue.js';
+import { isInternalKey } from '../../../core/protocol/model/internal-keys.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
+import { isJobUnavailable } from '../../../core/protocol/model/job-records.js';
 
 export class Change {
   private readonly serialized = new Map<string, Buffer>();
 
-  constructor(
-    private readonly content: LogEntryChange,
-    /** Whether the key expired, as opposed to being explicitly deleted. */
-    readonly isExpired = false,
-    /** Whether this change is a consumer claiming a job. */
-    readonly isClaimed = false,
-  ) {}
+  constructor(private readonly content: LogEntryChange) {}
+
+  /** Whether the key expired, as opposed to being explicitly deleted. */
+  get isExpired(): boolean {
+    return this.content.isExpired === true;
+  }
+
+  /** Whether this change leaves a job claimed or delayed. */
+  get isClaimed(): boolean {
+    return isJobUnavailable(this.content.metadata);
+  }
 
   get kind(): 'put' | 'delete' {
     return this.content.kind === 'delete' ? 'delete' : 'put';
@@ -51,20 +55,13 @@ export class Change {
   }
 }
 
-/** Extracts the changes in a log entry whose keys match `isWanted`, excluding internal keys. */
+/** Extracts the changes in a log entry whose keys match `isWanted`, except renewals and internal keys. */
 export function extractChanges(entry: Entry, isWanted: (key: string) => boolean): Change[] {
   const isVisible = ({ kind, key }: LogEntryChange) =>
     kind !== 'renew' && !isInternalKey(toKeyString(key)) && isWanted(toKeyString(key));
-  const changes = decodeLogEntryChanges(entry);
-  if (changes.length === 1) return changes.filter(isVisible).map((change) => new Change(change, false));
-  const deleted = changes.filter(({ kind }) => kind === 'delete').map(({ key }) => toKeyString(key));
-  const isExpired = (change: LogEntryChange) => deleted.includes(toKeyString(expiryRecordKey(change.key)));
-  const claims = changes.filter(
-    ({ kind, key }) => kind === 'put' && toKeyString(key).startsWith(claimRecordPrefix),
-  );
-  const isClaimed = ({ key }: LogEntryChange) =>
-    claims.some((claim) => toKeyString(claim.key) === claimRecordPrefix + toKeyString(key));
-  return changes.filter(isVisible).map((change) => new Change(change, isExpired(change), isClaimed(change)));
+  return decodeLogEntryChanges(entry)
+    .filter(isVisible)
+    .map((change) => new Change(change));
 }
 
 /** Returns whether `changes[at]` and `changes[at + 1]` were made by the same transaction. */

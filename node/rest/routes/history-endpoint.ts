@@ -1,8 +1,8 @@
 /** `/v1/history`: lists the retained versions of a key, latest first. */
 import { keyBytesUpperBound } from '../../../core/limits.js';
-import type { HistoricalVersion } from '../../../core/protocol/messages/history-message.js';
+import type { HistoricalVersion, HistoryResult } from '../../../core/protocol/messages/history-message.js';
 import type { HttpResponse } from '../../../platform/http/response.js';
-import type { HistoryCommand, VersionHistoryResult } from '../../service/operations/history.js';
+import type { HistoryCommand } from '../../service/operations/history.js';
 import { defineCommandEndpoint } from '../endpoint.js';
 import { formatVersion } from '../../service/key-versions.js';
 import type { RequestHead } from '../server/request-head.js';
@@ -29,12 +29,12 @@ function parseHistoryRequest(_head: RequestHead, { path, query }: PathAndQuery):
   return { type: 'history', query: { key, version: null, throughSeq, limit, hasValues }, includeTtl };
 }
 
-function historyResponse({ query }: HistoryCommand, result: VersionHistoryResult): HttpResponse {
+function historyResponse({ query, includeTtl }: HistoryCommand, result: HistoryResult): HttpResponse {
   if (result.type === 'notApplied') return formatRangeFailure(result);
   const { changes, nextSeq } = result.type === 'gone' ? { changes: [], nextSeq: 0 } : result;
   const versions = changes.map((change) => ({
     ...rowOf(change, query.hasValues),
-    ...(result.expiring?.has(change) === true ? { expiring: true } : {}),
+    ...(includeTtl && change.hasTtl ? { expiring: true } : {}),
   }));
   const after = nextSeq === 0 ? {} : { nextAfter: String(nextSeq) };
   return rangeJsonResponse({ key: decodeKey(query.key), versions, ...after });

@@ -4,28 +4,31 @@ import { formatVersion } from '../../service/key-versions.js';
 import { errorCodeByReason } from './kv-response.js';
 import { contentTypeToJson, decodeKey, remainingTtlSeconds } from '../../service/json-fields.js';
 import { toJsonValueFields } from '../../../platform/json-value-fields.js';
-import type { RowWithExpiry } from '../../service/list-with-expiry.js';
 import type { ListCommand, ListResult } from '../../service/operations/list.js';
 import { jsonResponse } from './transaction-response.js';
 import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
+import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 
 /** Converts a row to its JSON form. Absent fields are undefined, so that all keys have the same object shape. */
-export function rangeRowToJson(row: RowWithExpiry, hasValue: boolean): object {
+export function rangeRowToJson(row: RangeRow, hasValue: boolean, hasTtl = false): object {
   if (row.version === null) return { prefix: decodeKey(row.key) };
   const key = decodeKey(row.key);
   const { contentType } = contentTypeToJson(row.contentType);
   const version = formatVersion(row.version);
-  const { expiresIn } = remainingTtlSeconds(row.remainingMs);
+  const { expiresIn } = remainingTtlSeconds(hasTtl ? (row.remaining?.ttlMs ?? undefined) : undefined);
   if (hasValue) return { key, ...toJsonValueFields(row.value), contentType, version, expiresIn };
   return { key, contentType, version, expiresIn };
 }
 
 /** Formats a page of a listing, or a count. */
-export function formatListResponse({ query: { wanted } }: ListCommand, result: ListResult): HttpResponse {
+export function formatListResponse(
+  { query: { wanted }, includeTtl }: ListCommand,
+  result: ListResult,
+): HttpResponse {
   if (result.type !== 'found') return formatRangeFailure(result);
   const { rows, count, after } = result;
-  if (wanted === 'count') return rangeJsonResponse({ count }, count ?? 0);
-  const keys = rows.map((row) => rangeRowToJson(row, wanted === 'values'));
+  if (wanted === 'count') return rangeJsonResponse({ count }, count);
+  const keys = rows.map((row) => rangeRowToJson(row, wanted === 'values', includeTtl));
   return rangeJsonResponse(after === null ? { keys } : { keys, nextAfter: decodeKey(after) }, keys.length);
 }
 

@@ -6,7 +6,7 @@ import { hasHashTag } from '../../../core/ring/hash.js';
 import { quoteFieldName, validateJson } from '../json-validation.js';
 import { malformedBodyError } from '../json-fields.js';
 import { deleteSchema, putSchema, rowToDelete, rowToPut } from '../write-field-schemas.js';
-import { checkKeyLengthForTtl, checkPut, ttlSecondsMax, type Put, type Write } from '../write.js';
+import { checkPut, ttlSecondsMax, type Put, type Write } from '../write.js';
 
 export interface ImportRow {
   write: Write;
@@ -72,7 +72,6 @@ export function parseImportRow(fields: Fields, where: string, limits: Limits, wa
 function addDelay(put: Put, notBeforeMs: number, wallMs: number, where: string): void {
   if (!hasHashTag(put.key))
     throw malformedBodyError(where, 'notBefore requires the key of a job, which has a {tag}');
-  checkKeyLengthForTtl(put.key, where);
   if (notBeforeMs - wallMs > ttlSecondsMax * 1_000)
     throw malformedBodyError(where, `notBefore must be at most ${ttlSecondsMax} seconds from now`);
   if (notBeforeMs > wallMs) put.notBeforeMs = notBeforeMs;

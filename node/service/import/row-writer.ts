@@ -16,14 +16,9 @@ import {
 } from '../store-operations.js';
 import { keyAbsentCondition, noWriteCondition, type Put, type Write } from '../write.js';
 import type { ImportRow } from './import-row.js';
-import {
-  expiryRecordKey,
-  expiringKeyBytesMax,
-  parseExpiryRecord,
-} from '../../../core/protocol/model/expiry.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
-import { matchesVersionList } from '../key-versions.js';
 import { decodeKey } from '../json-fields.js';
+import { resultsOfType } from '../../../core/protocol/model/transaction-operations.js';
 
 /**
  * The outcome of importing one row:
@@ -249,13 +244,11 @@ function compareWithCurrentValue(
     const versions = [{ ...version }];
     const replaced = { outcome: 'replaced', write: guarded({ type: 'ifMatch', versions }) } as const;
     if (!isEqual) return done(replaced);
-    if (key.length > expiringKeyBytesMax) return done({ outcome: 'unchanged', write: null });
-    const transaction = buildTtlReadTransaction(key, [expiryRecordKey(key)]);
-    store.write(encodeTransactionWrite(transaction, '', defaultLimits), (outcome) => {
-      const [record] = decodeTransactionOutcome(outcome)?.rows ?? [];
-      if (record === undefined) return done({ detail: 'the expiry of a key could not be read' });
-      const stored = record.version === null ? null : parseExpiryRecord(record.value);
-      const hasTtl = matchesVersionList({ versions }, stored?.version ?? null);
+    const transaction = { ...buildTtlReadTransaction(key, []), conditions: [{ key, version, exists: true }] };
+    store.write({ ...encodeTransactionWrite(transaction, '', defaultLimits), headOnly: true }, (outcome) => {
+      const result = decodeTransactionOutcome(outcome);
+      if (result === null) return done({ detail: 'the expiry of a key could not be read' });
+      const hasTtl = resultsOfType('readTtl', result.results).some(({ expiresInMs }) => expiresInMs !== null);
       // The lengths of the TTLs are not compared: they never match exactly, and an import must not undo a renewal.
       done(hasTtl === (put.expiry !== null) ? { outcome: 'unchanged', write: null } : replaced);
     });

@@ -1,18 +1,12 @@
 /** Exports the keys in a range with their values and expiry times, one page at a time. */
 import { rangeBoundAfterKey } from '../../../core/protocol/model/key-range.js';
 import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
-import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
-import {
-  listWithExpiry,
-  readJobDelays,
-  createPageReader,
-  unwrapReadFailure,
-  type RowWithExpiry,
-} from '../list-with-expiry.js';
-import type { Caller, Operation, OperationContext } from '../operation.js';
+import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
+import type { Operation, OperationContext } from '../operation.js';
 import { toJsonValueFields } from '../../../platform/json-value-fields.js';
 import { formatVersion } from '../key-versions.js';
 import { decodeKey } from '../json-fields.js';
+import { nextPageAfterKey, type RangeRow } from '../../../core/protocol/messages/range-read.js';
 
 export interface ExportCommand {
   type: 'export';
@@ -43,42 +37,39 @@ export const exportKeysOperation: Operation<ExportCommand, ExportResult> = {
 
   permissions: ({ query }) => [{ verb: 'read', keys: query.range }],
 
-  run(command, caller, context, done) {
-    void readPage(command, caller, context).catch(unwrapReadFailure).then(done);
+  run(command, _caller, context, done) {
+    void readPage(command, context).then(done);
   },
 };
 
-async function readPage(
-  command: ExportCommand,
-  caller: Caller,
-  context: OperationContext,
-): Promise<ExportResult> {
+async function readPage(command: ExportCommand, context: OperationContext): Promise<ExportResult> {
   const { query, omitsExpiring } = command;
-  const store = createPageReader(caller, context);
-  const page = await listWithExpiry(store, query);
+  const page = await new Promise<RangeResult>((resolve) => context.store.list(query, resolve));
   if (page.type !== 'found') return page;
-  const included = page.rows.filter(({ remainingMs }) => !omitsExpiring || remainingMs === undefined);
-  const delays = await readJobDelays(store, query, included);
+  const included = page.rows.filter(({ remaining }) => !omitsExpiring || (remaining?.ttlMs ?? null) === null);
   // Taken after the reads, so that no expiry time is too early.
   const wallMs = context.clock.wall();
-  const rows = included.map((row) => formatRow(row, delays.get(row), wallMs));
+  const rows = included.map((row) => formatRow(row, wallMs));
   const readAfter = (key: Uint8Array) => {
     const range = { ...query.range, start: rangeBoundAfterKey(key) };
-    return readPage({ ...command, query: { ...query, range } }, caller, context).catch(unwrapReadFailure);
+    return readPage({ ...command, query: { ...query, range } }, context);
   };
-  return { type: 'found', rows, omitted: page.rows.length - included.length, after: page.after, readAfter };
+  return {
+    type: 'found',
+    rows,
+    omitted: page.rows.length - included.length,
+    after: nextPageAfterKey(page),
+    readAfter,
+  };
 }
 
 /**
  * Formats a key as an export row. A key with a TTL gets both `expiresAt` (absolute) and `ttl` (relative). The
  * `ttl` keeps the key from living much too long if the importing cluster's clock is behind.
  */
-function formatRow(
-  { key, value, contentType, version, remainingMs }: RowWithExpiry,
-  delayMs: number | undefined,
-  wallMs: number,
-): object {
-  const isExpiring = remainingMs !== undefined;
+function formatRow({ key, value, contentType, version, remaining }: RangeRow, wallMs: number): object {
+  const { ttlMs = null, delayMs = null } = remaining ?? {};
+  const isExpiring = ttlMs !== null;
   // Remaining times are rounded down to milliseconds.
   const timeAfter = (ms: number) => new Date(Math.ceil(wallMs) + ms + 1).toISOString();
   return {
@@ -86,8 +77,8 @@ function formatRow(
     ...toJsonValueFields(value),
     contentType: contentType === '' ? undefined : contentType,
     version: version === null ? undefined : formatVersion(version),
-    ttl: isExpiring ? Math.max(1, remainingMs) / 1_000 : undefined,
-    expiresAt: isExpiring ? timeAfter(remainingMs) : undefined,
-    notBefore: delayMs === undefined ? undefined : timeAfter(delayMs),
+    ttl: isExpiring ? Math.max(1, ttlMs) / 1_000 : undefined,
+    expiresAt: isExpiring ? timeAfter(ttlMs) : undefined,
+    notBefore: delayMs === null ? undefined : timeAfter(delayMs),
   };
 }

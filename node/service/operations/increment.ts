@@ -8,12 +8,7 @@ import {
   type AppliedWrite,
   type TransactionFailure,
 } from '../store-operations.js';
-import {
-  checkKeyLengthForTtl,
-  checkTransactionalCondition,
-  readWritePermissionsOf,
-  type Condition,
-} from '../write.js';
+import { checkTransactionalCondition, readWritePermissionsOf, type Condition } from '../write.js';
 
 export type IncrementFields = OperationOf<'increment'> & { condition: Condition };
 
@@ -22,9 +17,8 @@ export type IncrementCommand = IncrementFields & IdempotentCommand;
 export type IncrementResult = (AppliedWrite & { value: number | undefined }) | TransactionFailure;
 
 /** Throws `KvorumError` if an increment is invalid. */
-export function checkIncrement({ key, condition, ttlMs }: IncrementFields, where: string | null): void {
+export function checkIncrement({ condition }: IncrementFields, where: string | null): void {
   checkTransactionalCondition(condition, where);
-  if (ttlMs !== null) checkKeyLengthForTtl(key, where);
 }
 
 export const incrementKeyOperation: Operation<IncrementCommand, IncrementResult> = {

@@ -2,14 +2,9 @@
 import type { KeyRange } from '../../../core/protocol/model/key-range.js';
 import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
 import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
-import {
-  nextPageAfterKey,
-  listWithExpiry,
-  createPageReader,
-  type PageWithExpiry,
-} from '../list-with-expiry.js';
 import type { Operation } from '../operation.js';
 import { malformedQueryError } from '../write.js';
+import { nextPageAfterKey, type RangeChunk } from '../../../core/protocol/messages/range-read.js';
 
 /** Maximum total size of the values in one page of a listing, in bytes. */
 export const pageBytesMax = 8 * 1024 * 1024;
@@ -21,7 +16,8 @@ export interface ListCommand {
   includeTtl: boolean;
 }
 
-export type ListResult = (PageWithExpiry & { count?: number }) | NotAppliedOutcome;
+/** A page or a count. `after` is the key after which the next page starts, or null on the last page. */
+export type ListResult = (RangeChunk & { type: 'found'; after: Uint8Array | null }) | NotAppliedOutcome;
 
 const noBytes = new Uint8Array(0);
 
@@ -44,8 +40,7 @@ export const listKeysOperation: Operation<ListCommand, ListResult> = {
 
   permissions: ({ query }) => [{ verb: 'read', keys: query.range }],
 
-  run({ query, includeTtl }, caller, context, done) {
-    if (includeTtl) return void listWithExpiry(createPageReader(caller, context), query).then(done);
+  run({ query }, _caller, context, done) {
     context.store.list(query, (result) =>
       done(result.type === 'found' ? { after: nextPageAfterKey(result), ...result } : result),
     );

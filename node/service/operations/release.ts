@@ -4,7 +4,7 @@ import type { Version } from '../../../core/protocol/model/operation.js';
 import { maxAllowedJobAttempts } from '../../../core/protocol/model/retry-policy.js';
 import type { Operation, IdempotentCommand } from '../operation.js';
 import { runTransaction, type AppliedWrite, type TransactionFailure } from '../store-operations.js';
-import { checkKeyLengthForTtl, malformedQueryError, readWritePermissionsOf } from '../write.js';
+import { malformedQueryError, readWritePermissionsOf } from '../write.js';
 
 export interface ReleaseCommand extends IdempotentCommand {
   type: 'release';
@@ -48,8 +48,6 @@ export const releaseJobOperation: Operation<ReleaseCommand, ReleaseResult> = {
       (retry !== 'backoff' || minAttempt < 1 || minAttempt > maxAllowedJobAttempts)
     )
       throw malformedQueryError(problem, where);
-    // A delay is stored as a claim, whose internal keys are longer than the key of the job.
-    if (retry !== 0 && retry !== 'cancel') checkKeyLengthForTtl(command.key, where);
   },
 
   // A move to the dead-letter queue was authorized with the claim, which needs the whole queue.

@@ -14,7 +14,7 @@ import {
   type StoreFailure,
 } from '../store-operations.js';
 import { matchesVersionList } from '../key-versions.js';
-import { checkKeyLengthForTtl, readWritePermissionsOf, type Condition } from '../write.js';
+import { readWritePermissionsOf, type Condition } from '../write.js';
 
 export interface RenewCommand extends IdempotentCommand {
   type: 'renew';
@@ -33,8 +33,6 @@ export type RenewResult = AppliedWrite | PreconditionFailed | StoreFailure;
 
 export const renewTtlOperation: Operation<RenewCommand, RenewResult> = {
   access: 'write',
-
-  validate: ({ key }, where) => checkKeyLengthForTtl(key, where),
 
   permissions: readWritePermissionsOf,
 

@@ -48,6 +48,7 @@ import { TableRows } from './table-rows.js';
 import { tableMigrations } from './table-schema.js';
 import { TableSlots, type TableReplica, type StagedSnapshot } from './table-slots.js';
 import { sqliteApplicationIds } from '../../../platform/store-header.js';
+import type { Deadline, DeadlineRead } from '../../../core/replication/primary/deadline-scan.js';
 
 export interface TableFileOptions {
   /** Store ID to use if the file is new. */
@@ -130,6 +131,11 @@ export class TableFile {
   /** Reads the rows in a key range of `partitions`. @throws StorageError */
   readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {
     return this.reader.readRange(partitions, read);
+  }
+
+  /** Reads the index of deadlines. @throws StorageError */
+  readDeadlines(partition: number, read: DeadlineRead): Deadline[] | 'corrupt' {
+    return this.reader.readDeadlines(partition, read);
   }
 
   /** Returns the size of a key's value, or 0 if the row is missing or corrupt. @throws StorageError */

@@ -13,17 +13,22 @@ import { TableRangeScanner } from './table-range-scanner.js';
 import { rowChecksum, xorHeadChecksum } from '../../../platform/row-checksum.js';
 import { headColumnsSql, parseHeadColumns, type HeadColumns } from '../../../platform/row-columns.js';
 import { largeValueSql, valueBytesSql, valueSql } from './table-schema.js';
+import type { Deadline, DeadlineRead } from '../../../core/replication/primary/deadline-scan.js';
 
 /** `content` is the value, or the checksum of a large value that was not read. */
 type RowColumns = [content: Uint8Array | number, checksum: number, ...HeadColumns];
 
 const noValue = new Uint8Array(0);
 const isKeyOfPartition = 'slot = (SELECT slot FROM replicas WHERE partition = ?) AND key = ?';
+const deadlinesSql = `SELECT due_at AS at, key, expires_at AS expiresAt FROM rows INDEXED BY rows_by_deadline
+  WHERE slot = (SELECT slot FROM replicas WHERE partition = ?) AND (due_at, key) > (?, ?) AND due_at <> 0
+  ORDER BY due_at, key`;
 
 export class TableReader {
   private readonly rowStatement;
   private readonly headStatement;
   private readonly keyStatement;
+  private readonly deadlineStatement;
   private readonly sizeStatement;
   private readonly idempotencyRecords: IdempotencyReader;
   private readonly positions: ReplicaPositions;
@@ -37,6 +42,7 @@ export class TableReader {
     this.headStatement = select<RowColumns>(`${valueOrChecksum}, checksum, ${headColumnsSql}`).raw();
     this.keyStatement = select<number>('1').pluck();
     this.sizeStatement = select<number>(valueBytesSql).pluck();
+    this.deadlineStatement = database.prepare<[number, number, Uint8Array], Deadline>(deadlinesSql);
     this.idempotencyRecords = new IdempotencyReader(database);
     this.positions = new ReplicaPositions(database);
     this.ranges = new TableRangeScanner(database, this.positions);
@@ -71,6 +77,18 @@ export class TableReader {
   /** Reads the rows in a key range of `partitions`. @throws StorageError if the file cannot be read. */
   readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {
     return catchCorruption(() => this.ranges.read(partitions, read));
+  }
+
+  /** Reads the index of deadlines. @throws StorageError if the file cannot be read. */
+  readDeadlines(partition: number, { after, through, limit }: DeadlineRead): Deadline[] | 'corrupt' {
+    return catchCorruption(() => {
+      const found: Deadline[] = [];
+      for (const deadline of this.deadlineStatement.iterate(partition, after.at, after.key)) {
+        found.push(deadline);
+        if (found.length === limit || deadline.at > through) break;
+      }
+      return found;
+    });
   }
 
   /**

@@ -107,7 +107,7 @@ CREATE TABLE rows (
   due_at INTEGER AS (iif(expires_at = 0 OR release_at BETWEEN 1 AND expires_at, release_at, expires_at)),
   UNIQUE (slot, key)
 ) STRICT;
-CREATE INDEX rows_by_deadline ON rows (slot, due_at, key) WHERE due_at > 0;
+CREATE INDEX rows_by_deadline ON rows (slot, due_at, key) WHERE due_at <> 0;
 CREATE TABLE large_values (
   -- The ID of the row.
   id INTEGER PRIMARY KEY,

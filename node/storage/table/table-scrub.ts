@@ -17,7 +17,7 @@ const isFoundBy = (index: string, condition = 'TRUE') => `rows.id = (SELECT id F
 const rowsSql = `
 SELECT id, (SELECT partition FROM replicas WHERE replicas.slot = rows.slot),
   ${isFoundBy('sqlite_autoindex_rows_1')}
-    AND (due_at = 0 OR ${isFoundBy('rows_by_deadline', 'same.due_at > 0 AND same.due_at = rows.due_at')}),
+    AND (due_at = 0 OR ${isFoundBy('rows_by_deadline', 'same.due_at <> 0 AND same.due_at = rows.due_at')}),
   ${rowColumnsSql}
 FROM rows WHERE id > ? ORDER BY id LIMIT ?`;
 

@@ -2,10 +2,8 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { connect, exportKeys, importKeys } from '../../../client/src/index.js';
 import type { ExportRow } from '../../../client/src/operations/export-format.js';
-import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
-import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
-import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+import { enableAllRules } from '../../../core/safety-rules.js';
 import { validateResponse } from './openapi-validator.js';
 import { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
@@ -137,30 +135,19 @@ describe.each([
   const expiring = { [field]: expect.any(Number) as unknown };
   beforeEach(() => client().put('a', 'old', { ttl: 600 }));
 
-  it('returns the new value with its TTL if a key is overwritten during the request', async () => {
-    store.afterListing = () => client().put('a', 'new', { ttl: 600 });
-    expect(await read()).toMatchObject([{ value: 'new', ...expiring }]);
+  it.each([
+    ['overwritten', () => client().put('a', 'new')],
+    ['deleted', () => client().delete('a')],
+  ])('returns the listed value with its TTL if the key is then %s', async (_change, change) => {
+    store.afterListing = change;
+    expect(await read()).toMatchObject([{ value: 'old', ...expiring }]);
   });
 
-  it('omits a key that expires during the request, instead of returning it without a TTL', async () => {
-    const names = ['a', toKeyString(expiryRecordKey(Buffer.from('a')))];
-    store.afterListing = () => Promise.resolve(names.map((name) => store.rows.delete(name)));
-    expect(await read()).toEqual([]);
-  });
-
-  it('returns no TTL if a key is overwritten with a non-expiring value during the request', async () => {
+  it('returns no TTL for a permanent value that is then overwritten with a TTL', async () => {
     await client().put('a', 'permanent');
-    store.afterListing = () => client().put('a', 'new');
-    const [row] = await read();
-    expect(row).toMatchObject({ value: 'new' });
-    expect(row).not.toHaveProperty(field);
-  });
-
-  it('wrongly omits the TTL of a key that is overwritten during the export when the safety rule expiry-matches-version is disabled', async () => {
-    disableRule('expiry-matches-version');
     store.afterListing = () => client().put('a', 'new', { ttl: 600 });
     const [row] = await read();
-    expect(row).toMatchObject({ value: 'old' });
+    expect(row).toMatchObject({ value: 'permanent' });
     expect(row).not.toHaveProperty(field);
   });
 });

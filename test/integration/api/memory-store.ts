@@ -15,10 +15,9 @@ import type {
   WriteOutcome,
 } from '../../../core/protocol/model/operation.js';
 import { encodeEntry, type Entry, type EntryContent } from '../../../core/protocol/wire/log-entry.js';
-import { parseExpiryRecord } from '../../../core/protocol/model/expiry.js';
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
 import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
-import { jobClaimRecordKey, belongsToQueue } from '../../../core/protocol/model/queue.js';
+import { belongsToQueue } from '../../../core/protocol/model/queue.js';
 import { encodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import { decodeTransaction } from '../../../core/protocol/model/transaction.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
@@ -31,6 +30,8 @@ import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
+import { isJobUnavailable } from '../../../core/protocol/model/job-records.js';
+import { metadataOfPut } from '../../../core/operations/key-operations.js';
 
 interface Remembered {
   request: string;
@@ -129,7 +130,8 @@ export class MemoryStore implements KvBackend {
     },
     awaitCommit: () => undefined,
     lockState: () => 'unlocked',
-    onTransactionChanges: () => undefined,
+    scanDeadlines: () => null,
+    onDeadlineCommitted: () => undefined,
     logTime: () => Date.now(),
     readRange: (_partitions, read, reply) => {
       const rows = [...this.rows].map(([key, { version, contentType, value, metadata }]) => {
@@ -185,10 +187,11 @@ export class MemoryStore implements KvBackend {
       return { type: 'preconditionFailed', current: current?.version ?? null };
     if (operation.type === 'delete' && current === undefined) return { type: 'absent' };
     const version = { epoch: 3, seq: (this.seq += 1) };
+    const metadata = operation.type === 'put' ? metadataOfPut(operation, Date.now()) : undefined;
     if (operation.type === 'delete') this.rows.delete(name(key));
-    else this.rows.set(name(key), { version, contentType, value });
+    else this.rows.set(name(key), { version, contentType, value, metadata });
     const created = current === undefined;
-    this.log({ kind: operation.type, version, created, key, contentType, value });
+    this.log({ kind: operation.type, version, created, key, contentType, value, metadata });
     const outcome: WriteOutcome = {
       type: 'applied',
       version,
@@ -214,9 +217,11 @@ export class MemoryStore implements KvBackend {
     const { result, stored } = encodeResultForLog(evaluated.result);
     if (changes.length === 0) return { type: 'unchanged', result };
     const version = { epoch: 3, seq: (this.seq += 1) };
-    for (const { kind, key, contentType, value: bytes } of changes) {
+    for (const { kind, key, contentType, value: bytes, metadata } of changes) {
+      const before = this.rows.get(name(key));
       if (kind === 'delete') this.rows.delete(name(key));
-      else this.rows.set(name(key), { version, contentType, value: bytes });
+      else if (kind === 'renew' && before !== undefined) this.rows.set(name(key), { ...before, metadata });
+      else this.rows.set(name(key), { version, contentType, value: bytes, metadata });
     }
     const entry = { kind: 'changes', version, created: false, key: changes[0]?.key ?? value } as const;
     this.log({ ...entry, contentType: '', value: encodeLogEntryChanges(changes, stored) });
@@ -230,12 +235,8 @@ export class MemoryStore implements KvBackend {
   }
 
   private freeJobs(queue: string): string[] {
-    const isHeld = (job: string, { version }: Row) => {
-      const claim = this.rows.get(name(jobClaimRecordKey(Buffer.from(job, 'latin1'))));
-      return claim !== undefined && parseExpiryRecord(claim.value).version.seq === version.seq;
-    };
     return [...this.rows]
-      .filter(([key, row]) => belongsToQueue(queue, key) && !isHeld(key, row))
+      .filter(([key, row]) => belongsToQueue(queue, key) && !isJobUnavailable(row.metadata))
       .map(([key]) => key)
       .sort();
   }

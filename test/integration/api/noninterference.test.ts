@@ -7,7 +7,6 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { Permissions, accessVerbs, type AccessVerb } from '../../../core/access/permissions.js';
 import { KvorumError } from '../../../core/errors.js';
-import { internalKeyToDataKey } from '../../../core/protocol/model/expiry.js';
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
 import type { AuthContext } from '../../../node/rest/auth/authorizer.js';
 import { requiredPermissions } from '../../../node/rest/auth/required-permissions.js';
@@ -65,7 +64,7 @@ class RecordingStore extends MemoryStore {
   override history({ key: one, version }: HistoryQuery, done: (result: HistoryResult) => void) {
     const row = this.rows.get(Buffer.from(one).toString('latin1'));
     const isMeant = row !== undefined && (version === null || version.seq === row.version.seq);
-    const change = { isDelete: false, created: true, valueBytes: row?.value.length ?? 0 };
+    const change = { isDelete: false, hasTtl: false, created: true, valueBytes: row?.value.length ?? 0 };
     done({ type: 'found', changes: isMeant ? [{ ...row, ...change }] : [], nextSeq: 0 });
   }
 }
@@ -302,10 +301,8 @@ async function hold(rules: PatternRule[], request: TestRequest, present: boolean
   if (response.status === 403) expect(after).toEqual(before);
   for (const name of new Set([...before.keys(), ...after.keys()])) {
     if (before.get(name) === after.get(name)) continue;
-    const one = Buffer.from(internalKeyToDataKey(Buffer.from(name, 'latin1'))).toString('latin1');
-    const verb = name === one && !after.has(name) ? 'delete' : 'write';
-    const isCleared = name !== one && !after.has(name);
-    expect({ one, verb, may: isCleared || mayDo(verb, one) }).toEqual({ one, verb, may: true });
+    const verb = after.has(name) ? 'write' : 'delete';
+    expect({ name, verb, may: mayDo(verb, name) }).toEqual({ name, verb, may: true });
   }
 }
 

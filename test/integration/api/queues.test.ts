@@ -5,6 +5,7 @@ import { Change } from '../../../node/cluster/watch/change.js';
 import { validateResponse, kvPath, parseProblem } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 import { until } from '../../support/until.js';
+import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
 
 interface Job {
   status: number;
@@ -238,7 +239,11 @@ describe('a long poll that waits to claim a job from a queue', () => {
       value: Buffer.from('x'),
       version,
     } as const;
-    return new Change({ ...content, key: Buffer.from('{jobs}/1') }, false, isClaimed);
+    return new Change({
+      ...content,
+      key: Buffer.from('{jobs}/1'),
+      metadata: createMetadata(0, isClaimed ? 1 : 0),
+    });
   };
 
   const watching = () => until(() => api.store.watches[0]);

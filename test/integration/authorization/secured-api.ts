@@ -2,8 +2,6 @@
 import { once } from 'node:events';
 import { Agent, request, type IncomingMessage } from 'node:http';
 import type { AccessVerb } from '../../../core/access/permissions.js';
-import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
-import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/model/expiry.js';
 import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
 import { ClientTls } from '../../../node/rest/server/client-tls.js';
 import type { KvBackend, WatchSink } from '../../../node/ports.js';
@@ -85,16 +83,10 @@ class SeededStore extends MemoryStore {
     const precondition = { type: 'none', versions: null } as const;
     for (const [key, value, contentType] of seed) {
       const row = { key: Buffer.from(key), value: Buffer.from(value), contentType };
-      this.write({ type: 'put', ...row, precondition, idempotencyKey: '' }, () => undefined);
+      // Only a key with a TTL can be renewed.
+      const ttlMs = key === seed[0][0] ? 3_600_000 : undefined;
+      this.write({ type: 'put', ...row, ttlMs, precondition, idempotencyKey: '' }, () => undefined);
     }
-    // Only a key with a TTL can be renewed.
-    const deadline = formatExpiryRecord({
-      at: Date.now() + 3_600_000,
-      ttlMs: 3_600_000,
-      version: { epoch: 3, seq: 1 },
-    });
-    const name = toKeyString(expiryRecordKey(Buffer.from(seed[0][0])));
-    this.rows.set(name, { version: { epoch: 3, seq: 1 }, contentType: '', value: deadline });
     this.writes.length = 0;
   }
 

@@ -12,11 +12,8 @@ import type { RestoredRow } from '../../../backup/restore-keys.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { encodeManifest, partialBackupWarning } from '../../../core/backup/manifest.js';
 import { defaultLimits } from '../../../core/limits.js';
-import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/model/expiry.js';
-import { jobClaimRecordKey } from '../../../core/protocol/model/queue.js';
 import {
   commitRecordKey,
-  committedChanges,
   encodeCommitRecord,
   encodeIntent,
   formatAttemptId,
@@ -33,6 +30,7 @@ import { bytesOf, textOf } from './entries.js';
 import { LogArchiveHarness } from './log-archive-harness.js';
 import { open } from './temp-directory.js';
 import { oldestDataFormat } from '../../../core/ring/data-format.js';
+import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
 
 type Change = Intent['changes'][number];
 
@@ -65,15 +63,13 @@ function intentOf(token: Intent['token'], changes: Change[]): Intent {
 
 /** Both participants write their intent as their second entry. */
 const token = { epoch: 5, seq: 2 };
-const inOneHour = { at: logStartMs + 3_600_000, ttlMs: 3_600_000, version: token };
+const inOneHour = logStartMs + 3_600_000;
 const intents = [
   intentOf(token, [put(from, '89'), remove(bytesOf(`${from}/hold`))]),
   intentOf(token, [
     put(to, '110'),
-    put(`${to}/receipt`, 'paid'),
-    put(expiryRecordKey(bytesOf(`${to}/receipt`)), formatExpiryRecord(inOneHour)),
-    put(`${to}/jobs/1`, 'notify'),
-    put(jobClaimRecordKey(bytesOf(`${to}/jobs/1`)), formatExpiryRecord({ ...inOneHour, extra: '0' })),
+    { ...put(`${to}/receipt`, 'paid'), metadata: createMetadata(inOneHour) },
+    { ...put(`${to}/jobs/1`, 'notify'), metadata: createMetadata(0, inOneHour) },
   ]),
 ];
 const record = encodeCommitRecord([0, 1].map((partition) => ({ partition, token })));
@@ -103,11 +99,7 @@ const prepare = (partition: number, intent = present(intents[partition])) =>
   write(partition, put(intentKey(attempt), encodeIntent(intent)));
 const abort = (partition: number) => write(partition, remove(intentKey(attempt)));
 const resolve = (partition: number) =>
-  write(
-    partition,
-    ...committedChanges(present(intents[partition]), { epoch: 5, seq: 3 }),
-    remove(intentKey(attempt)),
-  );
+  write(partition, ...present(intents[partition]).changes, remove(intentKey(attempt)));
 
 const steps = {
   prepareFirst: () => prepare(0),
@@ -284,5 +276,33 @@ describe('an unresolved transaction in a backup target', () => {
     disableRule('restore-checks-commit-record');
     await takeBackup(['prepareFirst']);
     expect(await readKeys()).toMatchObject({ [from]: after[from], [to]: before[to] });
+  });
+});
+
+it('a restore applies the latest renewal of each key, unless the key was written since', async () => {
+  const tag = tagOf(3);
+  const large = 'x'.repeat(20_000);
+  const change = (kind: Change['kind'], key: string, ttl: number, value = '') =>
+    write(3, { ...put(tag + key, value), kind, metadata: createMetadata(ttl && logStartMs + ttl * 1_000) });
+  const expiring = (value: string, ttl: number) => ({ value, ttl: expect.closeTo(ttl, 0) });
+  archive.follow(...partitions);
+  for (const key of ['a', 'b', 'c', 'd', 'e', 'f']) change('put', key, 10, large);
+  change('renew', 'a', 20);
+  await backUp();
+  for (const key of ['b', 'c', 'd', 'e']) change('renew', key, 30);
+  change('put', 'f', 5, 'new');
+  await archive.takeRestorePoint();
+  change('renew', 'b', 40);
+  change('put', 'c', 0, 'new');
+  change('put', 'd', 5, 'new');
+  change('delete', 'e', 0);
+  change('renew', 'f', 50);
+  await archive.takeRestorePoint();
+  expect(await readKeys(tag)).toEqual({
+    [`${tag}a`]: expiring(large, 20),
+    [`${tag}b`]: expiring(large, 40),
+    [`${tag}c`]: { value: 'new' },
+    [`${tag}d`]: expiring('new', 5),
+    [`${tag}f`]: expiring('new', 50),
   });
 });

@@ -4,11 +4,6 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { defaultLimits } from '../../../core/limits.js';
 import {
-  expiryRecordKey,
-  formatExpiryRecord,
-  parseExpiryRecord,
-} from '../../../core/protocol/model/expiry.js';
-import {
   decodeTransactionResult,
   encodeTransactionResult,
 } from '../../../core/protocol/model/transaction.js';
@@ -19,22 +14,24 @@ import {
 } from '../../../node/backup/restore/build-local-store.js';
 import { RestoreStagingDirectory } from '../../../node/backup/restore/staging-directory.js';
 import { createTempDirectory, open, removeTempDirectory } from './temp-directory.js';
+import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
 
 const epoch = 900;
 const bytes = (text: string) => new TextEncoder().encode(text);
-const row = { epoch: 3, contentType: 'text/plain', metadata: undefined, checksum: 0 };
+const row = {
+  epoch: 3,
+  contentType: 'text/plain',
+  metadata: createMetadata(70_000, 68_000, Uint8Array.of(1, 2)),
+  checksum: 0,
+};
 const response = { outcome: 'done' as const, results: [{ type: 'increment' as const, value: 4 }], rows: [] };
-const deadline = { at: 70_000, ttlMs: 9_000, version: { epoch: 3, seq: 4 } };
 
 function partitionOf(partition: number): RestoredPartition {
   return {
     partition,
     seq: 7,
     logTime: 65_000,
-    rows: () => [
-      { ...row, key: bytes('kept'), seq: 4, value: bytes(`of ${partition}`) },
-      { ...row, key: expiryRecordKey(bytes('kept')), seq: 4, value: formatExpiryRecord(deadline) },
-    ],
+    rows: () => [{ ...row, key: bytes('kept'), seq: 4, value: bytes(`of ${partition}`) }],
     idempotencyRecords: () => [
       {
         ...{ idempotencyKey: 'once', epoch: 3, seq: 5, kind: 'put', created: true },
@@ -97,10 +94,8 @@ describe('local store built from a backup', () => {
     expect(store.table.get(5, bytes('kept'))).toMatchObject({
       version: { epoch, seq: 4 },
       value: Buffer.from('of 5'),
+      metadata: { expiresAt: 70_000, releaseAt: 68_000, job: Buffer.of(1, 2) },
     });
-    const ends = store.table.get(5, expiryRecordKey(bytes('kept')));
-    if (ends === null || ends === 'corrupt') throw new Error('no deadline');
-    expect(parseExpiryRecord(ends.value)).toEqual({ ...deadline, version: { epoch, seq: 4 } });
     expect(store.table.getIdempotencyRecord(2, 'once')).toMatchObject({
       version: { epoch, seq: 5 },
     });

@@ -1,7 +1,6 @@
 /** Checks the intents and commit records of cross-partition transactions in the committed logs of all partitions. */
 import {
   attemptIdOfKey,
-  committedChanges,
   committedToken,
   decodeCommitRecord,
   decodeIntent,
@@ -91,7 +90,7 @@ export function completeIntents(prefix: readonly LoggedChange[]): LoggedChange[]
     .filter(({ resolve }) => resolve.length === 0)
     .filter(committedBy([...latest.values()]))
     .flatMap(({ partition, intent }) =>
-      committedChanges(intent, intent.token).map((change) => ({
+      intent.changes.map((change) => ({
         ...change,
         partition,
         version: intent.token,

@@ -21,7 +21,7 @@ import type { Random } from '../random.js';
 import type { WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import type { ReplicaLogState } from '../../../node/storage/log/log-commands.js';
 import { ModelLog } from './model-log.js';
-import { readModelRange } from './model-range.js';
+import { readModelRange, readModelDeadlines } from './model-range.js';
 import { valueText } from './value-text.js';
 import {
   installStagedSnapshot,
@@ -48,6 +48,7 @@ import type {
   StorageEngine,
   TableView,
 } from './storage-engine.js';
+import type { Deadline, DeadlineRead } from '../../../core/replication/primary/deadline-scan.js';
 
 interface OpenCopy {
   rows: ModelRow[];
@@ -105,6 +106,10 @@ export class ModelEngine implements StorageEngine {
       partitions.map((partition) => this.table.partitions.get(partition)),
       read,
     );
+  }
+
+  readDeadlines(partition: number, read: DeadlineRead): Deadline[] | 'corrupt' {
+    return readModelDeadlines(this.table.partitions.get(partition)?.rows.values() ?? [], read);
   }
 
   valueBytes(partition: number, key: Uint8Array): number {

@@ -1,9 +1,10 @@
 /** A minimal implementation of range reads on the model table, in byte order. */
-import { rangeBoundAfterKey } from '../../../core/protocol/model/key-range.js';
+import { rangeBoundAfterKey, compareKeys } from '../../../core/protocol/model/key-range.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import { createKeyRangePredicate } from '../../../core/replication/primary/merge-unapplied-entries.js';
 import type { ModelRow } from './model-table.js';
-import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
+import { createMetadata, earliestDeadline } from '../../../core/protocol/model/row-metadata.js';
+import type { Deadline, DeadlineRead } from '../../../core/replication/primary/deadline-scan.js';
 
 /** Reads a range from several partitions. An undefined partition is not in the table. */
 export function readModelRange(
@@ -38,4 +39,21 @@ export function readModelRange(
     part.rows.push({ key, version: { epoch, seq }, contentType, value, metadata });
   }
   return part;
+}
+
+/** Reads the deadlines of a partition's rows, like the table's index. */
+export function readModelDeadlines(
+  rows: Iterable<Pick<ModelRow, 'key' | 'metadata'>>,
+  { after, through, limit }: DeadlineRead,
+): Deadline[] {
+  const compare = (a: typeof after, b: typeof after) => a.at - b.at || compareKeys(a.key, b.key);
+  const later = [...rows]
+    .map(({ key, metadata }) => ({
+      at: earliestDeadline(metadata),
+      key,
+      expiresAt: metadata?.expiresAt ?? 0,
+    }))
+    .filter((deadline) => deadline.at < Infinity && compare(deadline, after) > 0)
+    .sort(compare);
+  return later.slice(0, Math.min(limit, later.filter(({ at }) => at <= through).length + 1));
 }

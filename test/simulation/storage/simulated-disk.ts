@@ -184,6 +184,7 @@ export class SimulatedDisk {
         this.maybeHang(process);
         return found;
       },
+      readDeadlines: (partition, read) => (process.alive ? engine.readDeadlines(partition, read) : []),
       valueBytes: (partition, key) => (process.alive ? engine.valueBytes(partition, key) : 0),
       readRange: (partitions, read) => {
         this.blockIfStalled(process);

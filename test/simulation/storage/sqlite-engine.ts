@@ -35,6 +35,7 @@ import type {
 } from './storage-engine.js';
 import { valueText } from './value-text.js';
 import { valueSql } from '../../../node/storage/table/table-schema.js';
+import type { Deadline, DeadlineRead } from '../../../core/replication/primary/deadline-scan.js';
 
 interface ShippingImage {
   log: Buffer;
@@ -90,6 +91,10 @@ export class SqliteEngine implements StorageEngine {
 
   readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {
     return this.openTable().readRange(partitions, read);
+  }
+
+  readDeadlines(partition: number, read: DeadlineRead): Deadline[] | 'corrupt' {
+    return this.openTable().readDeadlines(partition, read);
   }
 
   valueBytes(partition: number, key: Uint8Array): number {

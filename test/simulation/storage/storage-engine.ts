@@ -15,6 +15,7 @@ import type { PartitionRangeRead, TableRangeResult } from '../../../core/protoco
 import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
 import type { WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import type { Random } from '../random.js';
+import type { Deadline, DeadlineRead } from '../../../core/replication/primary/deadline-scan.js';
 
 export interface StagedChunk {
   number: number;
@@ -74,6 +75,7 @@ export interface StorageEngine {
 
   get(partition: number, key: Uint8Array, headOnly?: boolean): Row | null | 'corrupt';
   has(partition: number, key: Uint8Array): boolean | 'corrupt';
+  readDeadlines(partition: number, read: DeadlineRead): Deadline[] | 'corrupt';
   valueBytes(partition: number, key: Uint8Array): number;
   readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt';
   getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null;

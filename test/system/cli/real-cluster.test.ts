@@ -5,14 +5,13 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { bytes, claim, connect, deleteKeys, type Collection } from '@kvorum/client';
-import { encodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
-import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
 import { exportedRows } from '../client/exported-rows.js';
 import { longTimeouts, ProcessCluster } from '../process/cluster.js';
 import { LogArchiveHarness } from '../../integration/storage/log-archive-harness.js';
 import { kvorum, program, type CommandResult, type CommandOptions } from './command.js';
 import { FakeKubernetes } from './fake-kubernetes.js';
 import { until } from '../../support/until.js';
+import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
 
 jest.setTimeout(240_000);
 
@@ -249,10 +248,7 @@ describe('the kvorum CLI with a real cluster', () => {
     const logged = new LogArchiveHarness(1e6);
     try {
       for (const value of ['old', 'wrong']) logged.source.write(0, { key: 'archived', value });
-      const key = Buffer.from('session');
-      const change = { kind: 'put', created: true, contentType: '', value: Buffer.from('x') } as const;
-      const changes = [key, expiryRecordKey(key)].map((each) => ({ ...change, key: each }));
-      logged.source.write(0, { kind: 'changes', value: encodeLogEntryChanges(changes, new Uint8Array(0)) });
+      logged.source.write(0, { key: 'session', value: 'x', metadata: createMetadata(1) });
       logged.source.apply(0);
       logged.follow(0);
       await logged.takeRestorePoint();

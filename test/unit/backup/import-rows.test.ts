@@ -1,15 +1,12 @@
 /** Tests how the keys of a backup are converted to import rows for a restore into a running cluster. */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
-import {
-  expiryRecordKey,
-  formatExpiryRecord,
-  type ExpiryRecord,
-} from '../../../core/protocol/model/expiry.js';
-import { jobClaimRecordKey } from '../../../core/protocol/model/queue.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { toImportRows } from '../../../backup/read/import-rows.js';
 import type { StoredRow } from '../../../platform/row-checksum.js';
+import { createMetadata, type RowMetadata } from '../../../core/protocol/model/row-metadata.js';
+import { encodeJobRecord } from '../../../core/protocol/model/job-records.js';
+import { defaultRetryPolicy } from '../../../core/protocol/model/retry-policy.js';
 
 const bytes = (text: string) => new Uint8Array(Buffer.from(text));
 const logTime = 1_000_000;
@@ -21,22 +18,21 @@ class Partition {
   readonly logTime = logTime;
   private readonly stored = new Map<string, StoredRow>();
 
-  put(key: Uint8Array, value: Uint8Array, contentType = ''): this {
+  put(key: Uint8Array, value: Uint8Array, contentType = '', metadata?: RowMetadata): this {
     this.stored.set(toKeyString(key), {
       key,
       epoch: 7,
       seq: 3,
       contentType,
       value,
-      metadata: undefined,
+      metadata,
       checksum: 0,
     });
     return this;
   }
 
-  ending(key: string, deadline: Partial<ExpiryRecord>): this {
-    const whole = { at: logTime, ttlMs: 60_000, version: { epoch: 7, seq: 3 }, ...deadline };
-    return this.put(bytes(key), bytes('x')).put(expiryRecordKey(bytes(key)), formatExpiryRecord(whole));
+  ending(key: string, { at }: { at: number }): this {
+    return this.put(bytes(key), bytes('x'), '', createMetadata(at));
   }
 
   *rows({ start, end }: { start: Uint8Array; end: Uint8Array | null } = { start: bytes(''), end: null }) {
@@ -66,14 +62,16 @@ describe('keys restored from a backup into a running cluster', () => {
 
   it('include delayed jobs with their remaining delay, and claimed jobs without their claims', () => {
     const partition = new Partition();
-    const record = { at: logTime + 30_000, ttlMs: 60_000, version: { epoch: 7, seq: 3 } };
-    for (const [key, extra] of [
-      ['{q}/claimed', '1 4 5 1000 9000'],
-      ['{q}/delayed', '0'],
+    for (const [key, delivery] of [
+      ['{q}/claimed', { queueBytes: 4, policy: defaultRetryPolicy }],
+      ['{q}/delayed', null],
     ] as const)
-      partition
-        .put(bytes(key), bytes('x'))
-        .put(jobClaimRecordKey(bytes(key)), formatExpiryRecord({ ...record, extra }));
+      partition.put(
+        bytes(key),
+        bytes('x'),
+        '',
+        createMetadata(0, logTime + 30_000, encodeJobRecord({ attempts: 1, delivery })),
+      );
     expect(returned(partition, '', 10_000).rows).toEqual([
       { key: '{q}/claimed', value: 'x' },
       { key: '{q}/delayed', value: 'x', notBefore: '1970-01-01T00:00:20.000Z' },
@@ -94,10 +92,5 @@ describe('keys restored from a backup into a running cluster', () => {
     disableRule('expired-keys-not-restored');
     const partition = new Partition().ending('lock', { at: logTime + 5_000 });
     expect(returned(partition, '', 10_000).rows).toEqual([{ key: 'lock', value: 'x' }]);
-  });
-
-  it('get no TTL if the stored TTL belongs to an earlier version of the key', () => {
-    const partition = new Partition().ending('a', { version: { epoch: 7, seq: 2 } });
-    expect(returned(partition, '', 10_000).rows).toEqual([{ key: 'a', value: 'x' }]);
   });
 });

@@ -38,7 +38,8 @@ export class ScriptedReplicas implements LocalReplicas {
   readonly reads: PendingRead[] = [];
 
   readonly lockState = () => 'unlocked' as const;
-  readonly onTransactionChanges = () => undefined;
+  readonly scanDeadlines = () => null;
+  readonly onDeadlineCommitted = () => undefined;
 
   ring(): RingRecord | null {
     return this.record;

@@ -95,7 +95,8 @@ class Cluster {
       readHistory: () => undefined,
       awaitCommit: () => undefined,
       lockState: () => 'unlocked',
-      onTransactionChanges: () => undefined,
+      scanDeadlines: () => null,
+      onDeadlineCommitted: () => undefined,
       logTime: () => null,
       read: (partition, _epoch, { key }, done) => {
         const row = this.partitions.get(partition)?.get(Buffer.from(key).toString('latin1'));

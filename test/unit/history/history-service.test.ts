@@ -2,14 +2,12 @@
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { encodeEntry, type Entry } from '../../../core/protocol/wire/log-entry.js';
-import { expiryRecordKey } from '../../../core/protocol/model/expiry.js';
 import type {
   HistoryQuery,
   HistoryResult,
   LogRangeReadRequest,
 } from '../../../core/protocol/messages/history-message.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
-import { partitionOf } from '../../../core/ring/hash.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { PeerRpc } from '../../../node/cluster/coordinator/peer-rpc.js';
 import { HistoryService } from '../../../node/cluster/history/history-service.js';
@@ -124,27 +122,4 @@ it('a history read pages back to the start of the log with bounded reads, regard
   }
   expect(reported).toEqual(Array.from({ length: 25 }, (_, at) => String(2_900 - at * 100)));
   expect(Math.max(...voters.reads.map(({ bytesMax }) => bytesMax))).toBeLessThanOrEqual(1024 * 1024);
-});
-
-it('a history read for the TTL metadata of a key is routed to the partition of that key', () => {
-  const partitionCount = 256;
-  const requested: number[] = [];
-  const record = { epoch: 1, primary: { id: 'a' }, voters: [{ id: 'a' }] };
-  const local = {
-    ring: () => ({ partitionCount, partitions: Array.from({ length: partitionCount }, () => record) }),
-    readHistory: (partition: number) => requested.push(partition),
-  } as unknown as LocalReplicas;
-  const options = { clock: { now: () => 0, wall: () => 0 }, isConnected: () => true };
-  const rpc = new PeerRpc({ ...options, send: () => undefined });
-  const histories = new HistoryService({ ...options, id: 'a', rpc, local }, defaultLimits);
-  const key = bytes('session');
-  const query = {
-    key: expiryRecordKey(key),
-    version: { epoch: 1, seq: 1 },
-    throughSeq: 0,
-    limit: 1,
-    hasValues: false,
-  };
-  histories.read(query, () => undefined);
-  expect(requested).toEqual([partitionOf(key, partitionCount)]);
 });

@@ -26,7 +26,7 @@ import { oldestDataFormat } from '../../../core/ring/data-format.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { checksum } from '../../../platform/checksum.js';
 import type { PolicyStore, IdempotencyRecord, KeyValueTable } from '../../../node/ports.js';
-import { readModelRange } from '../../simulation/storage/model-range.js';
+import { readModelRange, readModelDeadlines } from '../../simulation/storage/model-range.js';
 import { Worker } from '../../../node/replica/worker.js';
 import { emptyReplica } from './empty-replica.js';
 import { entry, put } from './sample-entries.js';
@@ -172,8 +172,16 @@ export class ScriptedWorker {
 
   private table(): KeyValueTable {
     return {
-      get: (_partition, key) => this.lookUp(key),
+      get: (_partition, key, headOnly) => {
+const row = this.lookUp(key);
+return row !== null && headOnly === true ? { ...row, value: new Uint8Array(0) } : row;
+},
       has: (_partition, key) => this.lookUp(key) !== null,
+      readDeadlines: (_partition, read) =>
+        readModelDeadlines(
+          [...this.rows].map(([key, { metadata }]) => ({ key: Buffer.from(key), metadata })),
+          read,
+        ),
       valueBytes: (_partition, key) => this.lookUp(key)?.value.length ?? 0,
       readRange: (_partitions, read) => this.rangeOf(read),
       getIdempotencyRecord: (_partition, recordId) => this.replies.get(idempotencyLookupId(recordId)) ?? null,

@@ -1,17 +1,9 @@
 /** Attempt counts, backoff, delays and dead-lettering, as a primary evaluates them. */
 import { describe, expect, it } from '@jest/globals';
-import { rewriteValueEpoch } from '../../../core/backup/rewrite-restored-versions.js';
 import { resultsOfType } from '../../../core/protocol/model/transaction-operations.js';
 import { decodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
-import { parseExpiryRecord, parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
-import {
-  jobAttemptCountKey,
-  jobAttemptsExpiryName,
-  jobAttemptCountRetentionMs,
-  parseJobRecord,
-} from '../../../core/protocol/model/job-records.js';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { jobClaimRecordKey, deadLetterToJobKey } from '../../../core/protocol/model/queue.js';
+import { deadLetterToJobKey } from '../../../core/protocol/model/queue.js';
 import { backoffMs, defaultRetryPolicy } from '../../../core/protocol/model/retry-policy.js';
 import { decodeTransactionResult } from '../../../core/protocol/model/transaction.js';
 import { op } from '../../support/operations.js';
@@ -25,13 +17,6 @@ function resultOf(outcome: WriteOutcome) {
 function lastChanges({ a: { replica } }: Queue) {
   const entry = replica.log.entryAt(replica.log.lastSeq);
   return entry === undefined ? [] : decodeLogEntryChanges(entry);
-}
-
-/** Returns the value that the last entry wrote to a key. */
-function written(queue: Queue, key: Uint8Array): Uint8Array {
-  const change = lastChanges(queue).find((each) => each.kind === 'put' && textOf(each.key) === textOf(key));
-  if (change === undefined) throw new Error(`${textOf(key)} was not written`);
-  return change.value;
 }
 
 /** Returns the keys in the table, including internal ones. */
@@ -102,30 +87,13 @@ describe('the delivery attempt count of a job', () => {
     expect([queue.claim(), queue.attempt]).toEqual([`${name}own`, 1]);
   });
 
-  it('is eventually removed from storage after an unclaimed job is deleted', () => {
+  it('is removed from storage together with its job', () => {
     const queue = new Queue();
     const job = queue.append();
     queue.claim();
     queue.release(job);
-    const due = lastChanges(queue).findLast(({ key }) => key[1] === 0x74)?.key ?? new Uint8Array(0);
-    const { at, key } = parseExpiryIndexKey(due);
-    expect(key).toEqual(jobAttemptsExpiryName(Buffer.from(job)));
     queue.remove(job);
-    queue.a.replica.logTimeAtZero += jobAttemptCountRetentionMs;
-    queue.do({ type: 'deleteExpired', key, expiresAt: at });
     expect(storedKeys(queue)).toEqual([]);
-  });
-
-  it('is preserved by a restore from a backup', () => {
-    const queue = new Queue();
-    const job = Buffer.from(queue.append());
-    queue.claim(1_000, { maxAttempts: 7 });
-    const claimed = rewriteValueEpoch(jobClaimRecordKey(job), written(queue, jobClaimRecordKey(job)), 80);
-    queue.release(job.toString());
-    const available = rewriteValueEpoch(jobAttemptCountKey(job), written(queue, jobAttemptCountKey(job)), 80);
-    const restored = { attempts: 1, version: { epoch: 80 } };
-    expect(parseJobRecord(claimed)).toMatchObject({ ...restored, delivery: { policy: { maxAttempts: 7 } } });
-    expect(parseJobRecord(available)).toMatchObject(restored);
   });
 });
 
@@ -136,7 +104,7 @@ describe('the retry backoff of a job', () => {
     const delays = [1, 2, 3, 4].map(() => {
       queue.claim(30_000, { retryAfterMs: 300, maxRetryAfterMs: 1_500 });
       queue.do(op('release', job, { retry: 'backoff' }));
-      const { ttlMs } = parseExpiryRecord(written(queue, jobClaimRecordKey(Buffer.from(job))));
+      const ttlMs = queue.dueAt() - (queue.a.worker.logTime(0) ?? 0);
       expect(queue.claim()).toBeUndefined();
       expire(queue, job);
       return ttlMs;
@@ -252,10 +220,10 @@ describe('the dead-letter queue', () => {
 
   it('does not receive a failed job whose key is too long for a dead letter', () => {
     const queue = new Queue();
-    const job = name.padEnd(1_000, 'x');
+    const job = name.padEnd(1_024, 'x');
     queue.transact([op('put', job, { ttlMs: 3_600_000 })]);
     expect(deadLetter(queue)).toBe('not dead-lettered');
-    expect(parseExpiryRecord(written(queue, jobClaimRecordKey(Buffer.from(job)))).ttlMs).toBe(900_000);
+    expect(queue.dueAt() - (queue.a.worker.logTime(0) ?? 0)).toBe(900_000);
     expect(storedKeys(queue)).toContain(job);
   });
 

@@ -11,11 +11,13 @@ const row = { version: { epoch: 1, seq: 7 }, contentType: '', value: new Uint8Ar
 
 it.each<[TransactionOperation['type'], number]>([
   ['deleteExpired', 0],
+['renew', 0],
   ['release', 100],
   ['increment', 100],
 ])('the key lookup for a %s operation keeps the version and %d bytes of the value', (type, bytes) => {
   const machine = { context: {}, known: () => undefined };
-  const stored = new KeyLookup({ get: () => row } as never, machine as never, () => undefined);
+const get = (_partition: number, _key: Uint8Array, headOnly: boolean) => headOnly ? { ...row, value: new Uint8Array(0) } : row;
+  const stored = new KeyLookup({ get } as never, machine as never, () => undefined);
   const operations = [op(type, 'a')];
   const rows = stored.transactionRows(
     0,
@@ -26,11 +28,11 @@ it.each<[TransactionOperation['type'], number]>([
 });
 
 it.each([
-  ['is not cached', undefined, 2],
-  ['has a cached version', { version: row.version, row: null }, 2],
+  ['is not cached', undefined, 1],
+  ['has a cached version', { version: row.version, row: null }, 1],
   ['is absent or has an unapplied entry', { version: null, row: null }, 0],
 ])(
-  'the key lookup reads a key and its expiry record only if needed, when each %s',
+  'the key lookup reads a key only if needed, when it %s',
   (_state, known, expected) => {
     let reads = 0;
     const get = () => {
@@ -51,7 +53,7 @@ it.each([
   },
 );
 
-it.each(['increment', 'renew', 'release', 'redrive', 'conditional put'] as const)(
+it.each(['increment', 'release', 'redrive', 'conditional put'] as const)(
   'a burst of %s operations loads large values over several event loop iterations',
   (type) => {
     const a = new ScriptedWorker();

@@ -1,13 +1,11 @@
 /** A scripted primary with one queue. */
 import { expect } from '@jest/globals';
-import { parseExpiryIndexKey } from '../../../core/protocol/model/expiry.js';
 import {
   resultsOfType,
   type TransactionOperation,
 } from '../../../core/protocol/model/transaction-operations.js';
 import { decodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
-import { claimNameToJobKey } from '../../../core/protocol/model/queue.js';
 import { defaultRetryPolicy, type RetryPolicy } from '../../../core/protocol/model/retry-policy.js';
 import { decodeTransactionResult, encodeTransaction } from '../../../core/protocol/model/transaction.js';
 import { op } from '../../support/operations.js';
@@ -76,11 +74,8 @@ export class Queue {
     const { log } = this.a.replica;
     const entry = log.entryAt(log.lastSeq);
     const changes = entry === undefined ? [] : decodeLogEntryChanges(entry);
-    const due = changes.filter(({ kind, key }) => kind === 'put' && key[1] === 0x74);
-    const [{ at, key } = { at: 0, key: new Uint8Array(0) }] = due.map((change) =>
-      parseExpiryIndexKey(change.key),
-    );
-    expect(textOf(claimNameToJobKey(key) ?? key)).toContain(name);
+    const at = changes[0]?.metadata?.releaseAt ?? 0;
+    expect(at).toBeGreaterThan(0);
     return at;
   }
 

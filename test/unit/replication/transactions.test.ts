@@ -8,12 +8,12 @@ import {
   encodeLogEntryChanges,
 } from '../../../core/protocol/wire/log-entry-changes.js';
 import { encodeEntry, toKeyString, type Entry } from '../../../core/protocol/wire/log-entry.js';
-import { expiryRecordKey, formatExpiryRecord } from '../../../core/protocol/model/expiry.js';
 import type { Row, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { jobKey } from '../../../core/protocol/model/queue.js';
 import { encodeTransaction, transactionItemsMax } from '../../../core/protocol/model/transaction.js';
 import { op } from '../../support/operations.js';
 import { put, ScriptedWorker } from './harness.js';
+import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
 
 const version = { epoch: 1, seq: 1 };
 const row = (text: string): Row => ({ version, contentType: '', value: Buffer.from(text) });
@@ -48,13 +48,11 @@ it('a transaction’s log entry is unpacked only once for multiple key lookups',
 it('the largest allowed transaction fits in one log entry, even if every key has a TTL', () => {
   const keys = Array.from({ length: transactionItemsMax }, (_, at) => Buffer.from(`key-${at}`));
   const stored = new Map<string, Row>();
-  const deadline = Buffer.from(formatExpiryRecord({ at: 100, ttlMs: 95, version })).toString();
-  for (const key of keys)
-    stored.set(toKeyString(key), row('1')).set(toKeyString(expiryRecordKey(key)), row(deadline));
+  for (const key of keys) stored.set(toKeyString(key), { ...row('1'), metadata: createMetadata(1) });
   for (const type of ['increment', 'renew', 'deleteExpired'] as const) {
     const evaluated = evaluateOn(
       stored,
-      keys.map((key) => op(type, key)),
+      keys.map((key) => (type === 'deleteExpired' ? op(type, key, { expiresAt: 1 }) : op(type, key))),
       [],
     );
     expect(evaluated.changes.length).toBeGreaterThanOrEqual(transactionItemsMax);

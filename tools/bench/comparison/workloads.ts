@@ -78,7 +78,7 @@ export const workloadBenchmarks: WorkloadBenchmark[] = [
     1.1,
     keyValue({ clients: 64, valueBytes: 1_024, readFraction: 0.8, preload: preloadMedium }),
   ),
-  { ...rate('ttl', 'PUT with a TTL ÷ plain PUT, 64 clients', 0.8, ttlPuts()), reference: put64 },
+  { ...rate('ttl', 'PUT with a TTL ÷ plain PUT, 64 clients', 0.85, ttlPuts()), reference: put64 },
   rate('list-100', 'List page of 100 keys', 1, listing('page/', 100, preloadListed)),
   rate('list-1000', 'List page of 1,000 keys', 0.6, listing('page/', 1_000, preloadListed)),
   rate('transaction', 'Keys written in transactions of 100', 0.9, transactions()),

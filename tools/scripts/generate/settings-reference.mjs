@@ -4,7 +4,6 @@ import { parse } from 'yaml';
 import { launcherSettings } from '../../../dist/cli/local/config.js';
 import { restoreSettings } from '../../../dist/cli/local/restore-settings.js';
 import { defaultLimits } from '../../../dist/core/limits.js';
-import { expiringKeyBytesMax } from '../../../dist/core/protocol/model/expiry.js';
 import { claimSecondsMax, delaySecondsMax } from '../../../dist/core/protocol/model/queue.js';
 import {
   transactionItemsMax,
@@ -84,7 +83,6 @@ export function limitsReference(root, crds) {
   };
   const rows = [
     ['Key size', ...configurable('maxKeyBytes', size)],
-    ['Size of an expiring key', size(expiringKeyBytesMax), ''],
     ['Value size', ...configurable('maxValueBytes', size)],
     ['Batch', `${count(batchItemsMax)} operations, ${size(batchBytesMax)}`, ''],
     ['Transaction', `${count(transactionItemsMax)} items each in \`if\`, \`do\` and \`read\``, ''],

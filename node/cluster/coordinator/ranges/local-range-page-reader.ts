@@ -6,9 +6,6 @@
  * rows. If that does not fill the page, it fetches more rows from the group whose unread keys sort first.
  */
 import { Buffer } from 'node:buffer';
-import { withRemainingTtl } from '../../../../core/protocol/model/remaining-ttl.js';
-import { toKeyString } from '../../../../core/protocol/wire/log-entry.js';
-import { internalKeyToDataKey, isInternalKey } from '../../../../core/protocol/model/expiry.js';
 import { compareKeys, keyspaceEnd, unreadKeyRange } from '../../../../core/protocol/model/key-range.js';
 import type { DelimiterGrouping } from '../../../../core/protocol/model/range-query.js';
 import type { ReadOutcome } from '../../../../core/protocol/model/operation.js';
@@ -29,6 +26,8 @@ import { thresholds } from '../../../../core/performance-thresholds.js';
 import type { LocalReplicas } from '../../../ports.js';
 import type { EventLoopBudget } from '../../event-loop-budget.js';
 import { mergeRangeResults, type PartitionRangeResult } from './merge-results.js';
+import { remainingTtlMs } from '../../../../core/protocol/model/row-metadata.js';
+import { remainingDelayMs } from '../../../../core/protocol/model/job-records.js';
 
 /** Number of rows that a group of partitions reads beyond its share of a page, as a factor and a constant. */
 const spareShare = 1.25;
@@ -240,21 +239,43 @@ export class LocalRangePageReader {
   }
 
   private respond(merged: PartitionRangeResult, refused: Rejections): void {
-    const { bytesMax, limit, isReverse, start, wanted } = this.request;
+    const { bytesMax, limit, isReverse, consistency } = this.request;
     let count = 0;
     for (const scan of this.scans) {
       count += scan.count;
       refused.push(...scan.rejections);
     }
     const part = truncateRangeChunk({ count, ...merged }, limit, bytesMax, isReverse);
-    const isExpiryListing = wanted === 'values' && isInternalKey(toKeyString(start));
-    const rows = isExpiryListing ? part.rows.map((row) => this.withTtl(row)) : part.rows;
+    const rows = consistency === 'linearizable' ? this.withRemainingTimes(part.rows, refused) : part.rows;
     this.done({ rows, count, next: part.next, refused, ringVersion: this.local.ring()?.version ?? 0 });
   }
 
-  private withTtl(row: RangeRow): RangeRow {
-    const partition = partitionOf(internalKeyToDataKey(row.key), this.local.ring()?.partitionCount ?? 1);
-    return withRemainingTtl(row, this.local.logTime(partition));
+  /**
+   * Converts deadlines to remaining times, because a log time is meaningless outside its partition. A partition
+   * that this worker no longer leads is added to `refused`, and its rows are omitted.
+   */
+  private withRemainingTimes(rows: RangeRow[], refused: Rejections): RangeRow[] {
+    const partitionCount = this.local.ring()?.partitionCount ?? 1;
+    const logTimes: (number | null)[] = [];
+    const moved = new Set<number>();
+    for (const row of rows) {
+      const { key, metadata } = row;
+      if (metadata === undefined) continue;
+      const partition = partitionOf(key, partitionCount);
+      const logTime = (logTimes[partition] ??= this.local.logTime(partition));
+      if (logTime === null) moved.add(partition);
+      else
+        row.remaining = {
+          ttlMs: remainingTtlMs(metadata, logTime),
+          delayMs: remainingDelayMs(metadata, logTime),
+        };
+    }
+    if (moved.size === 0) return rows;
+    for (const partition of moved)
+      refused.push({ partition, reason: 'moved', detail: 'the primary has changed' });
+    return rows.filter(
+      ({ key, version }) => version === null || !moved.has(partitionOf(key, partitionCount)),
+    );
   }
 
   /**
@@ -279,8 +300,8 @@ export class LocalRangePageReader {
       if (outcome.type === 'notApplied')
         rejections.set(partition, { partition, reason: outcome.reason, detail: outcome.detail });
       if (outcome.type !== 'found') return;
-      const { version, contentType, value } = outcome.row;
-      found.push({ row: { key: row.key, version, contentType, value }, partition });
+      const { version, contentType, value, metadata } = outcome.row;
+      found.push({ row: { key: row.key, version, contentType, value, metadata }, partition });
       bytes += value.length;
     };
     const readFrom = (first: number): void => {
@@ -294,7 +315,7 @@ export class LocalRangePageReader {
           found.push({ row, partition: -1 });
           continue;
         }
-        const partition = partitionOf(internalKeyToDataKey(row.key), partitionCount);
+        const partition = partitionOf(row.key, partitionCount);
         const step = { hasResult: false, hasReturned: false };
         const operation = { key: row.key, consistency, minVersion: null, headOnly: false };
         local.read(partition, epochs.get(partition) ?? 0, operation, (outcome) => {

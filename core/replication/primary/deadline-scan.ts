@@ -1,0 +1,80 @@
+/** Finds the keys of a partition that are due to expire or to be released, in the table and in the log. */
+import { thresholds } from '../../performance-thresholds.js';
+import { keyStringToBytes } from '../../protocol/model/queue.js';
+import { earliestDeadline } from '../../protocol/model/row-metadata.js';
+import { toKeyString } from '../../protocol/wire/log-entry.js';
+import { latestEntryIn, type LeaderState, type UnappliedEntry } from '../state/leader.js';
+import type { Replica } from '../state/replica.js';
+
+/** The earliest deadline of a key. Times are log times in milliseconds. */
+export interface Deadline {
+  at: number;
+  key: Uint8Array;
+  /** See `RowMetadata.expiresAt`. */
+  expiresAt: number;
+}
+
+/** A read of the table's deadlines, ordered by time and then by key. */
+export interface DeadlineRead {
+  after: Pick<Deadline, 'at' | 'key'>;
+  /** The read ends with the first deadline that is later than this time. */
+  through: number;
+  limit: number;
+}
+
+/**
+ * Yields batches of due keys, which may be empty, and can be paused between them. Returns the earliest deadline
+ * that it has seen, due or not, or infinity if there was none.
+ */
+export type DeadlineScan = Generator<Deadline[], number, undefined>;
+
+/**
+ * Scans the committed deadlines up to the time `through`. It may miss a key that is changed during the scan.
+ *
+ * @param from - A lower bound for all deadlines. Earlier rows are not read, because the log has replaced them.
+ */
+export function* scanDeadlines(
+  { log }: Replica,
+  leader: LeaderState,
+  from: number,
+  through: number,
+  readTable: (read: DeadlineRead) => Deadline[] | 'corrupt',
+): DeadlineScan {
+  const limit = thresholds.expiredKeysPerWrite;
+  // The log is read first. Otherwise an entry could be applied to a part of the table that was already read.
+  const logged = unappliedDeadlines(leader, log.commitSeq, through);
+  let { earliest } = logged;
+  while (logged.due.length > 0) yield logged.due.splice(0, limit);
+  for (let after: DeadlineRead['after'] = { at: from, key: new Uint8Array(0) }; ;) {
+    const rows = readTable({ after, through, limit });
+    if (rows === 'corrupt') return from;
+    const current = rows.filter(
+      ({ at, key }) => at > through || latestChange(leader, toKeyString(key), log.commitSeq) === null,
+    );
+    earliest = Math.min(earliest, current[0]?.at ?? Infinity);
+    yield current.filter(({ at }) => at <= through);
+    const last = rows[limit - 1];
+    if (last === undefined || last.at > through) return earliest;
+    after = last;
+  }
+}
+
+function unappliedDeadlines(leader: LeaderState, commitSeq: number, through: number) {
+  const due: Deadline[] = [];
+  let earliest = Infinity;
+  const add = (key: string) => {
+    const metadata = latestChange(leader, key, commitSeq)?.metadata;
+    const at = earliestDeadline(metadata);
+    earliest = Math.min(earliest, at);
+    if (at <= through) due.push({ at, key: keyStringToBytes(key), expiresAt: metadata?.expiresAt ?? 0 });
+  };
+  for (const key of leader.unapplied.keys()) add(key);
+  for (const key of leader.renewals.keys()) if (!leader.unapplied.has(key)) add(key);
+  return { due, earliest };
+}
+
+function latestChange(leader: LeaderState, key: string, commitSeq: number): UnappliedEntry | null {
+  const write = latestEntryIn(leader.unapplied, key, commitSeq);
+  const renewal = latestEntryIn(leader.renewals, key, commitSeq);
+  return (renewal?.seq ?? 0) > (write?.seq ?? 0) ? renewal : write;
+}

@@ -1,0 +1,96 @@
+/** Renewals and the expiry sweeper on a primary whose table lags behind its log. */
+import { afterEach, describe, expect, it } from '@jest/globals';
+import { setThresholds } from '../../../core/performance-thresholds.js';
+import { ExpirySweeper } from '../../../node/cluster/expiry/expiry-sweeper.js';
+import { extractChanges } from '../../../node/cluster/watch/change.js';
+import { buildRangeQuery } from '../../../node/service/operations/list.js';
+import { op } from '../../support/operations.js';
+import { put } from './harness.js';
+import { Queue, textOf } from './queue-primary.js';
+
+afterEach(() => setThresholds());
+
+class Primary extends Queue {
+  readonly sweeper = new ExpirySweeper('a', { now: () => this.a.now, wall: () => 0 }, this.a.worker);
+
+  set(key: string, ttlMs?: number, value = new Uint8Array(1)): void {
+    this.a.worker.write(0, 0, { ...put(key), value, ttlMs }, () => undefined);
+    this.commit();
+  }
+
+  /** Advances the log time without applying entries, and lets the sweeper finish. */
+  sweepAfter(ms: number): void {
+    this.a.replica.logTimeAtZero += ms;
+    this.sweeper.ringChanged();
+    for (let tick = 0; tick < 12; tick += 1) {
+      this.a.now += 20;
+      this.sweeper.tick();
+      this.commit();
+    }
+  }
+
+  applyAll(): void {
+    while (this.a.replica.log.appliedSeq < this.a.replica.log.lastSeq) this.apply();
+  }
+
+  /** Returns the expiry time of each key according to a listing. */
+  list(): Record<string, number | undefined> {
+    const found: Record<string, number | undefined> = {};
+    const read = buildRangeQuery({ start: Uint8Array.of(0), end: null }, 100, 'keys');
+    this.a.worker.readRange([{ partition: 0, epoch: 0 }], read, (outcome) => {
+      if (outcome.type !== 'found') throw new Error(outcome.detail);
+      for (const { key, metadata } of outcome.rows) found[textOf(key)] = metadata?.expiresAt;
+    });
+    this.commit();
+    return found;
+  }
+}
+
+describe.each<[string, (primary: Primary) => void]>([
+  ['only in the log', () => undefined],
+  ['applied', (primary) => primary.applyAll()],
+  ['inherited by a new primary', (primary) => primary.lead()],
+])('entries that are %s', (_state, settle) => {
+  it('determine which keys expire', () => {
+    setThresholds({ expiredKeysPerWrite: 2 });
+    const primary = new Primary();
+    primary.sweepAfter(0);
+    for (const key of ['overwritten', 'renewed', 'x', 'y', 'z']) primary.set(key, 100_000);
+    primary.applyAll();
+    primary.set('overwritten');
+    primary.set('new', 20_000);
+    primary.do(op('renew', 'renewed', { ttlMs: 130_000 }));
+    settle(primary);
+    primary.sweepAfter(21_000);
+    expect(Object.keys(primary.list())).toEqual(['overwritten', 'renewed', 'x', 'y', 'z']);
+    primary.sweepAfter(80_000);
+    expect(Object.keys(primary.list())).toEqual(['overwritten', 'renewed']);
+    primary.sweepAfter(30_000);
+    expect(Object.keys(primary.list())).toEqual(['overwritten']);
+  });
+
+  it('determine the expiry time that reads and listings return', () => {
+    const primary = new Primary();
+    for (const key of ['a', 'b']) primary.set(key, 100_000);
+    primary.applyAll();
+    primary.a.read('a');
+    const now = primary.a.worker.logTime(0) ?? 0;
+    for (const key of ['a', 'b']) primary.do(op('renew', key, { ttlMs: 200_000 }));
+    primary.do(op('renew', 'a', { ttlMs: 150_000 }));
+    primary.set('b', 50_000);
+    settle(primary);
+    expect(primary.list()).toEqual({ a: now + 200_000, b: now + 50_000 });
+    expect(primary.a.read('a')).toMatchObject([
+      { row: { version: { seq: 1 }, metadata: { expiresAt: now + 200_000 } } },
+    ]);
+  });
+});
+
+it('the entry of a renewal has no value and no event for watchers', () => {
+  const primary = new Primary();
+  primary.set('a', 1_000, new Uint8Array(100_000));
+  primary.do(op('renew', 'a', { ttlMs: 2_000 }));
+  const entry = primary.a.replica.log.unappliedAt(2);
+  expect(entry.bytes.length).toBeLessThan(200);
+  expect(extractChanges(entry, () => true)).toEqual([]);
+});
