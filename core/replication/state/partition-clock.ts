@@ -68,7 +68,7 @@ export function initializeLogTime({ awakeMs, wall }: ReplicaContext, replica: Re
  */
 export function nextLogTime({ awakeMs, wall }: ReplicaContext, { logTimeAtZero }: Replica): number {
   const logTime = Math.round(logTimeAtZero + awakeMs);
-  return isRuleEnabled('log-time-is-monotonic') ? logTime : Math.max(logTime, wall);
+  return isRuleEnabled('log-time-is-monotonic') ? logTime : Math.max(logTime, Math.round(wall));
 }
 
 /**

@@ -245,7 +245,7 @@ export class Participant {
     const { runtime } = this;
     const { primary, attempt } = part;
     const key = intentKey(attempt);
-const version = { epoch: primary.leader.epoch, seq: primary.replica.log.lastSeq + 1 };
+    const version = { epoch: primary.leader.epoch, seq: primary.replica.log.lastSeq + 1 };
     const changes = [...(committed?.changes ?? []), buildDeleteChange(key)];
     const recordId = committed === null ? '' : resolveRecordId(attempt);
     part.isResolving = true;

@@ -58,6 +58,7 @@ const messages: Record<string, fc.Arbitrary<PeerMessage>> = {
       versions: fc.option(fc.array(version, { maxLength: 3 })),
     }),
     idempotencyKey: text,
+    ttlMs: fc.maxSafeNat(),
     deadlineMs: u32,
   }),
   forwardRead: of('forwardRead', {

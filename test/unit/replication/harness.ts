@@ -173,9 +173,9 @@ export class ScriptedWorker {
   private table(): KeyValueTable {
     return {
       get: (_partition, key, headOnly) => {
-const row = this.lookUp(key);
-return row !== null && headOnly === true ? { ...row, value: new Uint8Array(0) } : row;
-},
+        const row = this.lookUp(key);
+        return row !== null && headOnly === true ? { ...row, value: new Uint8Array(0) } : row;
+      },
       has: (_partition, key) => this.lookUp(key) !== null,
       readDeadlines: (_partition, read) =>
         readModelDeadlines(

@@ -19,6 +19,13 @@ function lastChanges({ a: { replica } }: Queue) {
   return entry === undefined ? [] : decodeLogEntryChanges(entry);
 }
 
+/** Returns the value that the last entry wrote to a key. */
+function written(queue: Queue, key: Uint8Array): Uint8Array {
+  const change = lastChanges(queue).find((each) => each.kind === 'put' && textOf(each.key) === textOf(key));
+  if (change === undefined) throw new Error(`${textOf(key)} was not written`);
+  return change.value;
+}
+
 /** Returns the keys in the table, including internal ones. */
 function storedKeys(queue: Queue): string[] {
   queue.apply();

@@ -11,12 +11,13 @@ const row = { version: { epoch: 1, seq: 7 }, contentType: '', value: new Uint8Ar
 
 it.each<[TransactionOperation['type'], number]>([
   ['deleteExpired', 0],
-['renew', 0],
+  ['renew', 0],
   ['release', 100],
   ['increment', 100],
 ])('the key lookup for a %s operation keeps the version and %d bytes of the value', (type, bytes) => {
   const machine = { context: {}, known: () => undefined };
-const get = (_partition: number, _key: Uint8Array, headOnly: boolean) => headOnly ? { ...row, value: new Uint8Array(0) } : row;
+  const get = (_partition: number, _key: Uint8Array, headOnly: boolean) =>
+    headOnly ? { ...row, value: new Uint8Array(0) } : row;
   const stored = new KeyLookup({ get } as never, machine as never, () => undefined);
   const operations = [op(type, 'a')];
   const rows = stored.transactionRows(
@@ -31,27 +32,24 @@ it.each([
   ['is not cached', undefined, 1],
   ['has a cached version', { version: row.version, row: null }, 1],
   ['is absent or has an unapplied entry', { version: null, row: null }, 0],
-])(
-  'the key lookup reads a key only if needed, when it %s',
-  (_state, known, expected) => {
-    let reads = 0;
-    const get = () => {
-      reads += 1;
-      return row;
-    };
-    const stored = new KeyLookup(
-      { get } as never,
-      { context: {}, known: () => known } as never,
-      () => undefined,
-    );
-    const operations = [op('increment', 'a')];
-    stored.transactionRows(
-      0,
-      encodeTransactionWrite({ conditions: [], operations, reads: [] }, '', defaultLimits),
-    );
-    expect(reads).toBe(expected);
-  },
-);
+])('the key lookup reads a key only if needed, when it %s', (_state, known, expected) => {
+  let reads = 0;
+  const get = () => {
+    reads += 1;
+    return row;
+  };
+  const stored = new KeyLookup(
+    { get } as never,
+    { context: {}, known: () => known } as never,
+    () => undefined,
+  );
+  const operations = [op('increment', 'a')];
+  stored.transactionRows(
+    0,
+    encodeTransactionWrite({ conditions: [], operations, reads: [] }, '', defaultLimits),
+  );
+  expect(reads).toBe(expected);
+});
 
 it.each(['increment', 'release', 'redrive', 'conditional put'] as const)(
   'a burst of %s operations loads large values over several event loop iterations',

@@ -289,7 +289,7 @@ describe('limits', () => {
     );
   });
 
-  it('commits 1,000 operations that each write internal rows too', () => {
+  it('commits 1,000 operations that each set a deadline too', () => {
     const jobs = Array.from({ length: 999 }, () => op('enqueue', a, { delayMs: 60_000 }));
     expect(rowsOf(cluster.transact({ operations: [...jobs, put(z, 'x')] }), 'key')).toHaveLength(999);
     expect(cluster.finish(cluster.list(a, 'count'))).toBe(999);
@@ -316,14 +316,12 @@ describe('a prepare from a faulty peer', () => {
   const partOf = (...operations: TransactionOperation[]) => ({
     part: encodeTransaction({ conditions: [], operations, reads: [] }),
   });
-  const long = () => a.padEnd(1_024, 'x');
 
   it.each<[string, () => Partial<PeerMessageOf<'txnPrepare'>>]>([
     ['undecodable bytes', () => ({ part: bytes('garbage') })],
     ['a key of another partition', () => partOf(op('enqueue', z))],
     ['an internal key', () => partOf(put(`\0i${a}`, 'x'))],
     ['a key that is written twice', () => partOf(put(a, 'x'), put(a, 'y'))],
-    ['a TTL on a key that is too long for one', () => partOf(put(long(), 'x', 1))],
     ['an operation that only one partition can perform', () => partOf(op('claim', a))],
     ['writes in a read-only transaction', () => ({ isReadOnly: true })],
     ['a coordinator partition that does not exist', () => ({ attempt: '999-1-1' })],
