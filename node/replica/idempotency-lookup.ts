@@ -8,16 +8,19 @@ import type { KeyValueTable } from '../ports.js';
 
 /** Reusable buffer for hashing small inputs in one call, which is cheaper than creating a hash object. */
 const scratch = Buffer.allocUnsafeSlow(16 * 1024);
-const noBytes = new Uint8Array(0);
 
-function sha256(text: string, bytes: Uint8Array = noBytes): string {
-  const length = text.length + bytes.length;
-  if (length > scratch.length)
-    return createHash('sha256').update(text, 'latin1').update(bytes).digest('base64url');
-  const input = scratch.subarray(0, length);
-  input.write(text, 'latin1');
-  input.set(bytes, text.length);
-  return hash('sha256', input, 'base64url');
+function sha256(text: string, arrays: readonly Uint8Array[]): string {
+  if (arrays.reduce((sum, { length }) => sum + length, text.length) > scratch.length) {
+    const digest = createHash('sha256').update(text, 'latin1');
+    for (const bytes of arrays) digest.update(bytes);
+    return digest.digest('base64url');
+  }
+  let end = scratch.write(text, 'latin1');
+  for (const bytes of arrays) {
+    scratch.set(bytes, end);
+    end += bytes.length;
+  }
+  return hash('sha256', scratch.subarray(0, end), 'base64url');
 }
 
 /**

@@ -15,6 +15,8 @@ export interface TypeTaggedValue {
 export interface IdempotentCommand {
   /** The request's idempotency key; an empty string if it has none. */
   idempotencyKey: string;
+  /** Set on a put, delete or renewal in a batch that writes its key again. See `WriteOperation.recordsNoOp`. */
+  recordsNoOp?: boolean;
 }
 
 /**

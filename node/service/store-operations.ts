@@ -1,9 +1,4 @@
-/**
- * Translates writes into store operations, and the store's outcomes into results.
- *
- * The primary recognizes a retry by a hash of the encoded operation. The encoding of an existing request must
- * therefore not change between releases, or a retry during a rolling upgrade would be rejected.
- */
+/** Translates writes into store operations, and the store's outcomes into results. */
 import type { Limits } from '../../core/limits.js';
 import type {
   NotAppliedOutcome,

@@ -132,6 +132,9 @@ export const forwardWriteCodec: Codec<PeerMessageOf<'forwardWrite'>> = {
   write(writer, message) {
     writeForwardHead(writer, message);
     operationKindCodec.write(writer, message.kind);
+    boolean.write(writer, message.headOnly);
+    boolean.write(writer, message.isCrossPartition);
+    boolean.write(writer, message.recordsNoOp);
     keyCodec.write(writer, message.key);
     entryBytesCodec.write(writer, message.value);
     shortTextCodec.write(writer, message.contentType);
@@ -146,6 +149,9 @@ export const forwardWriteCodec: Codec<PeerMessageOf<'forwardWrite'>> = {
     partition: u16.read(reader),
     epoch: safeIntegerCodec.read(reader),
     kind: operationKindCodec.read(reader),
+    headOnly: boolean.read(reader),
+    isCrossPartition: boolean.read(reader),
+    recordsNoOp: boolean.read(reader),
     key: keyCodec.read(reader),
     value: entryBytesCodec.read(reader),
     contentType: shortTextCodec.read(reader),

@@ -59,6 +59,11 @@ export interface WriteOperation {
    * partition.
    */
   isCrossPartition?: boolean;
+  /**
+   * If true, the outcome is stored under the idempotency key even if a condition fails or there is no key to
+   * delete. A retry then cannot take effect after a later write. Not supported across partitions.
+   */
+  recordsNoOp?: boolean;
 }
 
 /**

@@ -111,7 +111,7 @@ export const encodeTransaction = (request: Transaction): Uint8Array => encode(re
 export const encodeTransactionResult = (result: TransactionResult): Uint8Array => encode(resultCodec, result);
 
 /** Returns the outcome of a transaction that wrote nothing. */
-export function unchangedOutcome(result: TransactionResult): WriteOutcome {
+export function unchangedOutcome(result: TransactionResult): Extract<WriteOutcome, { type: 'unchanged' }> {
   return { type: 'unchanged', result: encodeTransactionResult(result) };
 }
 

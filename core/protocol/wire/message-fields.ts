@@ -47,17 +47,7 @@ export const shortTextCodec = ascii(255);
 export const detailTextCodec = ascii(512);
 export const versionCodec = struct({ epoch: safeIntegerCodec, seq: safeIntegerCodec });
 export const optionalVersionCodec = optional(versionCodec);
-/**
- * Codec for the kind of a forwarded write. `headTransaction` is a transaction whose reads return no values.
- * `crossTransaction` is a cross-partition transaction.
- */
-export const operationKindCodec = stringEnum([
-  'put',
-  'delete',
-  'transaction',
-  'headTransaction',
-  'crossTransaction',
-]);
+export const operationKindCodec = stringEnum(['put', 'delete', 'transaction']);
 export const consistencyCodec = stringEnum(['linearizable', 'eventual']);
 export const preconditionCodec = struct({
   type: stringEnum(['none', 'ifMatch', 'ifNoneMatch']),

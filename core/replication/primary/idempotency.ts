@@ -1,5 +1,7 @@
 /** The idempotency records with which a primary recognizes a retried write. */
-import type { Version } from '../../protocol/model/operation.js';
+import type { Version, WriteOperation, WriteOutcome } from '../../protocol/model/operation.js';
+import { decodeTransactionResult, type TransactionResult } from '../../protocol/model/transaction.js';
+import { emptyValueBytes } from '../../protocol/wire/log-entry-changes.js';
 
 /** An idempotency record: the stored outcome of a write. */
 export interface IdempotencyRecord {
@@ -8,7 +10,7 @@ export interface IdempotencyRecord {
   version: Version;
   created: boolean;
   kind: 'put' | 'delete';
-  /** The encoded result of a transaction, one character per byte. */
+  /** The encoded result of a transaction or of a write that changed nothing, one character per byte. */
   result?: string;
 }
 
@@ -18,4 +20,25 @@ export interface IdempotencyLookup {
   recordId: string;
   /** The stored outcome of an earlier write with the same idempotency key and data key, if there is one. */
   reply: IdempotencyRecord | null;
+}
+
+/** The outcome of a write that changed nothing. */
+export type NoOpOutcome = Extract<WriteOutcome, { type: 'absent' | 'preconditionFailed' | 'unchanged' }>;
+
+/** Returns the result that is stored for a write with `recordsNoOp`. */
+export function noOpToResult({ key }: WriteOperation, outcome: NoOpOutcome): TransactionResult {
+  if (outcome.type === 'unchanged') return decodeTransactionResult(outcome.result);
+  if (outcome.type === 'absent') return { outcome: 'done', results: [], rows: [] };
+  const row = { key, version: outcome.current, contentType: '', value: emptyValueBytes };
+  return { outcome: 'condition', results: [], rows: [row] };
+}
+
+/** Reverses {@link noOpToResult} for the stored result of a write. Returns null if the write was applied. */
+export function resultToNoOp({ type }: WriteOperation, result: Uint8Array): NoOpOutcome | null {
+  if (result.length === 0) return null;
+  const { outcome, rows } = decodeTransactionResult(result);
+  if (type === 'transaction') return outcome === 'done' ? null : { type: 'unchanged', result };
+  return outcome === 'done'
+    ? { type: 'absent' }
+    : { type: 'preconditionFailed', current: rows[0]?.version ?? null };
 }

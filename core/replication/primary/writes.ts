@@ -17,7 +17,7 @@ import {
   toKeyString,
   type EntryContent,
 } from '../../protocol/wire/log-entry.js';
-import { idempotencyLookupId } from '../../protocol/model/idempotency.js';
+import { idempotencyLookupId, conflictWithRejectedWrite } from '../../protocol/model/idempotency.js';
 import type {
   Precondition,
   Version,
@@ -45,7 +45,7 @@ import { nextLogTime } from '../state/partition-clock.js';
 import type { Replica } from '../state/replica.js';
 import type { LogEntryApplier } from '../table/log-entry-applier.js';
 import { notAppliedOutcome, checkWriteAdmission } from './request-admission.js';
-import type { IdempotencyLookup } from './idempotency.js';
+import { noOpToResult, resultToNoOp, type IdempotencyLookup, type NoOpOutcome } from './idempotency.js';
 import { isServingPrimary } from './read-lease.js';
 import { operationKeyString, type ReadHandler } from './reads.js';
 import { keyStringToBytes } from '../../protocol/model/queue.js';
@@ -104,12 +104,14 @@ export class WriteHandler {
     const newestSeq = latestUnappliedSeq(leader, key, Infinity);
     const current = newestSeq === null ? stored.version : this.versionAt(replica, newestSeq, key);
     if (!preconditionHolds(operation.precondition, current)) {
-      const outcome: WriteOutcome = { type: 'preconditionFailed', current };
-      return this.answerAsRead(replica, leader, newestSeq ?? 0, outcome, done);
+      const outcome = { type: 'preconditionFailed', current } as const;
+      return this.answerNoOp(replica, leader, { operation, stored, done }, newestSeq ?? 0, outcome);
     }
     if (!before && this.answerRetry(replica, leader, operation, stored.idempotency, done)) return;
     if (operation.type === 'delete' && current === null)
-      return this.answerAsRead(replica, leader, newestSeq ?? 0, { type: 'absent' }, done);
+      return this.answerNoOp(replica, leader, { operation, stored, done }, newestSeq ?? 0, {
+        type: 'absent',
+      });
     const { contentType, value } = operation;
     const kind = operation.type === 'delete' ? 'delete' : 'put';
     const metadata =
@@ -140,10 +142,33 @@ export class WriteHandler {
     const state = new LatestState(this.context, replica, leader, stored.rows);
     const { changes, result } = evaluateTransaction(transaction, state, operation.headOnly);
     if (changes.length === 0)
-      return this.answerAsRead(replica, leader, state.needSeq, unchangedOutcome(result), done);
+      return this.answerNoOp(
+        replica,
+        leader,
+        { operation, stored, done },
+        state.needSeq,
+        unchangedOutcome(result),
+      );
     const recordId = stored.idempotency?.recordId ?? '';
     this.appendChanges(replica, leader, { key: operation.key, changes, recordId, result }, done);
     this.context.stats.operations.record(result.results);
+  }
+
+  /** Responds to a write that changes nothing. With `recordsNoOp`, an entry without changes stores the outcome. */
+  private answerNoOp(
+    replica: Replica,
+    leader: LeaderState,
+    { operation, stored, done }: { operation: WriteOperation; stored: StoredWriteState; done: WriteCallback },
+    needSeq: number,
+    outcome: NoOpOutcome,
+  ): void {
+    if (operation.recordsNoOp !== true || stored.idempotency === null)
+      return this.answerAsRead(replica, leader, needSeq, outcome, done);
+    const { recordId } = stored.idempotency;
+    const entry = { key: operation.key, changes: [], recordId, result: noOpToResult(operation, outcome) };
+    this.appendChanges(replica, leader, entry, (logged) =>
+      done(logged.type === 'applied' ? outcome : logged),
+    );
   }
 
   /** Returns why this primary cannot accept a write now, or null if it can. */
@@ -187,12 +212,18 @@ export class WriteHandler {
     if (inFlight && !isRuleEnabled('idempotency-in-flight')) return false;
     const record = content ?? lookup.reply;
     if (record === null) return false;
+    const result =
+      first === undefined ? keyStringToBytes(lookup.reply?.result ?? '') : readEntryTransactionResult(first);
+    const noOp = resultToNoOp(operation, result);
     if (record.idempotencyKey !== lookup.recordId) {
-      const text = 'the idempotency key was used for another request';
+      const wasRejected = noOp !== null && noOp.type !== 'absent';
+      const text = wasRejected
+        ? conflictWithRejectedWrite
+        : 'the idempotency key was used for another request';
       this.context.answer(() => done(notAppliedOutcome('idempotencyConflict', text)));
       return true;
     }
-    const pending = inFlight ? leader.pending.find((write) => write.seq === seq) : undefined;
+    const pending = inFlight && noOp === null ? leader.pending.find((write) => write.seq === seq) : undefined;
     if (pending !== undefined) {
       pending.retries.push(done);
       return true;
@@ -205,14 +236,10 @@ export class WriteHandler {
       replayed: true,
       acks: this.ackCount(leader, record.version.seq),
     };
-    if (operation.type === 'transaction')
-      outcome.result =
-        first === undefined
-          ? keyStringToBytes(lookup.reply?.result ?? '')
-          : readEntryTransactionResult(first);
+    if (operation.type === 'transaction') outcome.result = result;
     // Without a quorum, the outcome must be unknown, because the first attempt may have been applied.
     const refused: WriteOutcome = { type: 'unknown', reason: 'too few replicas responded' };
-    this.answerAsRead(replica, leader, seq ?? 0, outcome, done, refused);
+    this.answerAsRead(replica, leader, seq ?? 0, noOp ?? outcome, done, refused);
     return true;
   }
 

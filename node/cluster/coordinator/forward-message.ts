@@ -38,7 +38,10 @@ export function toForwardWriteMessage(
     id: header.id,
     partition: header.partition,
     epoch: header.epoch,
-    kind: operation.type === 'transaction' ? transactionKind(operation) : operation.type,
+    kind: operation.type,
+    headOnly: operation.headOnly === true,
+    isCrossPartition: operation.isCrossPartition === true,
+    recordsNoOp: operation.recordsNoOp === true,
     key: operation.key,
     value: operation.value,
     contentType: operation.contentType,
@@ -49,27 +52,22 @@ export function toForwardWriteMessage(
   };
 }
 
-function transactionKind({ isCrossPartition, headOnly }: WriteOperation) {
-  if (isCrossPartition === true) return 'crossTransaction';
-  return headOnly === true ? 'headTransaction' : 'transaction';
-}
-
 export function fromForwardWriteMessage(message: PeerMessageOf<'forwardWrite'>): WriteOperation {
   const { kind, key, value, contentType, precondition, idempotencyKey } = message;
-  if (kind === 'headTransaction')
-    return { type: 'transaction', key, value, contentType, precondition, idempotencyKey, headOnly: true };
-  if (kind === 'crossTransaction')
-    return {
-      type: 'transaction',
-      key,
-      value,
-      contentType,
-      precondition,
-      idempotencyKey,
-      isCrossPartition: true,
-    };
   const ttlMs = message.ttlMs === 0 ? undefined : message.ttlMs;
-  return { type: kind, key, value, contentType, precondition, idempotencyKey, ttlMs };
+  const { headOnly, isCrossPartition, recordsNoOp } = message;
+  return {
+    type: kind,
+    headOnly,
+    isCrossPartition,
+    recordsNoOp,
+    key,
+    value,
+    contentType,
+    precondition,
+    idempotencyKey,
+    ttlMs,
+  };
 }
 
 export function toForwardReadMessage(

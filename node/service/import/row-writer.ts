@@ -2,10 +2,10 @@
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
 import { defaultLimits, type Limits } from '../../../core/limits.js';
+import { conflictWithRejectedWrite } from '../../../core/protocol/model/idempotency.js';
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { KeyOrderedBatchExecutor, readConcurrencyWeight } from '../../cluster/coordinator/batch.js';
 import type { Clock, KvBackend } from '../../ports.js';
-import { recordNoOpWrite } from '../no-op-write.js';
 import {
   decodeTransactionOutcome,
   toStoreOperation,
@@ -156,14 +156,11 @@ export class ImportRowWriter {
     return runAll(planned, 1, (each, onItemDone) => {
       const { write, pending } = each;
       const idempotencyKey = onConflict === null ? pending.row.idempotencyKey : '';
-      const record = (result: WriteResult) => {
-        this.record(each, result, attempt);
+      const operation = toStoreOperation(write, idempotencyKey, limits, clock.wall());
+      operation.recordsNoOp = pending.row.mayBeOverwritten === true;
+      store.write(operation, (outcome) => {
+        this.record(each, toWriteResult(write, outcome), attempt);
         onItemDone();
-      };
-      store.write(toStoreOperation(write, idempotencyKey, limits, clock.wall()), (outcome) => {
-        const result = toWriteResult(write, outcome);
-        if (idempotencyKey === '' || pending.row.mayBeOverwritten !== true) record(result);
-        else recordNoOpWrite(store, { key: write.key, idempotencyKey }, result, record);
       });
     });
   }
@@ -177,8 +174,9 @@ export class ImportRowWriter {
         if (this.options.onConflict === null) return this.count(pending.row, 'conflict');
         return fail(attempt, pending, 'other clients keep changing the same keys');
       case 'notApplied':
-        // The idempotency key is unique to this row, so an earlier write stored it, then with a longer TTL.
-        if (result.reason === 'idempotencyConflict') return this.count(pending.row, outcome);
+        // The idempotency key is unique to this row, so the earlier write was this row, with a longer TTL.
+        if (result.reason === 'idempotencyConflict')
+          return this.count(pending.row, result.detail === conflictWithRejectedWrite ? 'conflict' : outcome);
         return fail(attempt, pending, result.detail);
       case 'unknown':
         return fail(attempt, { ...pending, uncertain: outcome }, result.reason);

@@ -2,7 +2,6 @@
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { KeyOrderedBatchExecutor, readConcurrencyWeight } from '../../cluster/coordinator/batch.js';
 import type { Caller, Operation, OperationContext, TypeTaggedValue } from '../operation.js';
-import { recordNoOpWrite } from '../no-op-write.js';
 import { malformedBodyError } from '../json-fields.js';
 import { deleteKeyOperation, type DeleteCommand } from './delete.js';
 import { getKeyOperation, type GetCommand, type GetResult } from './get.js';
@@ -108,20 +107,17 @@ function itemRunner(items: readonly BatchItem[], caller: Caller, context: Operat
   for (const item of items)
     if (item.type !== 'get' && item.idempotencyKey !== '') lastWrites.set(toKeyString(item.key), item);
   const failed = new Set<string>();
-  const store = { write: context.write.bind(context, caller) };
   return (item: BatchItem, done: (result: BatchItemResult) => void): void => {
-    const run = (next: typeof done) => context.run(operationFor(item), item, caller, next);
-    if (item.type === 'get' || item.idempotencyKey === '') return run(done);
+    const run = () => context.run(operationFor(item), item, caller, done);
+    if (item.type === 'get' || item.idempotencyKey === '') return run();
     const name = toKeyString(item.key);
     if (failed.has(name))
       return done(notAppliedOutcome('unavailable', 'an earlier write of this key failed'));
-    if (lastWrites.get(name) === item) return run(done);
-    run((attempt) =>
-      recordNoOpWrite(store, item, attempt, (result) => {
-        const isRetryable = result.type === 'notApplied' && result.reason !== 'idempotencyConflict';
-        if (isRetryable || result.type === 'unknown') failed.add(name);
-        done(result);
-      }),
-    );
+    if (lastWrites.get(name) === item) return run();
+    context.run(operationFor(item), { ...item, recordsNoOp: true }, caller, (result) => {
+      const isRetryable = result.type === 'notApplied' && result.reason !== 'idempotencyConflict';
+      if (isRetryable || result.type === 'unknown') failed.add(name);
+      done(result);
+    });
   };
 }

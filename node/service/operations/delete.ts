@@ -12,6 +12,7 @@ export const deleteKeyOperation: Operation<DeleteCommand, WriteResult> = {
 
   run(command, caller, context, done) {
     const operation = toStoreOperation(command, command.idempotencyKey, context.limits);
+    if (command.recordsNoOp === true) operation.recordsNoOp = true;
     context.write(caller, operation, (outcome) => done(toWriteResult(command, outcome)));
   },
 };

@@ -37,6 +37,7 @@ export const putKeyOperation: Operation<PutCommand, PutResult> = {
     if (command.expiry === null) {
       // A plain log entry never has the outcome `unchanged`, so its outcome is already a result.
       const operation = toStoreOperation(command, command.idempotencyKey, context.limits);
+      if (command.recordsNoOp === true) operation.recordsNoOp = true;
       context.write(caller, operation, done as WriteCallback);
     } else if (command.waitMs === null || command.waitMs === 0) putWithExpiry(command, caller, context, done);
     else waitForLock(command, command.waitMs, caller, context, done);
@@ -64,6 +65,7 @@ function putWithExpiry(
 ): void {
   const { key, condition, expiry, idempotencyKey } = command;
   const operation = toStoreOperation(command, idempotencyKey, context.limits, context.clock.wall());
+  if (command.recordsNoOp === true) operation.recordsNoOp = true;
   context.write(caller, operation, (outcome) => {
     const result = toWriteResult(command, outcome);
     if (result.type !== 'applied' || !result.replayed || expiry?.type !== 'ttl') return done(result);

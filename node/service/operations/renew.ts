@@ -40,6 +40,7 @@ export const renewTtlOperation: Operation<RenewCommand, RenewResult> = {
     const { key, idempotencyKey } = command;
     const condition = conditionOf(command);
     const operation = buildSingleKeyTransaction(key, condition, [command], idempotencyKey, context.limits);
+    if (command.recordsNoOp === true) operation.recordsNoOp = true;
     context.write(caller, operation, (outcome) => done(renewResultOf(command, outcome)));
   },
 };

@@ -22,7 +22,7 @@ type BlockFields = [
   kind: 'put' | 'delete',
   created: 0 | 1,
   logTime: number,
-  /** The encoded result of the request. Present only if the request was a transaction. */
+  /** The encoded result of the request. Present only for a transaction or a write that changed nothing. */
   result?: string,
 ];
 

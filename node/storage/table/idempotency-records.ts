@@ -17,7 +17,7 @@ import type { TableReplica, StagedSnapshot } from './table-slots.js';
 /**
  * Builds the idempotency record for a log entry, so that a retry of the write gets the same response.
  *
- * @param result - The encoded result if the write is a transaction; otherwise null.
+ * @param result - The encoded result if the write is a transaction or changed nothing; otherwise null.
  */
 export function toIdempotencyRow(
   content: EntryContent,

@@ -174,13 +174,21 @@ export class MemoryStore implements KvBackend {
   private applied(operation: WriteOperation): WriteOutcome {
     const rejected = this.refused() ?? (this.rejectsWrites ? notApplied('noQuorum') : null);
     if (rejected !== null) return rejected;
-    const { key, value, contentType, idempotencyKey } = operation;
+    const { idempotencyKey } = operation;
     const request = idempotencyRecordIdOf(operation);
     const before = this.idempotencyRecords.get(idempotencyLookupId(request));
     if (idempotencyKey !== '' && before !== undefined) {
       if (before.request !== request) return notApplied('idempotencyConflict');
       return before.outcome.type === 'applied' ? { ...before.outcome, replayed: true } : before.outcome;
     }
+    const outcome = this.evaluated(operation, request);
+    if (outcome.type !== 'applied' && operation.recordsNoOp === true)
+      this.idempotencyRecords.set(idempotencyLookupId(request), { request, outcome });
+    return outcome;
+  }
+
+  private evaluated(operation: WriteOperation, request: string): WriteOutcome {
+    const { key, value, contentType } = operation;
     if (operation.type === 'transaction') return this.transacted(operation, request);
     const current = this.rows.get(name(key));
     if (!holds(operation.precondition, current?.version ?? null))

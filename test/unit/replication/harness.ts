@@ -7,7 +7,10 @@ import type { ConfigurationKind } from '../../../core/protocol/model/configurati
 import { assert } from '../../../core/assert.js';
 import { defaultLimits, type Limits } from '../../../core/limits.js';
 import type { ControlRequestOf, WorkerReportOf } from '../../../core/protocol/messages/control-message.js';
-import { decodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
+import {
+  decodeLogEntryChanges,
+  readEntryTransactionResult,
+} from '../../../core/protocol/wire/log-entry-changes.js';
 import { decodeEntryContent, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
 import type {
@@ -240,7 +243,8 @@ export class ScriptedWorker {
   private show(applied: Entry): void {
     this.tableSeq = applied.seq;
     const content = decodeEntryContent(applied);
-    this.replies.set(idempotencyLookupId(content.idempotencyKey), { ...content, kind: 'put' });
+    const result = Buffer.from(readEntryTransactionResult(applied)).toString('latin1');
+    this.replies.set(idempotencyLookupId(content.idempotencyKey), { ...content, kind: 'put', result });
     for (const { kind, key, version, contentType, value, metadata } of decodeLogEntryChanges(applied)) {
       const before = this.rows.get(textOf.decode(key));
       if (kind === 'put') this.rows.set(textOf.decode(key), { version, contentType, value, metadata });

@@ -1,9 +1,11 @@
 /** Idempotency records on a primary: their scope and checksum collisions. */
 import { crc32 } from 'node:zlib';
 import { describe, expect, it } from '@jest/globals';
+import { conflictWithRejectedWrite } from '../../../core/protocol/model/idempotency.js';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction-operations.js';
 import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
+import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
 import { op } from '../../support/operations.js';
 import { put, ScriptedWorker } from './harness.js';
 
@@ -16,9 +18,12 @@ function operationOf(type: TransactionOperation['type'] | 'plain', name: string,
   const value = Buffer.from(text);
   const base: WriteOperation = { ...put(name), value, idempotencyKey };
   if (type === 'plain') return base;
-  const item = op(type, name, { value });
-  const encoded = encodeTransaction({ conditions: [], operations: [item], reads: [] });
-  return { ...base, type: 'transaction', value: encoded } satisfies WriteOperation;
+  return transactionOf(op(type, name, { value }));
+}
+
+function transactionOf(...operations: [TransactionOperation, ...TransactionOperation[]]): WriteOperation {
+  const value = encodeTransaction({ conditions: [], operations, reads: [] });
+  return { ...put(''), type: 'transaction', key: operations[0].key, value, idempotencyKey };
 }
 
 class Primary extends ScriptedWorker {
@@ -68,6 +73,21 @@ describe.each(Object.entries(schedules))('an idempotency record %s', (_name, run
     expect(run(new Primary(), all)).toEqual(['applied', 'idempotencyConflict', 'replayed']);
   });
 
+  it.each<[string, WriteOperation]>([
+    ['absent', { ...operationOf('plain', 'a', ''), type: 'delete' }],
+    [
+      'preconditionFailed',
+      { ...operationOf('plain', 'a'), precondition: { type: 'ifMatch', versions: null } },
+    ],
+    ['unchanged', transactionOf(op('put', 'a', { ttlMs: 'keep' }))],
+  ])('repeats the outcome %s after the key has changed, if the write asks for that', (outcome, write) => {
+    expect(run(new Primary(), [write, put('a'), write])).toEqual([outcome, 'applied', 'applied']);
+    const recorded = { ...write, recordsNoOp: true };
+    const different = { ...operationOf('plain', 'a', 'other'), recordsNoOp: true };
+    const outcomes = run(new Primary(), [recorded, put('a'), recorded, write, different]);
+    expect(outcomes).toEqual([outcome, 'applied', outcome, outcome, 'idempotencyConflict']);
+  });
+
   it.each<Partial<WriteOperation>>([
     { type: 'delete' },
     { contentType: 'text/plain' },
@@ -81,4 +101,40 @@ describe.each(Object.entries(schedules))('an idempotency record %s', (_name, run
       'idempotencyConflict',
     ]);
   });
+});
+
+describe('the fingerprint of a transaction', () => {
+  it('does not depend on its encoding, the order of its fields, or an added field that is null', () => {
+    const write = transactionOf(op('increment', 'a'));
+    const operations = [{ added: null, by: 1, ...op('increment', 'a') }];
+    const upgraded = {
+      ...write,
+      value: Uint8Array.of(9),
+      transaction: { reads: [], operations, conditions: [] },
+    };
+    expect(idempotencyRecordIdOf(upgraded)).toBe(idempotencyRecordIdOf(write));
+  });
+
+  it('distinguishes the same data in different fields', () => {
+    const ids = [
+      op('increment', 'b', { min: 0 }),
+      op('increment', 'b', { max: 0 }),
+      op('increment', 'b'),
+      op('put', 'b', { value: Buffer.from('cd') }),
+      op('put', 'bc', { value: Buffer.from('d') }),
+    ].map((operation) => idempotencyRecordIdOf(transactionOf(op('put', 'a'), operation)));
+    expect(new Set(ids).size).toBe(ids.length);
+  });
+});
+
+it('a conflict reports whether the earlier write was rejected, which the retry of an import row needs', () => {
+  const write = { ...operationOf('plain', 'a'), recordsNoOp: true };
+  const wasRejected = (['ifMatch', 'ifNoneMatch'] as const).map((type) => {
+    const primary = new Primary();
+    primary.submit({ ...write, precondition: { type, versions: null } });
+    const outcomes: WriteOutcome[] = [];
+    primary.worker.write(0, 0, write, (outcome) => outcomes.push(outcome));
+    return outcomes.map((outcome) => 'detail' in outcome && outcome.detail === conflictWithRejectedWrite);
+  });
+  expect(wasRejected).toEqual([[true], [false]]);
 });

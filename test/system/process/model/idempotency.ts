@@ -15,11 +15,13 @@ export interface IdempotentWrite {
   idempotencyKey: string | undefined;
   /** Everything that distinguishes the write from a different one. */
   identity: unknown;
+  /** True for a batch write whose key is written again. It is stored even if it changes nothing. */
+  recordsNoOp?: boolean;
   /** Computes the outcome of a retry, if it can differ from the first one. */
   replay?: (first: Outcome) => Outcome;
 }
 
-/** Calls `apply` unless the write is a retry or reuses an idempotency key. Only applied writes are stored. */
+/** Calls `apply` unless the write is a retry or reuses an idempotency key. */
 export function applyOnce(store: ReferenceStore, write: IdempotentWrite, apply: () => Outcome): Outcome {
   const { scope, idempotencyKey, identity, replay } = write;
   if (idempotencyKey === undefined) return apply();
@@ -30,28 +32,15 @@ export function applyOnce(store: ReferenceStore, write: IdempotentWrite, apply: 
     const before = store.changes.length;
     const outcome = apply();
     const isRenewal = outcome.status === 200 && (outcome.expiresIn ?? outcome.claimExpiresIn) !== undefined;
-    if (store.changes.length > before || isRenewal) responses.set(name, { fingerprint, outcome });
+    const isRecordedNoOp = write.recordsNoOp === true && [404, 412].includes(outcome.status);
+    if (store.changes.length > before || isRenewal || isRecordedNoOp)
+      responses.set(name, { fingerprint, outcome });
     return outcome;
   }
   if (stored.fingerprint !== fingerprint) return { status: 422 };
+  if (stored.outcome.status >= 400) return stored.outcome;
   const outcome = replay?.(stored.outcome) ?? stored.outcome;
   return outcome.status < 300 ? { ...outcome, replayed: true } : outcome;
-}
-
-/**
- * Stores the status of a batch write that changed nothing, or returns that status for its retry. This applies
- * if the batch writes the key again, because the retry must not overwrite that later write.
- */
-export function applyNoOpOnce(
-  store: ReferenceStore,
-  key: string,
-  idempotencyKey: string,
-  outcome: Outcome,
-): Outcome {
-  const [responses, name, { status }] = [responsesOf(store), `${key} ${idempotencyKey}`, outcome];
-  if (status === 404 || status === 412) responses.set(name, { fingerprint: 'no-op', outcome: { status } });
-  const stored = responses.get(name);
-  return status === 422 && stored?.fingerprint === 'no-op' ? stored.outcome : outcome;
 }
 
 function responsesOf(store: ReferenceStore): Map<string, StoredResponse> {

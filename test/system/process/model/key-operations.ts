@@ -1,5 +1,5 @@
 /** The reference model of `/v1/kv`, `/v1/batch` and `/v1/txn`. */
-import { applyNoOpOnce, applyOnce } from './idempotency.js';
+import { applyOnce } from './idempotency.js';
 import {
   countDefined,
   keysOf,
@@ -106,11 +106,8 @@ const batch: Operation = {
       const rowKey = idempotencyKey && `${idempotencyKey}#${index}`;
       // A result is not a problem document, so it has no `applied` field.
       if (row.op !== 'get') {
-        const outcome = { ...applySingleWrite(store, row, rowKey), applied: undefined };
         const isWrittenAgain = rows.slice(index + 1).some(({ op, key }) => op !== 'get' && key === row.key);
-        return isWrittenAgain && rowKey !== undefined
-          ? applyNoOpOnce(store, row.key, rowKey, outcome)
-          : outcome;
+        return { ...applySingleWrite(store, row, rowKey, isWrittenAgain), applied: undefined };
       }
       const entry = store.get(row.key);
       return entry === undefined

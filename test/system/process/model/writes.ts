@@ -96,7 +96,12 @@ function renew(entry: Entry | undefined, seconds: number): Outcome {
 }
 
 /** Applies a write that stands alone: a single-key request, or an operation of a batch. */
-export function applySingleWrite(store: ReferenceStore, row: Row, idempotencyKey?: string): Outcome {
+export function applySingleWrite(
+  store: ReferenceStore,
+  row: Row,
+  idempotencyKey?: string,
+  recordsNoOp = false,
+): Outcome {
   const { op, key, ttl, ifMatch, by, min, max, delay } = row;
   const ifNoneMatch = requiresAbsence(row) ? '*' : row.ifNoneMatch;
   const identity = [op, contentOf(row), ttl, ifMatch, ifNoneMatch, by, min, max, delay];
@@ -110,7 +115,7 @@ export function applySingleWrite(store: ReferenceStore, row: Row, idempotencyKey
     renew(current, ttl);
     return first;
   };
-  return applyOnce(store, { scope: key, idempotencyKey, identity, replay }, () => {
+  return applyOnce(store, { scope: key, idempotencyKey, identity, replay, recordsNoOp }, () => {
     const current = store.get(key);
     if (meetsCondition(row, current)) return applyWrite(store, row);
     return { status: 412, version: current?.version };
