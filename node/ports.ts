@@ -15,6 +15,7 @@ import type { SerializedPolicy } from '../core/protocol/messages/access-policy-m
 import type { ConfigurationKind } from '../core/protocol/model/configuration-kind.js';
 import type { ControlRequest, WorkerReport } from '../core/protocol/messages/control-message.js';
 import type { Limits } from '../core/limits.js';
+import type { JobSummary, JobState } from '../core/protocol/model/job-records.js';
 import type { ChecksumFunction, Entry } from '../core/protocol/wire/log-entry.js';
 import type {
   LogWriterCommand,
@@ -105,6 +106,8 @@ export interface KeyValueTable {
   has(partition: number, key: Uint8Array): boolean | 'corrupt';
   /** Reads the index of deadlines. Checksums are not verified. */
   readDeadlines(partition: number, read: DeadlineRead): Deadline[] | 'corrupt';
+  /** Runs `read` on one state of the partition's job index. */
+  readJobs<T>(partition: number, read: (jobs: StoredJobs) => T): T | 'corrupt';
   /** Returns the size of a value without reading it, or 0 if the row is missing or unreadable. */
   valueBytes(partition: number, key: Uint8Array): number;
   /**
@@ -220,8 +223,16 @@ export interface LocalReplicas {
    * later one; otherwise the outcome is `notApplied` with reason `moved`.
    *
    * `done` is called exactly once, but possibly much later, so the caller must enforce the request deadline.
+   *
+   * @param arrivedAt - The time of the first submission, if the write has waited for locks.
    */
-  write(partition: number, epoch: number, operation: WriteOperation, done: WriteCallback): void;
+  write(
+    partition: number,
+    epoch: number,
+    operation: WriteOperation,
+    done: WriteCallback,
+    arrivedAt?: number,
+  ): void;
   /**
    * Reads one key from this worker's replica of `partition`. The replica must be the primary, unless the
    * read's consistency options allow any replica to serve it.
@@ -436,4 +447,15 @@ export interface WorkerOptions {
 export interface WorkerLogEvent {
   message: string;
   fields: LogFields;
+}
+
+/** The job index of one partition in the table. Queue names and job IDs are `toKeyString` strings. */
+export interface StoredJobs {
+  /** Iterates in order over the IDs of the ready jobs that follow `after`. */
+  readyIds(queue: string, after: string): Iterable<string>;
+  /** Returns the last ID that starts with 0, or an empty string. */
+  lastId(queue: string): string;
+  stateOf(queue: string, id: string): JobState | undefined;
+  /** Counts all jobs except `excludedIds`, in a time that depends only on the number of those. */
+  summarize(queue: string, excludedIds: readonly string[]): JobSummary;
 }

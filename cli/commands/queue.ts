@@ -1,11 +1,11 @@
-/** The queue commands: `enqueue`, `consume`, `dead-letters` and `redrive`. */
+/** The queue commands: `enqueue`, `consume`, `queue`, `dead-letters` and `redrive`. */
 import type { Command } from 'commander';
 import * as client from '../../client/src/index.js';
 import { raiseSignal } from '../../platform/signal-handlers.js';
 import { runSubprocess } from '../subprocess.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { checkContentType, entryToJson, runInterruptibleWrite } from './keys.js';
-import { printNotice, writeData, writeJson, writeResult } from '../output.js';
+import { formatTable, printNotice, writeData, writeJson, writeResult } from '../output.js';
 import {
   createIntegerParser,
   parseDuration,
@@ -63,6 +63,11 @@ export function addQueueCommands(program: Command, action: CommandActionFactory)
     .option('--max-retry-after <TIME>', 'maximum delay before a retry (default: 15m)', parseDuration)
     .option('--until-empty', 'exit when no jobs are left; the exit code is 1 if jobs failed')
     .action(action('write', consume));
+  program
+    .command('queue')
+    .description('count the ready, delayed, claimed and dead jobs of a queue')
+    .argument('<QUEUE>', queueHelp)
+    .action(action('read', showStats));
   program
     .command('dead-letters')
     .description('list the keys of dead-lettered jobs; -o json adds their values')
@@ -160,6 +165,17 @@ function partialProgressError(cause: Error): client.UnknownOutcomeError {
   const code = cause instanceof client.KvorumError ? cause.code : 'no-response';
   const message = `Some jobs were processed, and others may be left. ${cause.message}`;
   return new client.UnknownOutcomeError(message, { code, applied: 'unknown', cause });
+}
+
+async function showStats(queue: string, options: ConnectionOptions): Promise<CommandOutcome> {
+  const stats = await client.queueStats(createClient(options), validateArgumentText(queue));
+  const { ready, delayed, claimed, dead, oldestReadyAge } = stats;
+  const table = formatTable([
+    ['READY', 'DELAYED', 'CLAIMED', 'DEAD', 'OLDEST READY'],
+    [ready, delayed, claimed, dead, ready === 0 ? '-' : `${oldestReadyAge.toFixed(1)}s`].map(String),
+  ]);
+  await writeResult(options, stats, table);
+  return 'done';
 }
 
 async function listDeadLetters(queue: string, options: ConnectionOptions): Promise<CommandOutcome> {

@@ -44,9 +44,10 @@ export type { ListedKey, ListKeysOptions, ListOptions, PageOptions } from './ope
 export { lease, type Lease, type LeaseOptions, type LeasePutOptions } from './recipes/lease.js';
 export { withLock, type Lock, type LockOptions } from './recipes/lock.js';
 export { mirror, type Mirror, type MirrorOptions } from './recipes/mirror.js';
-export { claim, enqueue, release } from './operations/queue.js';
+export { claim, enqueue, queueStats, release } from './operations/queue.js';
 export type {
   EnqueueOptions,
+  QueueStats,
   ClaimedJob,
   ClaimOptions,
   Released,

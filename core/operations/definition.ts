@@ -1,5 +1,5 @@
 /** The contract between an operation and the primary that executes it. */
-import type { KeyRange } from '../protocol/model/key-range.js';
+import type { JobSummary } from '../protocol/model/job-records.js';
 import type { Row, Version } from '../protocol/model/operation.js';
 import type {
   OperationOf,
@@ -15,8 +15,10 @@ import { toKeyString } from '../protocol/wire/log-entry.js';
 export interface OperationDefinition<Type extends OperationType> {
   /** Returns the keys that `evaluate` reads. The primary loads only these. */
   readSet(operation: OperationOf<Type>): KeyRead[];
+  /** What `evaluate` reads from the job index, for the queue that the operation's key names. */
+  indexRead?: keyof IndexReads;
   /** Returns the locks that the operation takes in a cross-partition transaction, and otherwise waits for. */
-  locks(operation: OperationOf<Type>): OperationLocks;
+  locks(operation: OperationOf<Type>, heads?: IndexReads['head']): OperationLocks;
   evaluate(operation: OperationOf<Type>, view: KeyView): Evaluation<Type> | Rejection;
   /** Returns whether the operation may be part of a cross-partition transaction. Default: false. */
   isValidAcrossPartitions?(operation: OperationOf<Type>): boolean;
@@ -38,8 +40,21 @@ export interface KeyRead {
 export interface OperationLocks {
   shared?: Uint8Array[];
   exclusive?: Uint8Array[];
-  /** Exclusive ranges. An operation that has any is not valid across partitions. */
-  ranges?: KeyRange[];
+  /** Selects keys whose writers the operation waits for, if they held their locks when it arrived. */
+  scan?: (key: string) => boolean;
+}
+
+/** The results of a transaction's reads from the job index, by queue name. */
+export interface IndexReads {
+  /**
+   * The key of the first ready job, whose row is added to the read set. `preparedAhead` is an earlier job that an
+   * open transaction is about to create. A queue without ready jobs has no entry.
+   */
+  head: Map<string, { job: string; preparedAhead: string | undefined }>;
+  /** An upper bound for the job numbers, including those of open transactions. */
+  tail: Map<string, number>;
+  /** Also has an entry for the dead-letter queue. */
+  summary: Map<string, JobSummary>;
 }
 
 export interface Evaluation<Type extends OperationType> {
@@ -56,10 +71,7 @@ export interface PartitionState {
   get(key: string): Row | null;
   /** Returns whether a cross-partition transaction has locked a key. */
   isLocked(key: string): boolean;
-  readonly queues: {
-    firstJob(queue: string): string | undefined;
-    lastJobNumber(queue: string): number | undefined;
-  };
+  readonly index: IndexReads | undefined;
 }
 
 /** The keys of a partition as the operations of one transaction see them. */

@@ -1,10 +1,10 @@
 /** The operations that write, delete, increment or renew one key. */
-import { claimSecondsMax, keyStringToBytes } from '../protocol/model/queue.js';
-import { buildDeleteChange, type Change, emptyValueBytes } from '../protocol/wire/log-entry-changes.js';
+import { claimSecondsMax, keyStringToBytes, parseJobKeyBytes } from '../protocol/model/queue.js';
+import { buildDeleteChange, emptyValueBytes, type Change } from '../protocol/wire/log-entry-changes.js';
 import { isRuleEnabled } from '../safety-rules.js';
-import { lockKey, readValue, type OperationDefinition, readMetadataOf } from './definition.js';
+import { lockKey, readValue, readMetadataOf, type OperationDefinition } from './definition.js';
 import { createMetadata, remainingTtlMs, type RowMetadata } from '../protocol/model/row-metadata.js';
-import { jobRecordOf } from '../protocol/model/job-records.js';
+import { encodeJobRecord, isJobClaimed } from '../protocol/model/job-records.js';
 
 /**
  * Returns the metadata of a key that a client writes at `logTime`. A write discards any previous job state.
@@ -12,12 +12,14 @@ import { jobRecordOf } from '../protocol/model/job-records.js';
  * @param current - The key's metadata, whose expiry time is preserved if `ttlMs` is `keep`.
  */
 export function metadataOfPut(
-  { ttlMs = null, delayMs = 0 }: { key: Uint8Array; ttlMs?: number | 'keep' | null; delayMs?: number },
+  { key, ttlMs = null, delayMs = 0 }: { key: Uint8Array; ttlMs?: number | 'keep' | null; delayMs?: number },
   logTime: number,
   current?: RowMetadata,
 ): RowMetadata | undefined {
   const expiresAt = ttlMs === 'keep' ? current?.expiresAt : ttlMs === null ? 0 : logTime + ttlMs;
-  return createMetadata(expiresAt, delayMs > 0 ? logTime + delayMs : 0);
+  if (parseJobKeyBytes(key) === null) return createMetadata(expiresAt);
+  const job = encodeJobRecord({ attempts: 0, policy: null, since: logTime });
+  return createMetadata(expiresAt, delayMs > 0 ? logTime + delayMs : 0, job);
 }
 
 export const putKey: OperationDefinition<'put'> = {
@@ -86,7 +88,7 @@ export const renewKey: OperationDefinition<'renew'> = {
     const current = view.get(key);
     if (current === null) return 'condition';
     const { expiresAt = 0, releaseAt = 0, job } = current.metadata ?? {};
-    const isClaim = jobRecordOf(current.metadata).delivery !== null;
+    const isClaim = isJobClaimed(current.metadata);
     if (!isClaim && expiresAt === 0 && isRuleEnabled('renewal-only-extends')) return 'condition';
     // A delayed renewal must not shorten the time that a later renewal has set.
     const until = isClaim

@@ -1,20 +1,20 @@
 /**
  * The state transitions of a job. Each returns the changes for one log entry, so each is atomic.
  *
- *  enqueue ──▶ available ──claim──▶ claimed ──release, expiry──▶ available
- *      │           ▲                   ├──release with a delay─▶ delayed
- *      └─▶ delayed ┘                   └──last attempt failed──▶ dead-lettered ──redrive──▶ available
+ *  enqueue ──▶ ready ──claim──▶ claimed ──release, expiry──▶ ready
+ *      │         ▲                 ├──release with a delay─▶ delayed
+ *      └─▶ delayed                 └──last attempt failed──▶ dead-lettered ──redrive──▶ ready
  *
  * Every transition writes the job in a new version. That invalidates the previous claim and wakes watchers.
  */
-import { rangeOfPrefix } from '../protocol/model/key-range.js';
+import type { OperationOf } from '../protocol/model/transaction-operations.js';
 import { buildDeleteChange, emptyValueBytes, type Change } from '../protocol/wire/log-entry-changes.js';
 import { toKeyString } from '../protocol/wire/log-entry.js';
 import {
-  type JobRecord,
   encodeJobRecord,
   isJobUnavailable,
   jobRecordOf,
+  type JobRecord,
 } from '../protocol/model/job-records.js';
 import type { Row } from '../protocol/model/operation.js';
 import {
@@ -23,6 +23,8 @@ import {
   jobKey,
   keyStringToBytes,
   maxQueueNameBytes,
+  deadLetterQueueOf,
+  parseJobKey,
 } from '../protocol/model/queue.js';
 import { backoffMs, defaultRetryPolicy } from '../protocol/model/retry-policy.js';
 import { assert } from '../assert.js';
@@ -33,18 +35,21 @@ import {
   KeyView,
   lockKey,
   readValue,
+  readMetadataOf,
   type KeyRead,
   type OperationDefinition,
-  readMetadataOf,
+  type OperationLocks,
 } from './definition.js';
 import { createMetadata } from '../protocol/model/row-metadata.js';
 import { metadataOfPut } from './key-operations.js';
 
-interface JobChanges {
+/** The effect of a release. `deadLetter` is the job's new key if it has moved to the dead-letter queue. */
+interface Release {
   changes: Change[];
-  /** The job's new key, if it was moved to the dead-letter queue. */
-  deadLetter?: Uint8Array;
+  deadLetter: Uint8Array | null;
 }
+
+const unchanged: Release = { changes: [], deadLetter: null };
 
 /**
  * An existing queue job with its current row, and the context in which an operation on the job is evaluated.
@@ -64,8 +69,9 @@ const freedBytesMax = 1024 * 1024;
 /** Adds a job to the end of a queue. */
 export const enqueueJob: OperationDefinition<'enqueue'> = {
   readSet: () => [],
-  // The name of the queue is locked, so that jobs are numbered in commit order.
-  locks: lockKey,
+  indexRead: 'tail',
+  // Enqueues commute. A transaction locks only the keys that it generates.
+  locks: () => ({}),
   isValidAcrossPartitions: ({ key }) => hasHashTag(key) && key.length <= maxQueueNameBytes,
 
   evaluate({ type, key: queue, contentType, value, delayMs }, view) {
@@ -80,23 +86,28 @@ export const enqueueJob: OperationDefinition<'enqueue'> = {
 /** Delivers the first available job of a queue. */
 export const claimJob: OperationDefinition<'claim'> = {
   readSet: () => [],
-  // Any key with the prefix may be or become the first job. The range includes the name of the queue.
-  locks: ({ key }) => ({ ranges: [rangeOfPrefix(key)] }),
+  indexRead: 'head',
+  // A prepared job may be committed already, so a claim must neither overtake it nor report an empty queue.
+  // Jobs that are prepared later sort behind the first one, so they cannot starve the claim.
+  locks({ key }, heads) {
+    const head = heads?.get(toKeyString(key));
+    if (head === undefined) return scanQueues(toKeyString(key));
+    return { exclusive: [keyStringToBytes(head.preparedAhead ?? head.job)] };
+  },
   // A retry reads the value from the job's key.
   toStoredResult: ({ type, job }) => ({ type, job: job && { ...job, value: emptyValueBytes } }),
 
   evaluate({ type, key: queue, durationMs, policy }, view) {
-    const first = view.partition.queues.firstJob(toKeyString(queue));
+    const first = view.partition.index?.head.get(toKeyString(queue))?.job;
     if (first === undefined) return { changes: [], result: { type, job: null } };
     const job = keyStringToBytes(first);
     const current = view.get(job);
     assert(current !== null, 'an available job must exist');
     const target = { job, current, view };
-    const attempts = jobRecordOf(current.metadata).attempts + 1;
-    const delivery = { queueBytes: queue.length, policy };
+    const attempts = (jobRecordOf(current.metadata)?.attempts ?? 0) + 1;
     const isRewritten = isRuleEnabled('claim-changes-version');
     const version = isRewritten ? view.version : current.version;
-    const held = rewrite(target, durationMs, { attempts, delivery });
+    const held = rewrite(target, durationMs, { attempts, policy });
     return {
       changes: [isRewritten ? held : { ...held, kind: 'renew' }],
       result: { type, job: { ...current, key: job, version, attempt: attempts } },
@@ -110,10 +121,7 @@ export const releaseJob: OperationDefinition<'release'> = {
   locks: lockKey,
 
   evaluate({ type, key, retry, minAttempt }, view) {
-    const { changes, deadLetter = null } =
-      retry === 0 || retry === 'cancel'
-        ? endClaim(key, 0, retry === 'cancel', view)
-        : deferJob(key, retry, minAttempt, view);
+    const { changes, deadLetter } = release(key, retry, minAttempt, view);
     return { changes, result: { type, deadLetter } };
   },
 };
@@ -124,7 +132,10 @@ export const releaseExpiredJob: OperationDefinition<'releaseExpired'> = {
   locks: lockKey,
 
   evaluate({ type, key, expiresAt }, view) {
-    const { changes, deadLetter = null } = endClaim(key, expiresAt, false, view);
+    const isCurrent =
+      view.get(key)?.metadata?.releaseAt === expiresAt || !isRuleEnabled('expiry-rechecks-ttl');
+    const { changes, deadLetter } =
+      isCurrent && expiresAt <= view.logTime ? release(key, 0, 0, view) : unchanged;
     // A skipped release is still due, and a later entry will perform it.
     if (exceedsEntrySize(view.changes, changes)) return { changes: [], result: { type, deadLetter: null } };
     return { changes, result: { type, deadLetter } };
@@ -144,6 +155,32 @@ export const redriveJob: OperationDefinition<'redrive'> = {
   },
 };
 
+/** Counts the jobs of a queue by state. */
+export const queueStats: OperationDefinition<'queueStats'> = {
+  readSet: () => [],
+  indexRead: 'summary',
+  locks: ({ key }) => scanQueues(toKeyString(key), deadLetterQueueOf(toKeyString(key))),
+  isAllowedWhenFull: true,
+
+  evaluate({ type, key }, { partition, logTime }) {
+    const queue = toKeyString(key);
+    const [live, letters] = [queue, deadLetterQueueOf(queue)].map((name) =>
+      partition.index?.summary.get(name),
+    );
+    assert(live !== undefined && letters !== undefined, 'the index must have been read');
+    const { oldestReadyAt, ...counts } = live;
+    const dead = letters.ready + letters.delayed + letters.claimed;
+    const oldestReadyAgeMs = Math.max(0, logTime - oldestReadyAt);
+    return { changes: [], result: { type, ...counts, dead, oldestReadyAgeMs } };
+  },
+};
+
+function scanQueues(...queues: string[]): OperationLocks {
+  return {
+    scan: (key) => queues.some((queue) => key.startsWith(queue) && parseJobKey(key)?.queue === queue),
+  };
+}
+
 function readJob({ key }: { key: Uint8Array }): KeyRead[] {
   return [readValue(key)];
 }
@@ -152,44 +189,40 @@ function readJob({ key }: { key: Uint8Array }): KeyRead[] {
 function nextJobKey(queue: Uint8Array, view: KeyView): Uint8Array {
   const { version, jobNumbers } = view;
   const name = toKeyString(queue);
-  const last = jobNumbers.get(name) ?? view.partition.queues.lastJobNumber(name) ?? 0;
+  const last = jobNumbers.get(name) ?? view.partition.index?.tail.get(name) ?? 0;
   let number = Math.max(version.seq, last + 1);
   // Job keys are predictable, so another operation or transaction may name this one.
-  while (view.isReserved(toKeyString(jobKey(queue, version, number - 1)))) number += 1;
+  while (view.isReserved(jobKey(name, version, number))) number += 1;
   jobNumbers.set(name, number);
-  return jobKey(queue, version, number - 1);
+  return keyStringToBytes(jobKey(name, version, number));
 }
 
-/**
- * Returns the changes that make a claimed or delayed job available to consumers again. A job that has used
- * all of its delivery attempts is moved to the dead-letter queue instead.
- *
- * @param at - The expiry time that must be current and have passed, or 0 to release the job immediately.
- */
-function endClaim(job: Uint8Array, at: number, isCanceled: boolean, view: KeyView): JobChanges {
+/** Ends the claim or the delay of a job, and schedules its next delivery unless its attempts are used up. */
+function release(
+  job: Uint8Array,
+  retry: OperationOf<'release'>['retry'],
+  minAttempt: number,
+  view: KeyView,
+): Release {
   const current = view.get(job);
-  if (current === null || !isJobUnavailable(current.metadata) || at > view.logTime) return { changes: [] };
-  if (at !== 0 && current.metadata.releaseAt !== at && isRuleEnabled('expiry-rechecks-ttl'))
-    return { changes: [] };
-  const held = jobRecordOf(current.metadata);
+  const record = jobRecordOf(current?.metadata);
+  if (current === null || record === null) return unchanged;
+  if ((retry === 0 || retry === 'cancel') && !isJobUnavailable(current.metadata)) return unchanged;
   const target = { job, current, view };
-  if (isCanceled && held.delivery !== null) return delay(target, 0, held.attempts - 1);
-  return deadLetterIfExhausted(target, held) ?? delay(target, 0, held.attempts);
-}
-
-/**
- * Returns the changes that end a consumer's claim on a job and delay the job's next delivery. A job that has
- * used all of its delivery attempts is moved to the dead-letter queue instead.
- */
-function deferJob(job: Uint8Array, retry: number | 'backoff', minAttempt: number, view: KeyView): JobChanges {
-  const current = view.get(job);
-  if (current === null) return { changes: [] };
-  const target = { job, current, view };
-  const held = jobRecordOf(current.metadata);
-  const attempts = Math.max(jobRecordOf(current.metadata).attempts, minAttempt);
-  const delayMs =
-    retry === 'backoff' ? backoffMs(held.delivery?.policy ?? defaultRetryPolicy, attempts) : retry;
-  return deadLetterIfExhausted(target, { ...held, attempts }) ?? delay(target, delayMs, attempts);
+  const { policy } = record;
+  const attempts = Math.max(record.attempts, minAttempt);
+  if (retry === 'cancel') return delay(target, 0, policy === null ? attempts : attempts - 1);
+  const isExhausted = policy !== null && policy.maxAttempts > 0 && attempts >= policy.maxAttempts;
+  if (!isExhausted || !isRuleEnabled('attempts-are-limited'))
+    return delay(
+      target,
+      retry === 'backoff' ? backoffMs(policy ?? defaultRetryPolicy, attempts) : retry,
+      attempts,
+    );
+  const deadLetter = deadLetterKey(job, view.version);
+  const changes = move(target, deadLetter);
+  // A job that cannot be moved stays in the queue, and must not block it.
+  return changes === null ? delay(target, policy.maxRetryAfterMs, attempts) : { changes, deadLetter };
 }
 
 /**
@@ -202,20 +235,6 @@ function deferJob(job: Uint8Array, retry: number | 'backoff', minAttempt: number
 function exceedsEntrySize(before: readonly Change[], more: readonly Change[]): boolean {
   if (before.length === 0) return false;
   return [...before, ...more].reduce((sum, { value }) => sum + value.length, 0) > freedBytesMax;
-}
-
-/** Dead-letters a job whose last permitted attempt has failed. Returns null if it has attempts left. */
-function deadLetterIfExhausted(target: Target, held: JobRecord | null): JobChanges | null {
-  const { attempts = 0, delivery = null } = held ?? {};
-  if (delivery === null || !isRuleEnabled('attempts-are-limited')) return null;
-  const { queueBytes, policy } = delivery;
-  if (policy.maxAttempts === 0 || attempts < policy.maxAttempts) return null;
-  const { job, view } = target;
-  const key = deadLetterKey(job, queueBytes, view.version);
-  const moved = move(target, key);
-  // A job that cannot be moved stays in the queue, and must not block it.
-  if (moved === null) return delay(target, policy.maxRetryAfterMs, attempts);
-  return { changes: moved, deadLetter: key };
 }
 
 /**
@@ -233,15 +252,22 @@ function move({ job, current, view }: Target, key: Uint8Array): Change[] | null 
     : [buildDeleteChange(job)];
 }
 
-function delay(target: Target, delayMs: number, attempts: number): JobChanges {
+function delay(target: Target, delayMs: number, attempts: number): Release {
   const isCounted = delayMs > 0 || isRuleEnabled('attempts-are-counted');
-  return { changes: [rewrite(target, delayMs, { attempts: isCounted ? attempts : 0, delivery: null })] };
+  return {
+    changes: [rewrite(target, delayMs, { attempts: isCounted ? attempts : 0, policy: null })],
+    deadLetter: null,
+  };
 }
 
 /** Returns the change that gives a job a new version and state, and hides it from consumers for `holdMs`. */
-function rewrite({ job, current, view }: Target, holdMs: number, record: JobRecord): Change {
+function rewrite({ job, current, view }: Target, holdMs: number, record: Omit<JobRecord, 'since'>): Change {
   const { contentType, value } = current;
   const releaseAt = holdMs > 0 ? view.logTime + holdMs : 0;
-  const metadata = createMetadata(current.metadata?.expiresAt, releaseAt, encodeJobRecord(record));
+  const metadata = createMetadata(
+    current.metadata?.expiresAt,
+    releaseAt,
+    encodeJobRecord({ ...record, since: view.logTime }),
+  );
   return { kind: 'put', created: false, key: job, contentType, value, metadata };
 }

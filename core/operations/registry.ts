@@ -4,7 +4,14 @@ import { namedKeys, type Transaction, type TransactionResult } from '../protocol
 import { toKeyString } from '../protocol/wire/log-entry.js';
 import type { KeyRead, OperationDefinition } from './definition.js';
 import { deleteKey, incrementKey, putKey, renewKey } from './key-operations.js';
-import { claimJob, enqueueJob, redriveJob, releaseExpiredJob, releaseJob } from './queue-operations.js';
+import {
+  claimJob,
+  enqueueJob,
+  queueStats,
+  redriveJob,
+  releaseExpiredJob,
+  releaseJob,
+} from './queue-operations.js';
 import { checkpointClock, deleteExpired, readTtl } from './ttl-operations.js';
 
 const definitions: { [Type in OperationType]: OperationDefinition<Type> } = {
@@ -20,6 +27,7 @@ const definitions: { [Type in OperationType]: OperationDefinition<Type> } = {
   release: releaseJob,
   releaseExpired: releaseExpiredJob,
   redrive: redriveJob,
+  queueStats,
 };
 
 export function definitionOf<Type extends OperationType>({

@@ -24,7 +24,6 @@ import type { WorkerId } from '../ring/ring-record.js';
 import { isRuleEnabled } from '../safety-rules.js';
 import { notAppliedOutcome, checkCanServePartition } from './primary/request-admission.js';
 import type { ChangeFeedReadCallback, LogRangeReadCallback } from './primary/change-feed-reads.js';
-import { QueueReader } from './primary/queue-reads.js';
 import type { RangeReadCallback } from './primary/range-reads.js';
 import type { ReadMode } from './primary/read-lease.js';
 import type { OperationKey } from './primary/reads.js';
@@ -83,11 +82,6 @@ type LeadingReplica = Replica & { leader: NonNullable<Replica['leader']> };
 /** The deterministic state machine that makes all replication decisions of a worker. */
 export class ReplicaStateMachine {
   readonly context: ReplicaContext;
-  /**
-   * Loads and caches the unclaimed jobs of queues. A queue must be loaded before one of its jobs can be
-   * delivered.
-   */
-  readonly queues: QueueReader;
   /** The state of cross-partition transactions, for queries between steps. */
   readonly transactions: Pick<TransactionProtocol, 'hasLocks' | 'locksOf' | 'open' | 'isIdle'>;
   readonly health: Pick<HealthMonitor, 'disk' | 'degradedWorkers' | 'unfitReason'>;
@@ -102,7 +96,6 @@ export class ReplicaStateMachine {
     const self = { id, storeId: recovered.storeId, bootCount: recovered.bootCount, runId, deploymentId };
     const context = new ReplicaContext(self, clusterId, limits, checksum, stats, options.position);
     this.context = context;
-    this.queues = new QueueReader(context);
     context.reads = options.reads ?? 'lease';
     context.queuedTo = options.queuedTo ?? context.queuedTo;
     context.resourceUsage = options.resourceUsage ?? context.resourceUsage;

@@ -4,20 +4,24 @@
  * expensive part of an operation on the primary.
  */
 import { largeValueThresholdBytes, valueBytesUpperBound } from '../../core/limits.js';
-import { readValue, type KeyRead } from '../../core/operations/definition.js';
-import { readSetOf, returnedKeys } from '../../core/operations/registry.js';
+import { readValue, type KeyRead, type IndexReads } from '../../core/operations/definition.js';
+import { readSetOf, returnedKeys, definitionOf } from '../../core/operations/registry.js';
+import { indexedJobOf } from '../../core/protocol/model/job-records.js';
 import type { ReadOperation, Row, Version, WriteOperation } from '../../core/protocol/model/operation.js';
+import { keyStringToBytes } from '../../core/protocol/model/queue.js';
+import type { TransactionOperation } from '../../core/protocol/model/transaction-operations.js';
 import { findKeyChange } from '../../core/protocol/wire/log-entry-changes.js';
 import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import { isInternalKey } from '../../core/protocol/model/internal-keys.js';
-import { tryDecodeTransaction, type Transaction } from '../../core/protocol/model/transaction.js';
+import { tryDecodeTransaction } from '../../core/protocol/model/transaction.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../core/protocol/messages/range-read.js';
-import type { StoredRowsByKey } from '../../core/replication/primary/latest-state.js';
+import type { LoadedReadSet } from '../../core/replication/primary/latest-state.js';
 import { partitionOf } from '../../core/ring/hash.js';
 import type { ReplicaStateMachine } from '../../core/replication/replica-state-machine.js';
 import { latestUnappliedSeq } from '../../core/replication/state/leader.js';
 import type { KeyValueTable } from '../ports.js';
 import { scanDeadlines, type DeadlineScan } from '../../core/replication/primary/deadline-scan.js';
+import { readQueues } from './queue-lookup.js';
 
 /**
  * Maximum total size of the stored values that one client transaction may load, in bytes. They are loaded
@@ -33,8 +37,6 @@ const placeholderVersion: Version = { epoch: 0, seq: 0 };
 const placeholderRow: Row = { version: placeholderVersion, contentType: '', value: noValue };
 
 export class KeyLookup {
-  private readonly queues: QueueLookup;
-
   constructor(
     private readonly table: KeyValueTable,
     private readonly machine: ReplicaStateMachine,
@@ -42,9 +44,7 @@ export class KeyLookup {
     private readonly foundCorruption: (partition: number) => void,
     /** Called with the size of each large value that is loaded for a write. */
     private readonly loadedLargeValue?: (bytes: number) => void,
-  ) {
-    this.queues = new QueueLookup(table, machine);
-  }
+  ) {}
 
   /**
    * Returns the stored row of the key that a read requests, from the cache or the table. Returns null if
@@ -141,21 +141,19 @@ export class KeyLookup {
    * Loads the stored rows that a transaction needs.
    *
    * @returns One of:
-   * - A map from each key (converted by `toKeyString`) to its row.
+   * - The rows, and the results of its index reads.
    * - Null if the transaction is malformed or has a key of another partition.
    * - `'corrupt'` if the stored data is corrupt.
-   * - `'long'` if the transaction claims a job from a queue, and the search for an available job hit its read
-   *   limit. A retry continues the search.
    */
-  transactionRows(partition: number, operation: WriteOperation): StoredRowsByKey | null | 'corrupt' | 'long' {
+  transactionRows(partition: number, operation: WriteOperation): LoadedReadSet | null | 'corrupt' {
     const transaction = tryDecodeTransaction(operation);
     const partitionCount = this.machine.context.ring?.partitionCount ?? 1;
     if (transaction === null) return null;
-    const jobs = this.queues.claimedKeys(partition, transaction);
-    if (jobs === 'corrupt') this.foundCorruption(partition);
-    if (typeof jobs === 'string') return jobs;
+    const index = this.readIndex(partition, transaction.operations);
+    if (index === 'corrupt') return index;
+    const jobs = [...(index?.head.values() ?? [])].map(({ job }) => job);
     const readSet = readSetOf(transaction, operation.headOnly);
-    for (const job of jobs) readSet.set(toKeyString(job), readValue(job));
+    for (const job of jobs) readSet.set(job, readValue(keyStringToBytes(job)));
     const rows = new Map<string, Row | null>();
     for (const [text, read] of readSet) {
       if (!isInternalKey(text) && partitionOf(read.key, partitionCount) !== partition) return null;
@@ -163,7 +161,38 @@ export class KeyLookup {
       if (row === 'corrupt') return row;
       rows.set(text, row);
     }
-    return rows;
+    if (jobs.every((job) => this.isReady(partition, job, rows.get(job)))) return { byKey: rows, index };
+    this.foundCorruption(partition);
+    return 'corrupt';
+  }
+
+  /** Returns the jobs that a write would claim now. */
+  queueHeads(partition: number, operation: WriteOperation): IndexReads['head'] | undefined {
+    if (operation.type !== 'transaction') return undefined;
+    const operations = tryDecodeTransaction(operation)?.operations ?? [];
+    const index = this.readIndex(
+      partition,
+      operations.filter((each) => definitionOf(each).indexRead === 'head'),
+    );
+    return index === 'corrupt' ? undefined : index?.head;
+  }
+
+  private readIndex(
+    partition: number,
+    operations: readonly TransactionOperation[],
+  ): IndexReads | undefined | 'corrupt' {
+    if (!operations.some((operation) => definitionOf(operation).indexRead)) return undefined;
+    const leader = this.machine.context.replicas.get(partition)?.leader;
+    if (leader?.active !== true) return undefined;
+    const index = this.table.readJobs(partition, (stored) => readQueues(operations, stored, leader));
+    if (index === 'corrupt') this.foundCorruption(partition);
+    return index;
+  }
+
+  /** Verifies a job from the table's index, which has no checksums, against its row. */
+  private isReady(partition: number, job: string, row: Row | null = null): boolean {
+    if (this.machine.context.replicas.get(partition)?.leader?.unapplied.has(job) === true) return true;
+    return row !== null && indexedJobOf(row.metadata).state === 'ready';
   }
 
   /**
@@ -193,87 +222,5 @@ export class KeyLookup {
     const row = this.table.get(partition, key, headOnly);
     if (row === 'corrupt') this.foundCorruption(partition);
     return row;
-  }
-}
-
-const jobsPerRead = 256;
-/**
- * Number of keys to read backward from the end of a job queue's key range in order to find its last job.
- * Reading one key is not enough, because the range can also contain ordinary keys that have the queue's
- * prefix.
- */
-const tailKeys = 64;
-/**
- * Maximum number of table reads per attempt to find an unclaimed job. It keeps a queue with many claimed jobs
- * from blocking the event loop.
- */
-const maxReadsPerIteration = 16;
-const readDefaults = { isReverse: false, bytesMax: Infinity, consistency: 'linearizable' } as const;
-
-/**
- * Loads the table state that queue operations need, in addition to the keys that their transaction specifies.
- */
-class QueueLookup {
-  constructor(
-    private readonly table: KeyValueTable,
-    private readonly machine: ReplicaStateMachine,
-  ) {}
-
-  /**
-   * Finds the job that each claim operation of a transaction will take from its queue. Returns the keys of
-   * those jobs, plus the internal keys that store their TTL, claim and delivery count. Returns `'long'` if
-   * the search hit its read limit before finding an available job. A retry continues the search.
-   */
-  claimedKeys(partition: number, { operations }: Transaction): Uint8Array[] | 'corrupt' | 'long' {
-    if (!this.loadTails(partition, operations)) return 'corrupt';
-    const keys: Uint8Array[] = [];
-    for (const { type, key } of operations) {
-      if (type !== 'claim') continue;
-      const found = this.find(partition, key);
-      if (found !== 'found') return found;
-      const job = this.machine.queues.first(partition, key);
-      if (job !== null) keys.push(job);
-    }
-    return keys;
-  }
-
-  /**
-   * For each job queue to which a transaction adds a job, loads the sequence number of the queue's last job,
-   * so that the new job can be numbered. Returns false if the stored data is corrupt.
-   */
-  private loadTails(partition: number, operations: Transaction['operations']): boolean {
-    const queues = operations.filter(({ type }) => type === 'enqueue').map(({ key }) => key);
-    if (queues.length === 0) return true;
-    let isIntact = true;
-    this.machine.queues.loadTails(partition, queues, (range) => {
-      const read = { ...readDefaults, range, wanted: 'keys', isReverse: true, limit: tailKeys } as const;
-      const found = this.table.readRange([partition], read);
-      if (found === 'corrupt') isIntact = false;
-      return found === 'corrupt' ? [] : found.rows.map(({ key }) => toKeyString(key));
-    });
-    return isIntact;
-  }
-
-  /**
-   * Scans a queue until it finds an unclaimed job or reaches the end. Returns `long` if the scan limit is
-   * reached first.
-   */
-  private find(partition: number, queue: Uint8Array): 'found' | 'corrupt' | 'long' {
-    const { queues } = this.machine;
-    for (let reads = 0; reads < maxReadsPerIteration; reads += 1) {
-      const range = queues.unread(partition, queue);
-      if (range === null) return 'found';
-      const jobsRead = {
-        ...readDefaults,
-        range,
-        wanted: 'values',
-        bytesMax: 1 << 20,
-        limit: jobsPerRead,
-      } as const;
-      const jobs = this.table.readRange([partition], jobsRead);
-      if (jobs === 'corrupt') return jobs;
-      queues.found(partition, queue, jobs);
-    }
-    return queues.unread(partition, queue) === null ? 'found' : 'long';
   }
 }

@@ -21,6 +21,7 @@ import {
 } from '../../core/replication/transactions/lock-set.js';
 import type { TransactionProtocol } from '../../core/replication/transactions/transaction-protocol.js';
 import type { LocalReplicas } from '../ports.js';
+import type { KeyLookup } from './key-lookup.js';
 
 /** Queues a request in the lock table of a partition. Exactly one of the callbacks is called. */
 type WaitForLocks = (
@@ -35,15 +36,22 @@ export class LockGate {
   constructor(
     private readonly transactions: Pick<TransactionProtocol, 'locksOf'>,
     private readonly local: Pick<LocalReplicas, 'read' | 'write' | 'readRange'>,
+    private readonly lookup: Pick<KeyLookup, 'queueHeads'>,
     private readonly wait: WaitForLocks,
   ) {}
 
-  delaysWrite(partition: number, epoch: number, operation: WriteOperation, done: WriteCallback): boolean {
+  delaysWrite(
+    partition: number,
+    epoch: number,
+    operation: WriteOperation,
+    done: WriteCallback,
+    arrivedAt: number,
+  ): boolean {
     const table = this.transactions.locksOf(partition);
     if (table === null || operation.isCrossPartition === true) return false;
-    const locks = locksOfWrite(operation);
+    const locks = locksOfWrite(operation, arrivedAt, this.lookup.queueHeads(partition, operation));
     if (!table.blocks({ locks, takes: false })) return false;
-    this.wait(partition, locks, () => this.local.write(partition, epoch, operation, done), done);
+    this.wait(partition, locks, () => this.local.write(partition, epoch, operation, done, arrivedAt), done);
     return true;
   }
 

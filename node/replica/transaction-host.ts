@@ -49,7 +49,7 @@ function loadPart(
   if (valueBytesMax < Infinity && lookup.returnedBytes(partition, operation) > valueBytesMax) return 'large';
   const rows = lookup.transactionRows(partition, operation);
   if (rows === 'corrupt') return corruptRow;
-  if (rows === null || rows === 'long') return malformedTransaction;
+  if (rows === null) return malformedTransaction;
   return { version: null, idempotency: lookUpIdempotency(table, partition, operation), rows };
 }
 

@@ -96,7 +96,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
       (partition) => this.foundCorruption(partition),
       (bytes) => this.largeReads.spend(bytes),
     );
-    this.locks = new LockGate(this.machine.transactions, this, (...request) =>
+    this.locks = new LockGate(this.machine.transactions, this, this.lookup, (...request) =>
       this.run(this.machine.waitForLocks(this.readClocks(), ...request)),
     );
     this.largeReads = new EventLoopBudget(largeBytesPerIteration, options.defer);
@@ -255,12 +255,19 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     return (storeId === '' ? peerBoots.latest(peer) : peerBoots.of(peer, storeId)) ?? null;
   }
 
-  write(partition: number, epoch: number, operation: WriteOperation, done: WriteCallback): void {
+  write(
+    partition: number,
+    epoch: number,
+    operation: WriteOperation,
+    done: WriteCallback,
+    arrivedAt?: number,
+  ): void {
     if (this.effects.ended) return done(shuttingDown);
     const { machine } = this;
     const isDelayed =
       (machine.holdsWrites && machine.waitForWrites(() => this.write(partition, epoch, operation, done))) ||
-      (machine.transactions.hasLocks && this.locks.delaysWrite(partition, epoch, operation, done));
+      (machine.transactions.hasLocks &&
+        this.locks.delaysWrite(partition, epoch, operation, done, arrivedAt ?? this.options.clock.now()));
     if (isDelayed) return;
     // These writes may load a value that they do not return, so `transactionValues` does not limit them.
     const loadsValue = operation.headOnly === true || operation.precondition.type !== 'none';
@@ -309,7 +316,6 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     const rows = this.lookup.transactionRows(partition, operation);
     if (rows === 'corrupt') return done(corruptRow);
     if (rows === null) return done(malformedTransaction);
-    if (rows === 'long') return done(longQueue);
     const stored = { version: null, idempotency, rows };
     this.run(this.machine.write(this.readClocks(), partition, epoch, operation, stored, done));
   }
@@ -448,14 +454,6 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
   }
 }
 
-/**
- * The rejection of a claim request when the search through the queue reached its read limit before it found
- * an unclaimed job. A retry continues the search where it stopped.
- */
-const longQueue = notAppliedOutcome(
-  'unavailable',
-  'the queue has many claimed jobs, and the search for an unclaimed one has not finished',
-);
 /**
  * The outcome returned for all requests after the worker has been stopped, when its database files may be
  * closed.

@@ -17,7 +17,7 @@ import {
 } from './openapi/multi-key-operations.js';
 import { transactionEndpoint } from './routes/transaction-endpoint.js';
 import { buildKeyPathItem } from './openapi/key-operations.js';
-import { claimOperations, redriveOperations } from './openapi/queues.js';
+import { claimOperations, queueOperations, redriveOperations } from './openapi/queues.js';
 import { keyPathParameter, keyQueryParameter } from './openapi/components.js';
 import { bodyTooLargeError, type Endpoint, type EndpointDependencies, type Route } from './endpoint.js';
 import type { RequestHead } from './server/request-head.js';
@@ -28,7 +28,7 @@ import { ListEndpoint } from './routes/list-endpoint.js';
 import { WatchEndpoint } from './routes/watch-endpoint.js';
 import { KvEndpoint } from './routes/kv-endpoint.js';
 import { MultiplexEndpoint, NonBlockingKvEndpoint } from './routes/multiplex-endpoint.js';
-import { claimEndpoint, redriveEndpoint } from './routes/queue-endpoints.js';
+import { claimEndpoint, queueEndpoint, redriveEndpoint } from './routes/queue-endpoints.js';
 import { terraformEndpoint } from './routes/terraform-endpoint.js';
 
 export interface DataRoute {
@@ -60,6 +60,7 @@ export const dataRoutes: readonly DataRoute[] = [
   { path: '/v1/keys', pathItem: listOperations, endpoint: ({ service }) => new ListEndpoint(service) },
   { path: '/v1/txn', pathItem: transactionOperations, endpoint: transactionEndpoint },
   { path: '/v1/claim', pathItem: claimOperations, endpoint: claimEndpoint },
+  { path: '/v1/queue', pathItem: queueOperations, endpoint: queueEndpoint },
   { path: '/v1/redrive', pathItem: redriveOperations, endpoint: redriveEndpoint },
   { path: '/v1/watch', pathItem: watchOperations, endpoint: (services) => new WatchEndpoint(services) },
   { path: '/v1/export', pathItem: exportOperations, endpoint: exportEndpoint },

@@ -13,6 +13,7 @@ import { keyHistoryOperation } from './operations/history.js';
 import { incrementKeyOperation } from './operations/increment.js';
 import { listKeysOperation } from './operations/list.js';
 import { putKeyOperation } from './operations/put.js';
+import { queueStatsOperation } from './operations/queue-stats.js';
 import { redriveJobsOperation } from './operations/redrive.js';
 import { releaseJobOperation } from './operations/release.js';
 import { renewTtlOperation } from './operations/renew.js';
@@ -33,6 +34,7 @@ const operations = {
   increment: incrementKeyOperation,
   list: listKeysOperation,
   put: putKeyOperation,
+  queueStats: queueStatsOperation,
   redrive: redriveJobsOperation,
   release: releaseJobOperation,
   renew: renewTtlOperation,

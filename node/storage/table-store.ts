@@ -7,7 +7,7 @@ import { assert } from '../../core/assert.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../core/protocol/messages/range-read.js';
 import type { Row } from '../../core/protocol/model/operation.js';
 import type { ReceivedSnapshotChunk } from '../../core/replication/state/replica-effect.js';
-import type { AppliedPosition, IdempotencyRecord, KeyValueTable } from '../ports.js';
+import type { StoredJobs, AppliedPosition, IdempotencyRecord, KeyValueTable } from '../ports.js';
 import { packEntryGroups } from './entry-batch.js';
 import { StorageThread, type StoreFileOptions } from './storage-thread.js';
 import type { EntryBatchToApply, ApplyOutcome, ChunkStagingOutcome } from './table/table-file.js';
@@ -119,6 +119,11 @@ export class TableStore implements KeyValueTable {
   valueBytes(partition: number, key: Uint8Array): number {
     this.transaction.begin();
     return this.reader.valueBytes(partition, key);
+  }
+
+  readJobs<T>(partition: number, read: (jobs: StoredJobs) => T): T | 'corrupt' {
+    this.transaction.begin();
+    return this.reader.readJobs(partition, read);
   }
 
   getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {

@@ -20,6 +20,7 @@ const defaults: { [Type in OperationType]: Omit<OperationOf<Type>, 'type' | 'key
   release: { retry: 0, minAttempt: 0 },
   releaseExpired: { expiresAt: 1 },
   redrive: {},
+  queueStats: {},
 };
 
 export function op<Type extends OperationType>(

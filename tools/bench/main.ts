@@ -15,6 +15,7 @@ import { faults } from './scenarios/faults.js';
 import { idempotency } from './scenarios/idempotency.js';
 import { misbehavingClients } from './scenarios/misbehaving-clients.js';
 import { profile } from './scenarios/profile.js';
+import { claims, outbox } from './scenarios/queues.js';
 import { scalability } from './scenarios/scalability.js';
 import { scan } from './scenarios/scan.js';
 import { sustained } from './scenarios/sustained.js';
@@ -31,6 +32,8 @@ const scenarios: Scenario[] = [
   massExpiry,
   scalability,
   scan,
+  claims,
+  outbox,
   backup,
   misbehavingClients,
   faults,

@@ -3,20 +3,6 @@
 /** The text that follows the queue's prefix in the key of a dead-lettered job, as in `{mails}/~dead/…`. */
 export const deadLetterSegment = '~dead/';
 
-const maxJobKeyBytes = 1_000;
-
-/**
- * Returns whether `key` is a job that consumers can claim from a queue. It returns false for jobs in the
- * dead-letter queue, and for keys longer than `maxJobKeyBytes`.
- *
- * @param queue - The key prefix of the queue. The caller must ensure that `key` starts with it.
- */
-export function belongsToQueue(queue: string, key: string): boolean {
-  return (
-    !key.includes(deadLetterSegment, queue.length) && new TextEncoder().encode(key).length <= maxJobKeyBytes
-  );
-}
-
 /** Returns the key that a dead-lettered job had in its queue, or undefined for any other key. */
 export function originalJobKey(key: string): string | undefined {
   const at = key.lastIndexOf(deadLetterSegment);

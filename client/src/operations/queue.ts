@@ -11,6 +11,7 @@ import {
   asHttpCollection,
   buildRequestTarget,
   decodeRowValue,
+  getJson,
   type JsonRow,
 } from '../transport/json-request.js';
 import { readClocks } from '../recipes/keepalive.js';
@@ -78,6 +79,20 @@ export interface Released extends WriteResult {
    * job's new key in that queue.
    */
   readonly deadLettered: boolean;
+}
+
+/** The result of {@link queueStats}. */
+export interface QueueStats {
+  /** Number of jobs that can be claimed. */
+  readonly ready: number;
+  /** Number of jobs that are waiting for a delay or a retry backoff to end. */
+  readonly delayed: number;
+  /** Number of jobs that consumers are processing. */
+  readonly claimed: number;
+  /** Number of jobs in the dead-letter queue. */
+  readonly dead: number;
+  /** Seconds for which the oldest ready job has been ready, or 0 if there is none. */
+  readonly oldestReadyAge: number;
 }
 
 /** A claimed job whose value has not been decoded yet. */
@@ -214,6 +229,27 @@ export async function release(
   const call = { ...callOptions, method: 'POST', target, headers, hasVersionCondition: true } as const;
   const { key, version, deadLettered = false } = parseJob(await store.transport.send(call));
   return { key: key.slice(store.prefix.length), version, deadLettered };
+}
+
+/**
+ * Counts the jobs of a queue by state. All numbers are exact and from the same moment.
+ *
+ * @param collection - The collection that contains the queue.
+ * @param queue - The queue's prefix. It must contain a `{tag}`.
+ * @param options - Abort signal and timeout.
+ * @returns The counts, and the age of the oldest ready job in seconds. All are 0 for an unused queue.
+ * @throws {@link InvalidRequestError} if the queue has no tag.
+ * @example
+ * const { ready, oldestReadyAge } = await queueStats(kv, '{mails}/');
+ */
+export async function queueStats(
+  collection: Collection<unknown>,
+  queue: string,
+  options: CallOptions = {},
+): Promise<QueueStats> {
+  checkArguments(arguments, { collection: 'Collection', queue: 'string', options: callOptionTypes });
+  const store = asHttpCollection(collection);
+  return getJson(store, '/v1/queue', { prefix: store.prefix + queue }, 'ready', options);
 }
 
 /**

@@ -5,14 +5,14 @@
 import { checkArguments } from '../arguments.js';
 import type { Collection } from '../collection.js';
 import { ConflictError, invalidRequestError, isOutage } from '../errors.js';
-import { asHttpCollection, decodeRowValue, fetchPaginatedRows } from '../transport/json-request.js';
+import { asHttpCollection, decodeRowValue } from '../transport/json-request.js';
 import { lostError, runWithKeepalive } from './keepalive.js';
 import type { Lock } from './lock.js';
-import { deadLetterSegment, belongsToQueue } from '../operations/queue-keys.js';
 import {
   claimOptionTypes,
   defaultClaimTtl,
   maxClaimWaitMs,
+  queueStats,
   release,
   runningClaims,
   sendClaimRequest,
@@ -253,15 +253,8 @@ class Consumer<Value> {
 
   /** Returns whether the queue contains any job that is not dead-lettered. */
   private async hasJobs(signal: AbortSignal): Promise<boolean> {
-    const store = asHttpCollection(this.collection);
-    const prefix = store.prefix + this.queue;
-    // The delimiter collapses the dead-letter queue into one row without a key.
-    const query = { prefix, delimiter: deadLetterSegment, limit: '10' };
-    for await (const { key } of fetchPaginatedRows<{ key?: string }>(store, '/v1/keys', query, 'keys', {
-      signal,
-    }))
-      if (key !== undefined && belongsToQueue(prefix, key)) return true;
-    return false;
+    const { ready, delayed, claimed } = await queueStats(this.collection, this.queue, { signal });
+    return ready + delayed + claimed > 0;
   }
 }
 

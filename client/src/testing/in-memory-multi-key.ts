@@ -8,7 +8,7 @@ import {
 } from './in-memory-responses.js';
 import { exportRows, importRows } from './in-memory-export.js';
 import { listVersions } from './in-memory-history.js';
-import { claimJob, redriveJob } from './in-memory-queue.js';
+import { claimJob, countJobs, redriveJob } from './in-memory-queue.js';
 import { compareBytes, type FakeStoreChange, type FakeStoreTable } from './in-memory-table.js';
 import { transact } from './in-memory-transaction.js';
 import {
@@ -32,6 +32,7 @@ export const multiKeyHandlers: Record<string, RequestHandler | undefined> = {
   '/v1/history': listVersions,
   '/v1/import': importRows,
   '/v1/keys': listKeys,
+  '/v1/queue': countJobs,
   '/v1/redrive': redriveJob,
   '/v1/txn': transact,
   '/v1/watch': waitForChanges,

@@ -11,10 +11,10 @@ import {
   type FakeHttpResponse,
 } from './in-memory-responses.js';
 import type { FakeStoreRow, FakeStoreTable } from './in-memory-table.js';
-import { belongsToQueue, originalJobKey } from '../operations/queue-keys.js';
+import { deadLetterSegment, originalJobKey } from '../operations/queue-keys.js';
 
 const numberDigits = 16;
-const jobNumber = /^0\d{15}(?=\.|$)/;
+const jobId = /(?:0\d|10)\d{14}(?:[.~][\w~-]+)?$/;
 const maxClaimSeconds = 86_400;
 const maxDelaySeconds = 365 * 86_400;
 const tag = /\{[^}]+\}/;
@@ -25,6 +25,16 @@ export function isValidDelay(seconds: number): boolean {
   return seconds >= 0 && seconds <= maxDelaySeconds;
 }
 
+/** Returns the queue of a job, or undefined for any other key. */
+function queueOf(key: string): string | undefined {
+  const queue = key.replace(jobId, '');
+  return queue !== key && tag.test(queue) ? queue : undefined;
+}
+
+function jobKeys(table: FakeStoreTable, queue: string): string[] {
+  return table.keys(queue).filter((key) => queueOf(key) === queue);
+}
+
 /** Stores a job under a unique key that sorts behind the queue's other jobs, and returns that key. */
 export function storeJob(
   table: FakeStoreTable,
@@ -33,8 +43,8 @@ export function storeJob(
   delaySeconds: number,
 ): string {
   const [epoch = 0, seq = 0] = row.version.split('-').map(Number);
-  const numbers = table.keys(queue).map((key) => jobNumber.exec(key.slice(queue.length))?.[0]);
-  const number = Math.max(seq, Number(numbers.findLast((found) => found !== undefined) ?? 0) + 1);
+  const last = jobKeys(table, queue).at(-1)?.slice(queue.length) ?? '0';
+  const number = Math.max(seq, Number.parseInt(last, 10) + 1);
   const suffix = epoch.toString(36) + (number === seq ? '' : `-${seq.toString(36)}`);
   const key = `${queue}${String(number).padStart(numberDigits, '0')}.${suffix}`;
   table.put(key, delaySeconds > 0 ? { ...row, heldUntil: performance.now() + 1_000 * delaySeconds } : row);
@@ -75,7 +85,7 @@ export function releaseJob(
   const backoff = Math.min(maxRetryAfter, retryAfter * 2 ** Math.min(Math.max(attempts - 1, 0), 32));
   const seconds = { backoff, cancel: 0 }[mode] ?? Number(mode);
   if (!(seconds >= 0 && seconds <= maxClaimSeconds)) return outOfRange('release', maxClaimSeconds);
-  if (seconds === 0 && row.heldUntil === undefined)
+  if (queueOf(key) === undefined || (seconds === 0 && row.heldUntil === undefined))
     return okResponse({ key, version: row.version }, row.version);
   const isCanceled = mode === 'cancel' && delivery !== undefined;
   const ended = isCanceled ? { ...row, attempts: attempts - 1, delivery: undefined } : { ...row, attempts };
@@ -117,9 +127,7 @@ export async function claimJob(
   const startedAt = performance.now();
   for (;;) {
     const now = performance.now();
-    const key = table
-      .keys(queue)
-      .find((job) => belongsToQueue(queue, job) && table.get(job)?.heldUntil === undefined);
+    const key = jobKeys(table, queue).find((job) => table.get(job)?.heldUntil === undefined);
     const row = key === undefined || signal.aborted ? undefined : table.get(key);
     if (key !== undefined && row !== undefined) {
       const [version, attempt] = [table.nextVersion(), (row.attempts ?? 0) + 1];
@@ -136,6 +144,24 @@ export async function claimJob(
     if (timeLeftMs <= 0 || signal.aborted) return none;
     await table.waitForChange(timeLeftMs, signal);
   }
+}
+
+export function countJobs(table: FakeStoreTable, parameters: URLSearchParams): FakeHttpResponse {
+  const queue = parameters.get('prefix') ?? '';
+  if (!tag.test(queue))
+    return problemResponse('malformed-query', 'The name of a queue must contain a {tag}.');
+  const jobs = jobKeys(table, queue).flatMap((key) => table.get(key) ?? []);
+  const ready = jobs.filter(({ heldUntil }) => heldUntil === undefined);
+  const claimed = jobs.filter(({ delivery }) => delivery !== undefined).length;
+  const now = performance.now();
+  const oldest = ready.reduce((time, { writtenAt = now }) => Math.min(time, writtenAt), now);
+  return okResponse({
+    ready: ready.length,
+    delayed: jobs.length - ready.length - claimed,
+    claimed,
+    dead: jobKeys(table, queue + deadLetterSegment).length,
+    oldestReadyAge: Math.round(now - oldest) / 1_000,
+  });
 }
 
 function outOfRange(name: string, max: number): FakeHttpResponse {

@@ -12,6 +12,8 @@ export interface FakeStoreRow {
    * milliseconds on the `performance.now()` clock.
    */
   heldUntil?: number | undefined;
+  /** The time of the write that created this version, on the `performance.now()` clock. */
+  writtenAt?: number;
   /** Number of deliveries of a job. */
   attempts?: number;
   /** The parameters of the job's current claim. Times are in seconds. */
@@ -46,7 +48,8 @@ export class FakeStoreTable {
     return this.rows.get(key);
   }
 
-  put(key: string, row: FakeStoreRow): void {
+  put(key: string, row: FakeStoreRow, writtenAt = performance.now()): void {
+    row.writtenAt = writtenAt;
     this.rows.set(key, row);
     this.recordChange({ key, row, version: row.version });
   }
@@ -79,7 +82,9 @@ export class FakeStoreTable {
       return { key: deadKey, version };
     }
     const heldUntil = delaySeconds > 0 ? performance.now() + 1_000 * delaySeconds : undefined;
-    this.put(key, { ...row, version, heldUntil, delivery: undefined });
+    // Expiry is lazy, so the claim or delay may have ended earlier.
+    const endedAt = Math.min(performance.now(), row.heldUntil ?? Infinity);
+    this.put(key, { ...row, version, heldUntil, delivery: undefined }, endedAt);
     return { key, version };
   }
 

@@ -1,22 +1,24 @@
 /**
- * The keys of a queue. A queue is a key prefix, and its jobs are the keys with that prefix, in key order. Its
- * dead-letter queue is below the same prefix, so it shares the queue's partition, permissions and exports:
+ * The keys of a queue. The key of a job is the queue's name followed by a job ID, so it determines exactly one
+ * queue. The dead-letter queue is a queue below the same prefix, and shares the partition, permissions and exports:
  *
- *   QUEUE REST                    a job
- *   QUEUE ~dead/ REST ~ SUFFIX    the same job after its last attempt has failed
+ *   QUEUE ID                    a job
+ *   QUEUE ~dead/ ID ~ SUFFIX    the same job after its last attempt has failed
  *
  * Claims and attempt counts are stored in the metadata of a job (`job-records.ts`).
  */
+import { assert } from '../../assert.js';
 import { toKeyString } from '../wire/log-entry.js';
 import type { Version } from './operation.js';
 import { hasHashTag } from '../../ring/hash.js';
 
 const seqDigits = 16;
 /**
- * Matches the end of a job's key: the 16-digit job number and a suffix. The suffix is optional, because
- * stored and exported queues can contain jobs without it.
+ * Matches the job ID at the end of a key: a 16-digit number and an optional suffix. A generated ID has exactly
+ * one dot, so no part of the queue's name can be taken for it.
  */
-const jobKeyEnd = /(0\d{15})(?:\.[\da-z-]{1,21})?$/;
+const jobId = /(?:0\d|10)\d{14}(?:[.~][\w~-]+)?$/;
+const tagged = /^[^{]*\{[^}]+\}/;
 /**
  * Maximum length of a queue name, in bytes. It is shorter than the key limit, because job keys
  * are derived from the name.
@@ -46,49 +48,35 @@ export function keyStringToBytes(text: string): Uint8Array {
  * log position if the number differs from it.
  *
  * @param version - The version of the append.
- * @param lastNumber - An upper bound for the numbers of the queue's jobs; 0 for an empty queue.
  * @example
- * jobKey(queue, { epoch: 495_000_000, seq: 131 }, 0); // {thumbs}/0000000000000131.86pkg0
+ * jobKey(queue, { epoch: 495_000_000, seq: 131 }, 131); // {thumbs}/0000000000000131.86pkg0
  */
-export function jobKey(queue: Uint8Array, { epoch, seq }: Version, lastNumber: number): Uint8Array {
-  const number = Math.max(seq, lastNumber + 1);
+export function jobKey(queue: string, { epoch, seq }: Version, number: number): string {
   const suffix = epoch.toString(36) + (number === seq ? '' : `-${seq.toString(36)}`);
-  return keyStringToBytes(`${numberedKey(toKeyString(queue), number)}.${suffix}`);
+  return `${queue}${String(number).padStart(seqDigits, '0')}.${suffix}`;
 }
 
-function numberedKey(queue: string, number: number): string {
-  return queue + String(number).padStart(seqDigits, '0');
+/** Splits the `toKeyString` of a job's key into its queue and ID. Returns null for other keys. */
+export function parseJobKey(key: string): { queue: string; id: string } | null {
+  const at = key.includes('}') && tagged.test(key) ? key.search(jobId) : -1;
+  return at < 0 ? null : { queue: key.slice(0, at), id: key.slice(at) };
 }
 
-/** Returns the key range of the jobs in `queue` whose job number is `from` or higher. */
-export function jobKeyRangeFromNumber(
-  queue: Uint8Array,
-  from: number,
-): { start: Uint8Array; end: Uint8Array } {
-  const name = toKeyString(queue);
-  return { start: keyStringToBytes(numberedKey(name, from)), end: keyStringToBytes(`${name}1`) };
-}
-
-/** Splits the text of a job key into queue name and job number. Returns null for other keys. */
-export function parseJobKey(key: string): { queue: string; number: number } | null {
-  const found = jobKeyEnd.exec(key);
-  return found === null ? null : { queue: key.slice(0, found.index), number: Number(found[1]) };
+/** Like {@link parseJobKey}, but avoids the conversion for keys that cannot be jobs. */
+export function parseJobKeyBytes(key: Uint8Array): ReturnType<typeof parseJobKey> {
+  return key.length > seqDigits && hasHashTag(key) ? parseJobKey(toKeyString(key)) : null;
 }
 
 /**
- * Returns whether `key` is a job that consumers of `queue` can claim. Dead-lettered jobs are excluded.
+ * Returns the number that later jobs must exceed. IDs that start with 1 do not count: they only leave room for new
+ * jobs after a client has written the highest number.
  */
-export function belongsToQueue(queue: string, key: string): boolean {
-  return key.startsWith(queue) && !key.includes(deadLetterSegment, queue.length);
+export function jobNumberOf(id: string): number {
+  return id.startsWith('0') ? Number(id.slice(0, seqDigits)) : 0;
 }
 
-/**
- * Returns the key at which a scan for jobs in `queue` should continue. If `from` is inside the queue's
- * dead-letter key range, the result is the end of that range. Otherwise the result is `from`.
- */
-export function skipDeadLetters(queue: string, from: string): string {
-  const prefix = queue + deadLetterSegment;
-  return from.startsWith(prefix) ? `${prefix}\xff` : from;
+export function deadLetterQueueOf(queue: string): string {
+  return queue + deadLetterSegment;
 }
 
 /**
@@ -96,10 +84,11 @@ export function skipDeadLetters(queue: string, from: string): string {
  * and sequence number of the write that moves the job. This suffix keeps the job from overwriting an earlier
  * dead-lettered job with the same original key.
  */
-export function deadLetterKey(job: Uint8Array, queueBytes: number, { epoch, seq }: Version): Uint8Array {
-  const text = toKeyString(job);
+export function deadLetterKey(job: Uint8Array, { epoch, seq }: Version): Uint8Array {
+  const name = parseJobKeyBytes(job);
+  assert(name !== null, 'only a job can be dead-lettered');
   const suffix = `~${epoch.toString(36)}-${seq.toString(36)}`;
-  return keyStringToBytes(text.slice(0, queueBytes) + deadLetterSegment + text.slice(queueBytes) + suffix);
+  return keyStringToBytes(deadLetterQueueOf(name.queue) + name.id + suffix);
 }
 
 /** Returns the key that a dead-lettered job had in its queue, or null for any other key. */

@@ -59,7 +59,7 @@ export const operationCodec = taggedUnion({
   readTtl: struct({ key }),
   deleteExpired: struct({ key, expiresAt }),
   checkpointClock: struct({ key }),
-  /** The key of `enqueue` and `claim` is the name of the queue. */
+  /** The key of `enqueue`, `claim` and `queueStats` is the name of the queue. */
   enqueue: struct({ key, ...content, delayMs: duration }),
   claim: struct({ key, durationMs: duration, policy: retryPolicyCodec }),
   release: struct({
@@ -71,12 +71,14 @@ export const operationCodec = taggedUnion({
   }),
   releaseExpired: struct({ key, expiresAt }),
   redrive: struct({ key }),
+  queueStats: struct({ key }),
 });
 
 export type TransactionOperation = CodecValue<typeof operationCodec>;
 export type OperationType = TransactionOperation['type'];
 export type OperationOf<Type extends OperationType> = Extract<TransactionOperation, { type: Type }>;
 
+const count = safeIntegerCodec;
 const noFields = struct({});
 /** The remaining TTL of the key, or null if it has none. */
 const expiresInMs = optional(duration);
@@ -99,6 +101,13 @@ export const operationResultCodec = taggedUnion({
   release: struct({ deadLetter }),
   releaseExpired: struct({ deadLetter }),
   redrive: noFields,
+  queueStats: struct({
+    ready: count,
+    delayed: count,
+    claimed: count,
+    dead: count,
+    oldestReadyAgeMs: timeCodec,
+  }),
 } satisfies Record<OperationType, unknown>);
 
 export type OperationResult = CodecValue<typeof operationResultCodec>;

@@ -11,8 +11,12 @@ import { nextLogTime } from '../state/partition-clock.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { Replica } from '../state/replica.js';
 
-/** The table rows of a transaction's read set, by `toKeyString`. Null means that the key is not in the table. */
-export type StoredRowsByKey = ReadonlyMap<string, Row | null>;
+/** What was read from the table for a transaction. */
+export interface LoadedReadSet {
+  /** The rows by `toKeyString`. Null means that the key is not in the table. */
+  byKey: ReadonlyMap<string, Row | null>;
+  index: PartitionState['index'];
+}
 
 export class LatestState implements PartitionState {
   readonly logTime: number;
@@ -24,7 +28,7 @@ export class LatestState implements PartitionState {
     context: ReplicaContext,
     private readonly replica: Replica,
     private readonly leader: LeaderState,
-    private readonly stored: StoredRowsByKey | undefined,
+    private readonly stored: LoadedReadSet | undefined,
   ) {
     this.logTime = nextLogTime(context, replica);
     this.version = { epoch: leader.epoch, seq: replica.log.lastSeq + 1 };
@@ -36,7 +40,7 @@ export class LatestState implements PartitionState {
     const seq = latestUnappliedSeq(this.leader, key, through);
     this.needSeq = Math.max(this.needSeq, seq ?? 0, this.leader.renewals.get(key)?.seq ?? 0);
     const change = seq === null ? undefined : findKeyChange(log.unappliedAt(seq), key);
-    const row = change ?? this.stored?.get(key) ?? null;
+    const row = change ?? this.stored?.byKey.get(key) ?? null;
     return row === null || change?.kind === 'delete' ? null : withRenewal(this.leader, key, row, through);
   }
 
@@ -44,13 +48,9 @@ export class LatestState implements PartitionState {
     return this.leader.locks?.isLocked(key) === true;
   }
 
-  get queues(): PartitionState['queues'] {
-    // Any entry may have claimed or deleted a job.
+  get index(): PartitionState['index'] {
+    // Any entry may have changed the index.
     this.needSeq = this.replica.log.lastSeq;
-    const { queues } = this.leader;
-    return {
-      firstJob: (queue) => queues?.of(queue).first,
-      lastJobNumber: (queue) => queues?.tails.of(queue),
-    };
+    return this.stored?.index;
   }
 }

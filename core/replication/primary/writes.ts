@@ -40,7 +40,7 @@ import {
   type Transaction,
   type TransactionResult,
 } from '../../protocol/model/transaction.js';
-import { LatestState, type StoredRowsByKey } from './latest-state.js';
+import { LatestState, type LoadedReadSet } from './latest-state.js';
 import { nextLogTime } from '../state/partition-clock.js';
 import type { Replica } from '../state/replica.js';
 import type { LogEntryApplier } from '../table/log-entry-applier.js';
@@ -65,7 +65,7 @@ export interface StoredWriteState {
   /** Null if the write has no idempotency key. */
   idempotency: IdempotencyLookup | null;
   /** The read set of a transaction. */
-  rows?: StoredRowsByKey;
+  rows?: LoadedReadSet;
 }
 
 /** The content of a log entry that changes several keys. */
@@ -128,7 +128,6 @@ export class WriteHandler {
     } as const;
     const recordId = stored.idempotency?.recordId ?? '';
     indexUnappliedEntry(leader, key, this.add(replica, leader, operation.key, recordId, part, done), part);
-    leader.queues?.wrote(key, part);
   }
 
   private transact(
@@ -187,7 +186,6 @@ export class WriteHandler {
     for (const change of changes) {
       const text = toKeyString(change.key);
       indexUnappliedEntry(leader, text, seq, change);
-      leader.queues?.wrote(text, change);
     }
   }
 

@@ -3,6 +3,7 @@
  * serves clients once the ring configuration lists it as primary. It steps down if it is fenced by a higher
  * epoch, a newer configuration replaces it, or a write to its own log fails.
  */
+import { IndexOverlay } from '../../operations/index-overlay.js';
 import type { ControlRequestOf, WorkerReportOf } from '../../protocol/messages/control-message.js';
 import { decodeLogEntryChanges } from '../../protocol/wire/log-entry-changes.js';
 import { decodeEntryContent, toKeyString } from '../../protocol/wire/log-entry.js';
@@ -102,7 +103,7 @@ export class Leadership {
       renewals: new Map(),
       generation: this.context.rowCache.newGeneration(),
       idempotency: new Map(),
-      queues: null,
+      indexOverlay: new IndexOverlay(),
       locks: null,
       readAt: -Infinity,
       pause: null,

@@ -15,7 +15,7 @@ import {
 } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { WriteCallback } from './replica-effect.js';
-import type { QueueCache } from './unclaimed-jobs.js';
+import type { IndexOverlay } from '../../operations/index-overlay.js';
 import type { RowCache, RowCacheGeneration } from './row-cache.js';
 import type { LockTable } from '../transactions/lock-table.js';
 import type { RowMetadata } from '../../protocol/model/row-metadata.js';
@@ -229,8 +229,8 @@ export interface LeaderState {
    * each idempotency record (see `idempotencyLookupId`) to the position of its log entry.
    */
   idempotency: Map<string, number>;
-  /** Queue caches. Null until the first queue operation. */
-  queues: QueueCache | null;
+  /** The effect of the unapplied entries on the table's secondary index. */
+  readonly indexOverlay: IndexOverlay;
   /** The locks of cross-partition transactions. Null if there are none. */
   locks: LockTable | null;
   /** Time of the last read. Read leases are renewed only while there are reads. */
@@ -332,6 +332,7 @@ export function indexUnappliedEntry(
 ): void {
   const index = kind === 'renew' ? leader.renewals : leader.unapplied;
   index.set(key, { seq, metadata, previous: index.get(key) ?? null });
+  leader.indexOverlay.record(key, { kind, metadata }, seq);
 }
 
 /** Returns `row` with the metadata of its latest unapplied renewal up to `throughSeq`, if it has one. */
@@ -377,6 +378,7 @@ export function unindexAppliedEntries(
   appliedSeq: number,
   known: RowCache,
 ): void {
+  leader.indexOverlay.release(appliedSeq);
   // The lists that are already handled and still have later unapplied entries. Iterating backwards, only the
   // first entry found for a list matters.
   const settled = new Set<UnappliedEntry>();

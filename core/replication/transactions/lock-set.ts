@@ -1,4 +1,5 @@
 /** Determines which locks a request needs, and which sets of locks conflict. */
+import type { IndexReads } from '../../operations/definition.js';
 import { definitionOf } from '../../operations/registry.js';
 import type { KeyRange } from '../../protocol/model/key-range.js';
 import type { WriteOperation } from '../../protocol/model/operation.js';
@@ -13,50 +14,54 @@ import { createKeyRangePredicate } from '../primary/merge-unapplied-entries.js';
 export interface LockSet {
   shared: string[];
   exclusive: string[];
-  /** Exclusive ranges. Only requests that take no locks have them, so two ranges are never compared. */
-  ranges: LockRange[];
   /**
-   * Set for a range read, which waits only for the exclusive locks that existed at its arrival. A transaction that
+   * Set for a read of many keys, which waits only for the exclusive locks that existed at its arrival. A transaction that
    * locks a key later also commits later, so the key's previous state was current during the read.
    */
-  scan?: { contains: LockRange; arrivedAt: number };
+  scan?: { contains: (key: string) => boolean; arrivedAt: number };
 }
-
-/** Returns whether a key is in a range. */
-type LockRange = (key: string) => boolean;
 
 export function locksOfRead(key: Uint8Array): LockSet {
   return {
     shared: isRuleEnabled('reads-wait-for-locks') ? [toKeyString(key)] : [],
     exclusive: [],
-    ranges: [],
   };
 }
 
 export function locksOfRangeRead(range: KeyRange, arrivedAt: number): LockSet {
   const contains = isRuleEnabled('lists-wait-for-locks') ? createKeyRangePredicate(range) : () => false;
-  return { shared: [], exclusive: [], ranges: [], scan: { contains, arrivedAt } };
+  return { shared: [], exclusive: [], scan: { contains, arrivedAt } };
 }
 
 /** Returns the locks that a put, a delete or a single-partition transaction has to wait for. */
-export function locksOfWrite(operation: WriteOperation): LockSet {
-  if (!isRuleEnabled('writes-wait-for-locks')) return { shared: [], exclusive: [], ranges: [] };
+export function locksOfWrite(
+  operation: WriteOperation,
+  arrivedAt: number,
+  heads?: IndexReads['head'],
+): LockSet {
+  if (!isRuleEnabled('writes-wait-for-locks')) return { shared: [], exclusive: [] };
   const transaction = operation.type === 'transaction' ? tryDecodeTransaction(operation) : null;
-  if (transaction !== null) return locksOfTransaction(transaction);
-  return { shared: [], exclusive: [toKeyString(operation.key)], ranges: [] };
+  if (transaction !== null) return locksOfTransaction(transaction, arrivedAt, heads);
+  return { shared: [], exclusive: [toKeyString(operation.key)] };
 }
 
-export function locksOfTransaction({ conditions, operations, reads }: Transaction): LockSet {
+export function locksOfTransaction(
+  { conditions, operations, reads }: Transaction,
+  arrivedAt = Infinity,
+  heads?: IndexReads['head'],
+): LockSet {
   const shared = [...conditions.map(({ key }) => key), ...reads];
   const exclusive: Uint8Array[] = [];
-  const ranges: LockRange[] = [];
+  const scans: ((key: string) => boolean)[] = [];
   for (const operation of operations) {
-    const locks = definitionOf(operation).locks(operation);
+    const locks = definitionOf(operation).locks(operation, heads);
     shared.push(...(locks.shared ?? []));
     exclusive.push(...(locks.exclusive ?? []));
-    for (const range of locks.ranges ?? []) ranges.push(createKeyRangePredicate(range));
+    if (locks.scan !== undefined) scans.push(locks.scan);
   }
-  return { shared: distinctLockNames(shared), exclusive: distinctLockNames(exclusive), ranges };
+  const set: LockSet = { shared: distinctLockNames(shared), exclusive: distinctLockNames(exclusive) };
+  if (scans.length > 0) set.scan = { contains: (key) => scans.some((scan) => scan(key)), arrivedAt };
+  return set;
 }
 
 function distinctLockNames(keys: readonly Uint8Array[]): string[] {
@@ -69,18 +74,15 @@ export class LockIndex {
   /** The number of sets that contain each key. */
   private readonly shared = new Map<string, number>();
   private readonly exclusive = new Map<string, number>();
-  private readonly ranges = new Set<LockRange>();
 
   add(locks: LockSet): void {
     count(this.shared, locks.shared, 1);
     count(this.exclusive, locks.exclusive, 1);
-    for (const range of locks.ranges) this.ranges.add(range);
   }
 
   remove(locks: LockSet): void {
     count(this.shared, locks.shared, -1);
     count(this.exclusive, locks.exclusive, -1);
-    for (const range of locks.ranges) this.ranges.delete(range);
   }
 
   /** Returns whether a key has a lock of either kind. */
@@ -89,11 +91,12 @@ export class LockIndex {
   }
 
   /** Returns whether `locks` and the index have a key in common that at least one of them locks exclusively. */
-  conflicts({ shared, exclusive, ranges }: LockSet): boolean {
-    if (exclusive.some((key) => this.has(key)) || shared.some((key) => this.exclusive.has(key))) return true;
-    for (const range of ranges) if (overlaps(range, this.shared.keys(), this.exclusive.keys())) return true;
-    for (const range of this.ranges) if (overlaps(range, shared, exclusive)) return true;
-    return false;
+  conflicts({ shared, exclusive }: LockSet): boolean {
+    return exclusive.some((key) => this.has(key)) || shared.some((key) => this.exclusive.has(key));
+  }
+
+  exclusiveKeys(): Iterable<string> {
+    return this.exclusive.keys();
   }
 }
 
@@ -103,10 +106,4 @@ function count(counts: Map<string, number>, keys: readonly string[], delta: numb
     if (next > 0) counts.set(key, next);
     else counts.delete(key);
   }
-}
-
-function overlaps(contains: LockRange, shared: Iterable<string>, exclusive: Iterable<string>): boolean {
-  for (const key of exclusive) if (contains(key)) return true;
-  for (const key of shared) if (contains(key)) return true;
-  return false;
 }

@@ -80,11 +80,17 @@ export class LockTable {
     return this.stalled.has(key) ? 'stalled' : 'locked';
   }
 
+  /** Returns the keys that transactions have locked in order to write them. */
+  exclusiveKeys(): Iterable<string> {
+    return this.held.exclusiveKeys();
+  }
+
   /** Returns whether a request would have to wait. */
   blocks({ locks, takes }: Pick<LockRequest, 'locks' | 'takes'>): boolean {
     if (this.isLoading) return true;
     const { scan } = locks;
-    if (scan === undefined) return this.held.conflicts(locks) || (takes && this.wanted.conflicts(locks));
+    if (this.held.conflicts(locks) || (takes && this.wanted.conflicts(locks))) return true;
+    if (scan === undefined) return false;
     return [...this.holders].some(
       (holder) =>
         (holder.isRestored === true || holder.since <= scan.arrivedAt) &&

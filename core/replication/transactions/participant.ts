@@ -179,7 +179,7 @@ export class Participant {
       .map(({ key }) => toKeyString(key))
       .filter((key) => !isInternalKey(key) && !locked.has(key));
     if (generated.length > 0)
-      part.tickets.push(runtime.locksOf(primary).seize({ shared: [], exclusive: generated, ranges: [] }));
+      part.tickets.push(runtime.locksOf(primary).seize({ shared: [], exclusive: generated }));
     const intent: Intent = {
       token: state.version,
       preparedAt: state.logTime,
@@ -305,7 +305,7 @@ export class Participant {
     runtime.context.stats.transactions.recoveredIntents += 1;
     if (!isRuleEnabled('locks-loaded-at-takeover')) return;
     const [shared, exclusive] = [intent.sharedKeys.map(toKeyString), intent.exclusiveKeys.map(toKeyString)];
-    part.tickets.push(runtime.locksOf(primary).seize({ shared, exclusive, ranges: [] }));
+    part.tickets.push(runtime.locksOf(primary).seize({ shared, exclusive }));
   }
 
   tick(): void {

@@ -9,7 +9,7 @@ import type { NotAppliedOutcome, WriteOperation, WriteOutcome } from '../../prot
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { IdempotencyRecord } from '../primary/idempotency.js';
-import type { StoredRowsByKey } from '../primary/latest-state.js';
+import type { LoadedReadSet } from '../primary/latest-state.js';
 import type { ReadHandler } from '../primary/reads.js';
 import { checkCanServePartition, notAppliedOutcome } from '../primary/request-admission.js';
 import type { WriteBarrier } from '../primary/write-barrier.js';
@@ -30,7 +30,7 @@ export interface Primary {
  * `tooLarge`: they exceed what any transaction may load.
  */
 export type LoadedPart =
-  (StoredWriteState & { rows: StoredRowsByKey }) | 'large' | 'tooLarge' | NotAppliedOutcome;
+  (StoredWriteState & { rows: LoadedReadSet }) | 'large' | 'tooLarge' | NotAppliedOutcome;
 
 /** The worker's side of the protocol. Its methods are called only from effects, never within a step. */
 export interface TransactionHost {

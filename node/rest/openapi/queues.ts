@@ -1,4 +1,4 @@
-/** The OpenAPI definitions of the job queue routes, `/v1/claim` and `/v1/redrive`. */
+/** The OpenAPI definitions of the job queue routes, `/v1/queue`, `/v1/claim` and `/v1/redrive`. */
 import { claimSecondsMax, maxQueueNameBytes } from '../../../core/protocol/model/queue.js';
 import { defaultRetryPolicy, maxAllowedJobAttempts } from '../../../core/protocol/model/retry-policy.js';
 import { hashTagKeyPattern } from '../../service/write-field-schemas.js';
@@ -6,24 +6,41 @@ import {
   idempotencyKeyParameter,
   errorResponses,
   queryParameter,
+  readErrorCodes,
   requestIdParameter,
   writeErrorCodes,
   waitParameter,
   writeHeaders,
   waitedSecondsHeaders,
 } from './components.js';
-import { json, keySchema } from './schema-builders.js';
+import { json, keySchema, responseOf } from './schema-builders.js';
 
 const seconds = { type: 'number', minimum: 0, maximum: claimSecondsMax };
 
 const queueName = { type: 'string', maxLength: maxQueueNameBytes, pattern: hashTagKeyPattern };
+const queueParameter = {
+  ...queryParameter('prefix', 'The queue, such as `{jobs}/`.', queueName),
+  required: true,
+};
+
+export const queueOperations = {
+  get: {
+    operationId: 'getQueueStats',
+    summary: 'Counts the jobs of a queue by state',
+    parameters: [queueParameter, requestIdParameter],
+    responses: {
+      '200': responseOf('QueueStats', 'The counts. All are 0 for an unused queue.'),
+      ...readErrorCodes,
+    },
+  },
+};
 
 export const claimOperations = {
   post: {
     operationId: 'claimJob',
     summary: 'Claims the first available job of a queue',
     parameters: [
-      { ...queryParameter('prefix', 'The queue, such as `{jobs}/`.', queueName), required: true },
+      queueParameter,
       queryParameter('ttl', 'Seconds until the claim expires, unless it is renewed.', {
         type: 'number',
         exclusiveMinimum: 0,

@@ -189,6 +189,16 @@ export const componentSchemas = {
     claimExpiresIn,
     'attempt?': attempt,
   }),
+  QueueStats: objectSchema({
+    ready: countSchema('Jobs that can be claimed.'),
+    delayed: countSchema('Jobs that are waiting for a delay or a retry backoff to end.'),
+    claimed: countSchema('Jobs that consumers are processing.'),
+    dead: countSchema('Jobs in the dead-letter queue.'),
+    oldestReadyAge: describeSchema(
+      { type: 'number', minimum: 0 },
+      'Seconds for which the oldest ready job has been ready, or 0 if there is none.',
+    ),
+  }),
   TransactionResult: objectSchema({
     'version?': describeSchema(
       keyVersionSchema,

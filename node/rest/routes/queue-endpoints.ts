@@ -1,4 +1,4 @@
-/** `/v1/claim` and `/v1/redrive`: the endpoints that only queues use. */
+/** `/v1/queue`, `/v1/claim` and `/v1/redrive`: the endpoints that only queues use. */
 import { Buffer } from 'node:buffer';
 import { claimSecondsMax } from '../../../core/protocol/model/queue.js';
 import {
@@ -8,6 +8,7 @@ import {
 } from '../../../core/protocol/model/retry-policy.js';
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
 import type { ClaimCommand, ClaimResult } from '../../service/operations/claim.js';
+import type { QueueStatsCommand, QueueStatsResult } from '../../service/operations/queue-stats.js';
 import { checkQueueName, malformedQueryError, toDelayMs, toTtlMs } from '../../service/write.js';
 import { bodyTooLargeError, defineCommandEndpoint } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
@@ -36,6 +37,27 @@ const parameterNames = ['prefix', 'ttl', 'wait', 'maxAttempts', 'retryAfter', 'm
 const claimLostMessage =
   'An earlier attempt with this Idempotency-Key claimed a job, but that claim has ended.';
 
+/** `/v1/queue`: counts the jobs of a queue. */
+export const queueEndpoint = defineCommandEndpoint(parseStatsRequest, statsResponse);
+
+function parseStatsRequest(head: RequestHead, { query }: PathAndQuery): QueueStatsCommand {
+  return { type: 'queueStats', queue: parseQueue(head, parseQuery(query, ['prefix'])) };
+}
+
+function statsResponse(_command: unknown, result: QueueStatsResult): HttpResponse {
+  if (result.type === 'notApplied') return formatTransactionFailure(result);
+  const { ready, delayed, claimed, dead, oldestReadyAgeMs } = result;
+  return jsonResponse(200, { ready, delayed, claimed, dead, oldestReadyAge: oldestReadyAgeMs / 1_000 });
+}
+
+function parseQueue(head: RequestHead, parameters: ReturnType<typeof parseQuery>): Uint8Array {
+  if (head.isChunked) throw bodyTooLargeError();
+  rejectConditionalHeaders(head);
+  const queue = Buffer.from(parameters.get('prefix') ?? '');
+  checkQueueName(queue, 'prefix', null);
+  return queue;
+}
+
 /** `/v1/claim`: delivers the first available job of a queue. */
 export const claimEndpoint = defineCommandEndpoint(parseClaimRequest, (command, result) =>
   withWaitedSecondsHeader(claimResponse(command, result), result.waitedMs),
@@ -43,10 +65,7 @@ export const claimEndpoint = defineCommandEndpoint(parseClaimRequest, (command, 
 
 function parseClaimRequest(head: RequestHead, { query }: PathAndQuery): ClaimCommand {
   const parameters = parseQuery(query, parameterNames);
-  if (head.isChunked) throw bodyTooLargeError();
-  rejectConditionalHeaders(head);
-  const queue = Buffer.from(parameters.get('prefix') ?? '');
-  checkQueueName(queue, 'prefix', null);
+  const queue = parseQueue(head, parameters);
   const ttl = parseDecimal(parameters.get('ttl') ?? '30');
   if (!(ttl > 0 && ttl <= claimSecondsMax))
     throw malformedQueryError(`ttl must be a number of seconds above 0, up to ${claimSecondsMax}`);

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import type { KvorumError } from '../../../core/errors.js';
 import type { Limits } from '../../../core/limits.js';
-import { hasHashTag } from '../../../core/ring/hash.js';
+import { parseJobKeyBytes } from '../../../core/protocol/model/queue.js';
 import { quoteFieldName, validateJson } from '../json-validation.js';
 import { malformedBodyError } from '../json-fields.js';
 import { deleteSchema, putSchema, rowToDelete, rowToPut } from '../write-field-schemas.js';
@@ -70,8 +70,11 @@ export function parseImportRow(fields: Fields, where: string, limits: Limits, wa
 }
 
 function addDelay(put: Put, notBeforeMs: number, wallMs: number, where: string): void {
-  if (!hasHashTag(put.key))
-    throw malformedBodyError(where, 'notBefore requires the key of a job, which has a {tag}');
+  if (parseJobKeyBytes(put.key) === null)
+    throw malformedBodyError(
+      where,
+      'notBefore requires the key of a job, which has a {tag} and ends with a job ID',
+    );
   if (notBeforeMs - wallMs > ttlSecondsMax * 1_000)
     throw malformedBodyError(where, `notBefore must be at most ${ttlSecondsMax} seconds from now`);
   if (notBeforeMs > wallMs) put.notBeforeMs = notBeforeMs;

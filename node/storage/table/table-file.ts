@@ -27,7 +27,7 @@ import type { IdempotencyLimits } from '../../../core/replication/state/partitio
 import type { ReceivedSnapshotChunk } from '../../../core/replication/state/replica-effect.js';
 import { oldestDataFormat } from '../../../core/ring/data-format.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
-import type { AppliedPosition, IdempotencyRecord } from '../../ports.js';
+import type { StoredJobs, AppliedPosition, IdempotencyRecord } from '../../ports.js';
 import { truncateWal, makeCommitsDurable, setWalSizeLimit, tryCheckpoint } from '../wal.js';
 import { migrateSchema, migrateForDataFormat, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
@@ -141,6 +141,10 @@ export class TableFile {
   /** Returns the size of a key's value, or 0 if the row is missing or corrupt. @throws StorageError */
   valueBytes(partition: number, key: Uint8Array): number {
     return this.reader.valueBytes(partition, key);
+  }
+
+  readJobs<T>(partition: number, read: (jobs: StoredJobs) => T): T | 'corrupt' {
+    return this.reader.readJobs(partition, read);
   }
 
   /** Returns the stored result for an idempotency key, or null if there is none. @throws StorageError */

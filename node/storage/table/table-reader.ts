@@ -5,7 +5,7 @@
 import type Database from 'better-sqlite3';
 import type { Row } from '../../../core/protocol/model/operation.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
-import type { IdempotencyRecord } from '../../ports.js';
+import type { StoredJobs, IdempotencyRecord } from '../../ports.js';
 import { StorageError, isCorruptionError, toStorageError } from '../storage-error.js';
 import { IdempotencyReader } from './idempotency-index.js';
 import { ReplicaPositions } from './replica-positions.js';
@@ -14,6 +14,7 @@ import { rowChecksum, xorHeadChecksum } from '../../../platform/row-checksum.js'
 import { headColumnsSql, parseHeadColumns, type HeadColumns } from '../../../platform/row-columns.js';
 import { largeValueSql, valueBytesSql, valueSql } from './table-schema.js';
 import type { Deadline, DeadlineRead } from '../../../core/replication/primary/deadline-scan.js';
+import { prepareJobReads } from './job-index.js';
 
 /** `content` is the value, or the checksum of a large value that was not read. */
 type RowColumns = [content: Uint8Array | number, checksum: number, ...HeadColumns];
@@ -30,6 +31,7 @@ export class TableReader {
   private readonly keyStatement;
   private readonly deadlineStatement;
   private readonly sizeStatement;
+  private readonly jobsOf;
   private readonly idempotencyRecords: IdempotencyReader;
   private readonly positions: ReplicaPositions;
   private readonly ranges: TableRangeScanner;
@@ -44,6 +46,7 @@ export class TableReader {
     this.sizeStatement = select<number>(valueBytesSql).pluck();
     this.deadlineStatement = database.prepare<[number, number, Uint8Array], Deadline>(deadlinesSql);
     this.idempotencyRecords = new IdempotencyReader(database);
+    this.jobsOf = prepareJobReads(database);
     this.positions = new ReplicaPositions(database);
     this.ranges = new TableRangeScanner(database, this.positions);
   }
@@ -99,6 +102,10 @@ export class TableReader {
   valueBytes(partition: number, key: Uint8Array): number {
     const found = catchCorruption(() => this.sizeStatement.get(partition, key));
     return found === 'corrupt' ? 0 : (found ?? 0);
+  }
+
+  readJobs<T>(partition: number, read: (jobs: StoredJobs) => T): T | 'corrupt' {
+    return catchCorruption(() => read(this.jobsOf(partition)));
   }
 
   /**

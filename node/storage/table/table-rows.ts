@@ -13,6 +13,7 @@ import {
   type MetadataColumns,
 } from '../../../platform/row-columns.js';
 import { separateValueBytes } from './table-schema.js';
+import { JobIndexWriter } from './job-index.js';
 
 type RowKey = [slot: number, key: Uint8Array];
 type UpsertValues = [...RowKey, value: Uint8Array | null, checksum: number, ...HeadColumns];
@@ -39,8 +40,10 @@ export class TableRows {
   private readonly updateMetadata;
   private readonly reclaimValues;
   private readonly reclaimRows;
+  private readonly jobs;
 
   constructor(database: Database.Database) {
+    this.jobs = new JobIndexWriter(database);
     this.upsertSmall = database.prepare<UpsertValues>(`${upsertSql} WHERE value IS NOT NULL`);
     this.upsert = database.prepare<UpsertValues>(upsertSql);
     this.upsertValue = database.prepare<[...RowKey, number, Uint8Array]>(
@@ -74,6 +77,7 @@ export class TableRows {
   }
 
   putRow(partition: number, slot: number, row: StoredRow): void {
+    this.jobs.put(slot, row);
     const { key, value, checksum, epoch, seq, contentType } = row;
     const inline = value.length < separateValueBytes ? value : null;
     const values: UpsertValues = [
@@ -93,6 +97,7 @@ export class TableRows {
   }
 
   private deleteRow(slot: number, key: Uint8Array): void {
+    this.jobs.delete(slot, key);
     if (this.removeSmall.run(slot, key).changes > 0) return;
     this.removeValue.run(slot, key);
     this.remove.run(slot, key);
@@ -113,6 +118,8 @@ export class TableRows {
    * Deletes up to `maxRows` rows of a dropped or replaced copy of a partition (`slot`), and returns how many.
    */
   reclaim(slot: number, maxRows: number): number {
+    // A slot has no more jobs than rows, so its index is empty when its last row is deleted.
+    this.jobs.reclaim(slot, maxRows);
     this.reclaimValues.run(slot, maxRows);
     return this.reclaimRows.run(slot, maxRows).changes;
   }

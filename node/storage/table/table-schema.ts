@@ -19,6 +19,7 @@ import {
   type HeadColumns,
 } from '../../../platform/row-columns.js';
 import type { StoredRow } from '../../../platform/row-checksum.js';
+import { jobIndexSql } from './job-index.js';
 
 /** Size from which a value is stored in `large_values`, in bytes. */
 export const separateValueBytes = 8 * 1024;
@@ -120,6 +121,7 @@ SELECT replicas.partition, CAST(rows.key AS TEXT) AS key, rows.epoch || '-' || r
   rows.content_type, CAST(${valueSql} AS TEXT) AS value,
   ${valueBytesSql} AS value_bytes
 FROM replicas JOIN rows ON rows.slot = replicas.slot ORDER BY replicas.partition, rows.key;
+${jobIndexSql}
 ${replyBlocksSql}`,
   },
 ];

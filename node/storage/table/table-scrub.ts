@@ -5,6 +5,7 @@
 import type Database from 'better-sqlite3';
 import { isCorruptionError, toStorageError } from '../storage-error.js';
 import { isValidIdempotencyBlock } from './idempotency-blocks.js';
+import { matchesJobIndex, prepareJobReads } from './job-index.js';
 import { isIntactRow } from '../../../platform/row-checksum.js';
 import { parseRowColumns, rowColumnsSql, type TableRowColumns } from './table-schema.js';
 
@@ -49,6 +50,7 @@ export class TableScrubber {
   private readonly keyStatement;
   private readonly blockStatement;
   private readonly largestStatement;
+  private readonly jobsOf;
   /** Total number of rows scanned, over all rounds. */
   rows = 0;
   /** Number of completed passes over the entire table. */
@@ -58,6 +60,7 @@ export class TableScrubber {
   private lastKey: [slot: number, key: Uint8Array] = [0, new Uint8Array(0)];
 
   constructor(database: Database.Database) {
+    this.jobsOf = prepareJobReads(database);
     this.rowStatement = database.prepare<[number, number], ScrubColumns>(rowsSql).raw();
     this.keyStatement = database
       .prepare<[number, Uint8Array, number], [slot: number, key: Uint8Array, epoch: number]>(keysSql)
@@ -110,7 +113,9 @@ export class TableScrubber {
       this.lastId = id;
       // Skip the rows of staged and discarded slots.
       if (partition === null) continue;
-      if (isIndexed !== 1 || !isIntactRow(partition, parseRowColumns(columns))) corrupt.add(partition);
+      const row = parseRowColumns(columns);
+      if (isIndexed !== 1 || !isIntactRow(partition, row) || !matchesJobIndex(this.jobsOf(partition), row))
+        corrupt.add(partition);
     }
     this.rows += rows.length;
     if (rows.length < maxRows) this.startPhase('keys');

@@ -93,8 +93,8 @@ describe('an export', () => {
     const claim = () => api.fetch('/v1/claim?prefix={q}/', { method: 'POST' });
     const notBefore = new Date(Date.now() + 600_000).toISOString();
     const rows = [
-      { key: '{q}/1', value: 'delayed', notBefore, ttl: 900 },
-      { key: '{q}/2', value: 'claimed' },
+      { key: '{q}/0000000000000001', value: 'delayed', notBefore, ttl: 900 },
+      { key: '{q}/0000000000000002', value: 'claimed' },
     ];
     await importKeys(
       client(),

@@ -4,6 +4,7 @@
  */
 import type { PartitionState } from '../../../core/operations/definition.js';
 import { evaluateTransaction, encodeResultForLog } from '../../../core/operations/evaluate-transaction.js';
+import { IndexOverlay } from '../../../core/operations/index-overlay.js';
 import type {
   NotAppliedReason,
   Precondition,
@@ -17,7 +18,6 @@ import type {
 import { encodeEntry, type Entry, type EntryContent } from '../../../core/protocol/wire/log-entry.js';
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
 import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
-import { belongsToQueue } from '../../../core/protocol/model/queue.js';
 import { encodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import { decodeTransaction } from '../../../core/protocol/model/transaction.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
@@ -30,8 +30,9 @@ import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
-import { isJobUnavailable } from '../../../core/protocol/model/job-records.js';
 import { metadataOfPut } from '../../../core/operations/key-operations.js';
+import { readQueues } from '../../../node/replica/queue-lookup.js';
+import { scanJobs } from '../../support/scan-jobs.js';
 
 interface Remembered {
   request: string;
@@ -219,7 +220,10 @@ export class MemoryStore implements KvBackend {
       version: { epoch: 3, seq: this.seq + 1 },
       get: (key) => this.rows.get(key) ?? null,
       isLocked: () => false,
-      queues: { firstJob: (queue) => this.freeJobs(queue)[0], lastJobNumber: () => undefined },
+      index: readQueues(decodeTransaction(value).operations, scanJobs(this.rows), {
+        indexOverlay: new IndexOverlay(),
+        locks: null,
+      }),
     };
     const { changes, ...evaluated } = evaluateTransaction(decodeTransaction(value), state, headOnly);
     const { result, stored } = encodeResultForLog(evaluated.result);
@@ -240,13 +244,6 @@ export class MemoryStore implements KvBackend {
       outcome: { ...outcome, result: stored },
     });
     return outcome;
-  }
-
-  private freeJobs(queue: string): string[] {
-    return [...this.rows]
-      .filter(([key, row]) => belongsToQueue(queue, key) && !isJobUnavailable(row.metadata))
-      .map(([key]) => key)
-      .sort();
   }
 
   private log(content: Omit<EntryContent, 'logTime' | 'idempotencyKey'>): void {

@@ -195,6 +195,7 @@ const requested: Record<
       .map((tag) => ({ method: 'POST', path: `${at(one)}&renew=60`, headers: { 'If-Match': tag } })),
   ),
   enqueue: queue.map((one) => ({ method: 'POST', path: `${at(one)}&enqueue`, body: '5' })),
+  queueStats: queue.map((one) => ({ method: 'GET', path: `/v1/queue?prefix=${encodeURIComponent(one)}` })),
   claim: queue.map((one) => ({ method: 'POST', path: `/v1/claim?prefix=${encodeURIComponent(one)}&ttl=60` })),
   release: versioned.chain(([one, version]) =>
     fc.constantFrom('', '=5').map((after) => ({

@@ -164,6 +164,7 @@ export const entries: readonly Entry[] = [
       batch({ op: 'delete', key: text, ifMatch: '2-9' }),
     ],
   ),
+  ...requiring(['read'], [[`GET /v1/queue?prefix=${queue}`, 200]]),
   ...requiring(['read', 'write', 'delete'], [[`POST /v1/redrive?key=${queue}~dead/job~1-1`, 404]]),
   ...requiring(
     ['write', 'other'],

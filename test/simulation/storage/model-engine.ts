@@ -16,7 +16,7 @@ import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { Row } from '../../../core/protocol/model/operation.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
-import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
+import type { StoredJobs, AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
 import type { Random } from '../random.js';
 import type { WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import type { ReplicaLogState } from '../../../node/storage/log/log-commands.js';
@@ -49,6 +49,7 @@ import type {
   TableView,
 } from './storage-engine.js';
 import type { Deadline, DeadlineRead } from '../../../core/replication/primary/deadline-scan.js';
+import { scanJobs } from '../../support/scan-jobs.js';
 
 interface OpenCopy {
   rows: ModelRow[];
@@ -114,6 +115,10 @@ export class ModelEngine implements StorageEngine {
 
   valueBytes(partition: number, key: Uint8Array): number {
     return this.table.partitions.get(partition)?.rows.get(keyText(key))?.value.length ?? 0;
+  }
+
+  readJobs<T>(partition: number, read: (jobs: StoredJobs) => T): T | 'corrupt' {
+    return read(scanJobs(this.table.partitions.get(partition)?.rows ?? []));
   }
 
   has(partition: number, key: Uint8Array): boolean {

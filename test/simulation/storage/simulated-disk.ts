@@ -18,6 +18,7 @@ import type { Random } from '../random.js';
 import type { Scheduler } from '../scheduler.js';
 import { DiskFiles } from './disk-files.js';
 import type { Ending, StorageEngine } from './storage-engine.js';
+import { scanJobs } from '../../support/scan-jobs.js';
 
 export interface DiskProfile {
   /** The capacity in bytes; null for unlimited. */
@@ -185,6 +186,7 @@ export class SimulatedDisk {
         return found;
       },
       readDeadlines: (partition, read) => (process.alive ? engine.readDeadlines(partition, read) : []),
+      readJobs: (partition, read) => (process.alive ? engine.readJobs(partition, read) : read(scanJobs([]))),
       valueBytes: (partition, key) => (process.alive ? engine.valueBytes(partition, key) : 0),
       readRange: (partitions, read) => {
         this.blockIfStalled(process);

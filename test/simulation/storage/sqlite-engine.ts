@@ -19,7 +19,7 @@ import { recoverLocalStore, type WorkerBootIdentity } from '../../../node/storag
 import type { PartitionSnapshotReader } from '../../../node/storage/table/partition-snapshot.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { freePageBytes } from '../../../node/storage/vacuum.js';
-import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
+import type { StoredJobs, AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
 import { corruptEntry } from '../../integration/storage/entries.js';
 import { shrinkLog } from '../../support/shrink-log.js';
 import type { Random } from '../random.js';
@@ -99,6 +99,10 @@ export class SqliteEngine implements StorageEngine {
 
   valueBytes(partition: number, key: Uint8Array): number {
     return this.openTable().valueBytes(partition, key);
+  }
+
+  readJobs<T>(partition: number, read: (jobs: StoredJobs) => T): T | 'corrupt' {
+    return this.openTable().readJobs(partition, read);
   }
 
   has(partition: number, key: Uint8Array): boolean | 'corrupt' {

@@ -12,7 +12,7 @@ import type {
 } from '../../../core/protocol/messages/log-writer-command.js';
 import type { Row } from '../../../core/protocol/model/operation.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
-import type { AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
+import type { StoredJobs, AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
 import type { WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import type { Random } from '../random.js';
 import type { Deadline, DeadlineRead } from '../../../core/replication/primary/deadline-scan.js';
@@ -77,6 +77,7 @@ export interface StorageEngine {
   has(partition: number, key: Uint8Array): boolean | 'corrupt';
   readDeadlines(partition: number, read: DeadlineRead): Deadline[] | 'corrupt';
   valueBytes(partition: number, key: Uint8Array): number;
+  readJobs<T>(partition: number, read: (jobs: StoredJobs) => T): T | 'corrupt';
   readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt';
   getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null;
   apply(batches: { partition: number; entries: readonly Entry[] }[], dataFormat: number): void;

@@ -184,6 +184,7 @@ describe('the kvorum CLI with a real cluster', () => {
       'echo $KVORUM_ATTEMPT; false',
     ]);
     expect([worked.code, worked.stdout.toString()]).toEqual([1, '1\n2\n']);
+    expect((await run(['queue', '{dlq}/'])).stdout.toString()).toMatch(/^READY .*\n0 +0 +0 +1 +-\n$/);
     const listed = await run(['dead-letters', '{dlq}/', '-o', 'json']);
     expect(JSON.parse(listed.stdout.toString())).toMatchObject({ originalKey: key, value: 'poison' });
     const metrics = await Promise.all(

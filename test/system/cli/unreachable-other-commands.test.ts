@@ -51,6 +51,7 @@ const commands: CommandCase[] = [
   { words: ['enqueue', '{queue}/', 'job'], unsure: 5 },
   { words: ['consume', '{queue}/', '--until-empty', '--', 'false'], unsure: 5 },
   { words: ['consume', '{queue}/', '--', 'false'], unsure: 5, goesOn: [...away, 'no store'] },
+  { words: ['queue', '{queue}/'], unsure: 3 },
   { words: ['dead-letters', '{queue}/'], unsure: 3 },
   { words: ['redrive', '{queue}/'], unsure: 3 },
   { words: ['watch', 'prefix'], unsure: 3, goesOn: [...away, 'no store'] },

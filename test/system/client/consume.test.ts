@@ -95,7 +95,7 @@ it('`consume` counts a failed attempt even if the handler released the job befor
 
 it('`consume` starts a new job at attempt 1 even if an earlier job with the same key failed', async () => {
   const kv = connect('http://store', { fetch: new MemoryStore().fetch });
-  const key = `${queue}own`;
+  const key = `${queue}0000000000000001.own`;
   await kv.put(key, 'first');
   const stopping = new AbortController();
   const seen: string[] = [];

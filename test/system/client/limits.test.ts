@@ -66,6 +66,7 @@ const functions: Record<string, (kv: Collection<string>) => Promise<unknown>> = 
   list: (kv) => client.list(kv).next(),
   listKeys: (kv) => client.listKeys(kv).next(),
   mirror: (kv) => client.mirror(kv, { timeoutMs }),
+  queueStats: (kv) => client.queueStats(kv, '{queue}/'),
   redrive: (kv) => client.redrive(kv, '{queue}/'),
   release: (kv) => client.release(kv, { key: '{queue}/job', version: '1-1' }),
   renew: (kv) => client.renew(kv, 'key', 1),

@@ -8,6 +8,7 @@ import {
   InvalidValueError,
   json,
   listKeys,
+  queueStats,
   redrive,
   release,
   renew,
@@ -35,6 +36,44 @@ export const queueCases: ClientCase[] = [
       await mails.delete(first.key, { ifMatch: job?.version ?? '' });
       await throws(InvalidRequestError, () => enqueue(kv, 'mails/', 'x'));
       await throws(InvalidRequestError, () => claim(kv, '{mails}/', { ttl: 0 }));
+    },
+  },
+  {
+    name: 'never claims or counts the jobs of a queue with a longer name, or other keys',
+    async run(kv) {
+      const queue = '{mail}:tenant-1';
+      const longer = ['0', '/urgent/', '0000000000000001', '0000000000000001.'].map((end) => queue + end);
+      for (const name of longer) await enqueue(kv, name, name);
+      await kv.put(`${queue}:config`, 'not a job');
+      equal([await claim(kv, queue), (await queueStats(kv, queue)).ready], [undefined, 0]);
+      await consume(kv, queue, () => undefined, { untilEmpty: true });
+      for (const name of longer) equal((await claim(kv, name))?.value, name);
+    },
+  },
+  {
+    name: 'counts the jobs of a queue by state',
+    async run(kv) {
+      const jobs = kv.collection('{counted}');
+      const empty = { ready: 0, delayed: 0, claimed: 0, dead: 0, oldestReadyAge: 0 };
+      equal(await queueStats(jobs, '/'), empty);
+      for (const delay of [600, 600, 600, 0, 0, 0, 0, 0, 0, 0]) await enqueue(jobs, '/', 'x', { delay });
+      const next = () => claim(jobs, '/', { maxAttempts: 1, ttl: 600 });
+      const [failed] = [await next(), await next(), await next()];
+      await release(jobs, failed ?? { key: '', version: '' });
+      const { ready, delayed, claimed, dead } = await queueStats(jobs, '/');
+      equal([ready, delayed, claimed, dead], [4, 3, 2, 1]);
+      await until(async () => (await queueStats(jobs, '/')).oldestReadyAge > 0);
+      for await (const { key } of listKeys(jobs)) await jobs.delete(key);
+      equal(await queueStats(jobs, '/'), empty);
+      await throws(InvalidRequestError, () => queueStats(kv, 'untagged/'));
+    },
+  },
+  {
+    name: 'enqueues 990 delayed jobs to queues with long names in one transaction',
+    async run(kv) {
+      const queues = Array.from({ length: 990 }, (_, index) => `{wide}${index}/`.padEnd(900, 'q'));
+      await transaction(kv, (t) => queues.forEach((queue) => t.enqueue(queue, 'x', { delay: 600 })));
+      for (const queue of [queues[0], queues[989]]) equal((await queueStats(kv, queue ?? '')).delayed, 1);
     },
   },
   {

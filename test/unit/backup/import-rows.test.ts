@@ -62,15 +62,15 @@ describe('keys restored from a backup into a running cluster', () => {
 
   it('include delayed jobs with their remaining delay, and claimed jobs without their claims', () => {
     const partition = new Partition();
-    for (const [key, delivery] of [
-      ['{q}/claimed', { queueBytes: 4, policy: defaultRetryPolicy }],
+    for (const [key, policy] of [
+      ['{q}/claimed', defaultRetryPolicy],
       ['{q}/delayed', null],
     ] as const)
       partition.put(
         bytes(key),
         bytes('x'),
         '',
-        createMetadata(0, logTime + 30_000, encodeJobRecord({ attempts: 1, delivery })),
+        createMetadata(0, logTime + 30_000, encodeJobRecord({ attempts: 1, policy, since: logTime })),
       );
     expect(returned(partition, '', 10_000).rows).toEqual([
       { key: '{q}/claimed', value: 'x' },

@@ -29,6 +29,7 @@ import { oldestDataFormat } from '../../../core/ring/data-format.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { checksum } from '../../../platform/checksum.js';
 import type { PolicyStore, IdempotencyRecord, KeyValueTable } from '../../../node/ports.js';
+import { scanJobs } from '../../support/scan-jobs.js';
 import { readModelRange, readModelDeadlines } from '../../simulation/storage/model-range.js';
 import { Worker } from '../../../node/replica/worker.js';
 import { emptyReplica } from './empty-replica.js';
@@ -185,6 +186,7 @@ export class ScriptedWorker {
           [...this.rows].map(([key, { metadata }]) => ({ key: Buffer.from(key), metadata })),
           read,
         ),
+      readJobs: (_partition, read) => read(scanJobs(this.rows)),
       valueBytes: (_partition, key) => this.lookUp(key)?.value.length ?? 0,
       readRange: (_partitions, read) => this.rangeOf(read),
       getIdempotencyRecord: (_partition, recordId) => this.replies.get(idempotencyLookupId(recordId)) ?? null,

@@ -87,11 +87,11 @@ describe('the delivery attempt count of a job', () => {
 
   it.each(['claimed', 'available'])('restarts when the key of a job that is %s is written again', (state) => {
     const queue = new Queue();
-    queue.put(`${name}own`);
+    queue.put(`${name}0000000000000001.own`);
     queue.claim();
-    if (state === 'available') queue.release(`${name}own`);
-    queue.put(`${name}own`);
-    expect([queue.claim(), queue.attempt]).toEqual([`${name}own`, 1]);
+    if (state === 'available') queue.release(`${name}0000000000000001.own`);
+    queue.put(`${name}0000000000000001.own`);
+    expect([queue.claim(), queue.attempt]).toEqual([`${name}0000000000000001.own`, 1]);
   });
 
   it('is removed from storage together with its job', () => {
@@ -195,7 +195,7 @@ describe('the dead-letter queue', () => {
 
   it('keeps two failed jobs that had the same key, and requeues a job only while that key is unused', () => {
     const queue = new Queue();
-    const job = `${name}own`;
+    const job = `${name}0000000000000001.own`;
     const dead = [1, 2].map(() => {
       queue.put(job);
       return deadLetter(queue);
@@ -212,7 +212,7 @@ describe('the dead-letter queue', () => {
 
   it('keeps a job’s expiry time when the job is dead-lettered and when it is redriven', () => {
     const queue = new Queue();
-    const job = `${name}own`;
+    const job = `${name}0000000000000001.own`;
     queue.transact([op('put', job, { ttlMs: 600_000 })]);
     const leftMs = (key: string) =>
       resultsOfType('readTtl', resultOf(queue.do(op('readTtl', key))).results)[0]?.expiresInMs ?? 0;

@@ -24,7 +24,7 @@ it.each<[TransactionOperation['type'], number]>([
     0,
     encodeTransactionWrite({ conditions: [], operations, reads: [] }, '', defaultLimits),
   );
-  const found = typeof rows === 'object' ? rows?.get('a') : null;
+  const found = typeof rows === 'object' ? rows?.byKey.get('a') : null;
   expect([found?.version, found?.value.length]).toEqual([row.version, bytes]);
 });
 

@@ -83,6 +83,12 @@ export class Queue {
     return this.do(expiresAt === undefined ? op('release', job) : op('releaseExpired', job, { expiresAt }));
   }
 
+  stats() {
+    const outcome = this.do(op('queueStats', name));
+    if (outcome.type !== 'unchanged') throw new Error(JSON.stringify(outcome));
+    return resultsOfType('queueStats', decodeTransactionResult(outcome.result).results)[0];
+  }
+
   remove(job: string): void {
     this.a.remove(job);
     this.commit();

@@ -1,4 +1,4 @@
-/** Tests queues on a primary, and checks its cache of unclaimed jobs against a model that scans all jobs. */
+/** Tests queues on a primary, and checks its job index against a model that scans all jobs. */
 import { describe, expect, it } from '@jest/globals';
 import { op } from '../../support/operations.js';
 import { Random } from '../../simulation/random.js';
@@ -91,6 +91,38 @@ describe('a job queue', () => {
     expect([queue.claim(), queue.claim(), queue.claim()]).toEqual([jobs.at(-2), jobs.at(-1), undefined]);
   });
 
+  it('claims behind 20,000 delayed jobs and next to 20 polled queues, directly after a failover', () => {
+    const queue = new Queue();
+    const delayed = Array.from({ length: 500 }, () => op('enqueue', name, { delayMs: 86_400_000 }));
+    for (let batch = 0; batch < 40; batch += 1) queue.transact(delayed);
+    const due = [queue.append(), queue.append()];
+    queue.apply();
+    queue.lead();
+    for (const job of due) {
+      expect(queue.claim()).toBe(job);
+      for (let other = 0; other < 20; other += 1) queue.do(op('claim', `{jobs}-${other}/`));
+    }
+    expect(queue.stats()).toMatchObject({ ready: 0, delayed: 20_000, claimed: 2 });
+  });
+
+  it('reports the age of the job that has been ready for the longest time', () => {
+    const queue = new Queue();
+    const [first, second] = [queue.append(), queue.append()];
+    queue.claim();
+    queue.apply();
+    queue.release(first);
+    expect(queue.stats()?.oldestReadyAgeMs).toBe(2_500);
+    queue.put(second);
+    expect(queue.stats()?.oldestReadyAgeMs).toBe(0);
+  });
+
+  it('still delivers new jobs after a client has written the highest job number', () => {
+    const queue = new Queue();
+    queue.put(`${name}0999999999999999`);
+    const jobs = [`${name}0999999999999999`, queue.append(), queue.append()];
+    expect(jobs.map(() => queue.claim())).toEqual(jobs);
+  });
+
   it('never overwrites an existing job, such as an imported one', () => {
     const queue = new Queue();
     const next = queue.a.replica.log.lastSeq + 2;
@@ -149,7 +181,7 @@ describe('a job queue', () => {
     const random = new Random(seed, 'queue');
     const queue = new Queue();
     const held = new Map<string, boolean>();
-    const pick = () => random.pick([...held.keys(), `${name}5`]);
+    const pick = () => random.pick([...held.keys(), `${name}0000000000000005`]);
     const steps: Record<string, () => void> = {
       append: () => held.set(queue.append(), false),
       claim: () => {
@@ -172,10 +204,25 @@ describe('a job queue', () => {
         queue.release(job);
         if (held.has(job)) held.set(job, false);
       },
+      count: () => {
+        const claimed = [...held.values()].filter(Boolean).length;
+        expect(queue.stats()).toMatchObject({ ready: held.size - claimed, claimed, delayed: 0, dead: 0 });
+      },
       apply: () => queue.apply(),
       lead: () => queue.lead(),
     };
-    const often = ['append', 'append', 'append', 'claim', 'claim', 'claim', 'remove', 'put', 'release'];
+    const often = [
+      'append',
+      'append',
+      'append',
+      'claim',
+      'claim',
+      'claim',
+      'remove',
+      'put',
+      'release',
+      'count',
+    ];
     for (let step = 0; step < 250; step += 1)
       steps[random.chance(0.03) ? random.pick(['apply', 'lead']) : random.pick(often)]?.();
   });

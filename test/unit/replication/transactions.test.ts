@@ -25,7 +25,7 @@ function evaluateOn(stored: Map<string, Row>, operations: TransactionOperation[]
     {
       get: (key) => stored.get(key) ?? null,
       isLocked: () => false,
-      queues: { firstJob: () => undefined, lastJobNumber: () => undefined },
+      index: undefined,
       logTime: 5,
       version: { epoch: 1, seq: 2 },
     },
@@ -76,8 +76,8 @@ it('a transaction is rejected if reading the same large value repeatedly would e
 });
 
 it('a job that is enqueued in a transaction gets a key that differs from the other keys that the transaction writes', () => {
-  const queue = Buffer.from('{q}/');
-  const puts = [0, 2].map((last) => op('put', jobKey(queue, { epoch: 1, seq: 2 }, last)));
+  const queue = '{q}/';
+  const puts = [2, 3].map((number) => op('put', jobKey(queue, { epoch: 1, seq: 2 }, number)));
   const append = op('enqueue', queue);
   for (const operations of [
     [...puts, append],

@@ -145,18 +145,63 @@ describe('TTLs', () => {
 });
 
 describe('queues', () => {
-  it('delivers jobs in commit order, and lets claims and appends wait for a prepared job', () => {
+  it('delivers jobs in order, and lets claims wait for a prepared job', () => {
     const append = (value: string, delayMs = 0) => op('enqueue', a, { value: bytes(value), delayMs });
     const claim = () => cluster.local(op('claim', a, { durationMs: 9_000 }));
     const votes = cluster.hold('txnVote');
     const call = cluster.transact({ operations: [append('delayed', 800), append('first'), put(z, 'x')] });
     const waiting = [claim(), cluster.local(append('second'))] as const;
-    expect(waiting).toEqual([{}, {}]);
+    expect(waiting.map(({ result }) => result?.type)).toEqual([undefined, 'applied']);
     votes.release();
     expect(rowsOf(waiting[0], 'key')).toEqual(rowsOf(call, 'key').slice(1));
     expect([rowsOf(claim(), 'value'), rowsOf(claim(), 'value')]).toEqual([['second'], []]);
     cluster.pass(900);
     expect(rowsOf(claim(), 'value')).toEqual(['delayed']);
+  });
+
+  /** Starts a transaction that stays prepared in the queue's partition until `commit` is called. */
+  function prepare(...operations: TransactionOperation[]) {
+    const before = cluster.seen('txnVote').length;
+    const all = cluster.hold('txnVote');
+    const call = cluster.transact({ operations: [...operations, put(`${z}${before}`, 'x')] });
+    all.drop();
+    const vote = present(cluster.seen('txnVote')[before]);
+    return { call, commit: () => cluster.deliver(vote) };
+  }
+
+  it('commits a transaction that enqueues while another one is prepared', () => {
+    const slow = prepare(op('enqueue', a), op('enqueue', a), op('enqueue', a));
+    const fast = cluster.transact({ operations: [op('enqueue', a), put(z, 'x')] });
+    expect([slow.call.result, fast.result?.type]).toEqual([undefined, 'applied']);
+    const claim = cluster.local(op('claim', a));
+    expect(claim).toEqual({});
+    slow.commit();
+    const jobs = [...rowsOf(slow.call, 'key'), ...rowsOf(fast, 'key')];
+    expect([jobs.toSorted(), rowsOf(claim, 'key')]).toEqual([jobs, jobs.slice(0, 1)]);
+  });
+
+  it('serves claims and statistics while overlapping transactions keep enqueuing', () => {
+    let open = prepare(op('enqueue', a));
+    for (let round = 0; round < 3; round += 1) {
+      const calls = (['claim', 'claim', 'queueStats'] as const).map((type) => cluster.local(op(type, a)));
+      const next = prepare(op('enqueue', a));
+      expect(calls).toEqual([{}, {}, {}]);
+      open.commit();
+      cluster.pass(100);
+      expect(calls.map(({ result }) => result?.type)).toEqual(['applied', 'unchanged', 'unchanged']);
+      open = next;
+    }
+  });
+
+  it('lets a claim wait for a lock on its job, but not on other jobs', () => {
+    const jobs = [1, 2, 3, 4].flatMap(() => rowsOf(cluster.local(op('enqueue', a)), 'key'));
+    const [claimed = '', second, canceled = '', last] = jobs;
+    cluster.local(op('claim', a));
+    const open = prepare(op('delete', claimed), op('delete', canceled), op('enqueue', a));
+    const claims = [cluster.local(op('claim', a)), cluster.local(op('claim', a))];
+    expect(claims.map(({ result }) => result?.type)).toEqual(['applied', undefined]);
+    open.commit();
+    expect(claims.flatMap((call) => rowsOf(call, 'key'))).toEqual([second, last]);
   });
 
   it('does not give a job a key that a transaction has locked', () => {

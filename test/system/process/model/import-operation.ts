@@ -1,6 +1,7 @@
 /** The reference model of `/v1/import`. */
 import { applyOnce } from './idempotency.js';
-import { countDefined, tagOf, type Operation, type Request, type Row, type Violations } from './messages.js';
+import { countDefined, type Operation, type Request, type Row, type Violations } from './messages.js';
+import { isJob } from './queue-operations.js';
 import type { ReferenceStore } from './reference-store.js';
 import {
   applyWrite,
@@ -23,7 +24,7 @@ function validate({ query: { partial, onConflict, dryRun }, rows = [], trailer }
     const isConditional = requiresAbsence(row) || countDefined(row.ifMatch, row.ifNoneMatch) > 0;
     return ![
       Object.keys(row).some((name) => !fields.includes(name)),
-      row.notBefore !== undefined && tagOf(row.key) === undefined,
+      row.notBefore !== undefined && !isJob(row.key),
       row.ttl === 'keep' && row.expiresAt !== undefined,
       onConflict !== undefined && (row.deleted === true || isConditional || row.ttl === 'keep'),
       ...validateWrite({ ...row, op: 'put' }),

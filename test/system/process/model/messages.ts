@@ -47,6 +47,7 @@ export const routes = {
   enqueue: 'POST /v1/kv',
   release: 'POST /v1/kv',
   claim: 'POST /v1/claim',
+  queueStats: 'GET /v1/queue',
   redrive: 'POST /v1/redrive',
   batch: 'POST /v1/batch',
   transaction: 'POST /v1/txn',

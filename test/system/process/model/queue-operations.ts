@@ -1,10 +1,14 @@
 /** The reference model of claims, releases, dead letters, and the passage of time. */
+import { expect } from '@jest/globals';
 import { applyOnce } from './idempotency.js';
 import { remainderOf, tagOf, type Operation, type Outcome } from './messages.js';
 import { shortSeconds, Version, type Entry, type ReferenceStore } from './reference-store.js';
 import { ttlExpired, matches } from './writes.js';
 
 export const deadLetterInfix = '~dead/';
+
+/** Returns whether a key has a job ID, or the alias of a generated one. */
+export const isJob = (key: string) => /\/(0#\d{4}|\d{16})/.test(key);
 
 /** Writes a job in a new version. Its value and expiry stay the same. */
 function rewrite(store: ReferenceStore, key: string, job: Entry, changes: Partial<Entry>): Outcome {
@@ -45,7 +49,8 @@ const claim: Operation = {
       return first;
     };
     return applyOnce(store, { scope: queue, idempotencyKey, identity: [seconds, policy], replay }, () => {
-      const isAvailable = ([key, { hold }]: [string, Entry]) => !hold && !key.includes(deadLetterInfix);
+      const isAvailable = ([key, { hold }]: [string, Entry]) =>
+        !hold && isJob(key) && !key.includes(deadLetterInfix);
       const [key, job] = store.list(queue).find(isAvailable) ?? [];
       if (key === undefined || job === undefined) return { status: 204 };
       const attempt = (job.attempts ?? 0) + 1;
@@ -69,7 +74,8 @@ const release: Operation = {
       if (job === undefined || !matches(ifMatch, job)) return { status: 412, version: job?.version };
       const { attempts = 0, hold: { policy } = {} } = job;
       const isImmediate = mode === '' || mode === 'cancel';
-      if (isImmediate && job.hold === undefined) return { status: 200, key, version: job.version };
+      if (!isJob(key) || (isImmediate && job.hold === undefined))
+        return { status: 200, key, version: job.version };
       if (mode === 'cancel') return rewrite(store, key, job, { attempts: policy ? attempts - 1 : attempts });
       const { retryAfter = 1, maxRetryAfter = 900 } = policy ?? {};
       const backoff = Math.min(maxRetryAfter, retryAfter * 2 ** Math.max(attempts - 1, 0));
@@ -92,7 +98,21 @@ const redrive: Operation = {
   },
 };
 
-export const queueOperations = { claim, release, redrive };
+const queueStats: Operation = {
+  parameters: ['prefix'],
+  validate: ({ query: { prefix = '' } }) => [tagOf(prefix) === undefined && 400],
+  apply({ query: { prefix = '' } }, store) {
+    const counts = { ready: 0, delayed: 0, claimed: 0, dead: 0 };
+    for (const [key, { hold }] of store.list(prefix)) {
+      if (key.includes(deadLetterInfix)) counts.dead += 1;
+      else if (hold !== undefined) counts[hold.policy ? 'claimed' : 'delayed'] += 1;
+      else if (isJob(key)) counts.ready += 1;
+    }
+    return { status: 200, ...counts, oldestReadyAge: counts.ready === 0 ? 0 : expect.any(Number) };
+  },
+};
+
+export const queueOperations = { claim, queueStats, release, redrive };
 
 /** A short backoff doubles with each attempt, so it is not always equal to `shortSeconds`. */
 const isShort = (seconds = Infinity) => seconds < 100 * shortSeconds;

@@ -34,7 +34,8 @@ const merged = (...parts: Arbitrary<object>[]) =>
 const queue = '@{t}q/';
 const untaggedKeys = ['@a', '@a/b', '@é +%/x'];
 const taggedKeys = ['@{t}o', '@{t}p', '@{t}/d'];
-const jobKeys = ['<first job>', '<claimed job>', '<dead job>', `${queue}named`];
+const namedJob = `${queue}1000000000000000.named`;
+const jobKeys = ['<first job>', '<claimed job>', '<dead job>', namedJob, `${queue}named`];
 const taggedKey = weighted([3, oneOf(...taggedKeys)], [1, oneOf(...jobKeys)]);
 const anyKey = weighted([1, oneOf(...untaggedKeys)], [3, taggedKey]);
 const queueName = weighted([19, oneOf(queue)], [1, oneOf('@untagged/')]);
@@ -122,7 +123,7 @@ const importRow = weighted<object>(
     5,
     merged(
       record({
-        key: oneOf(...untaggedKeys, ...taggedKeys, `${queue}named`),
+        key: oneOf(...untaggedKeys, ...taggedKeys, namedJob, `${queue}named`),
         ...rowConditions,
         ttl: maybe(30, ...longSeconds, 'keep'),
         expiresAt: maybe(25, '<past>', '<future>'),
@@ -259,6 +260,7 @@ const anyRequest = weighted(
       { ...requiredCondition, ...idempotent('key') },
     ),
   ],
+  [4, request('queueStats', { prefix: queueName })],
   [3, request('redrive', { key: weighted([5, oneOf('<dead job>')], [1, anyKey]) }, idempotent('key'))],
   [6, request('batch', {}, { rows: batchRows, ...idempotent('batch') })],
   [16, request('transaction', {}, { transaction, ...idempotent('transaction') })],
