@@ -27,6 +27,7 @@ import { addVariety, swarmProfile, type Profile } from './profile.js';
 import { Random } from './random.js';
 import { SimulationFailure } from './scheduler.js';
 import { World } from './world.js';
+import { earliestDeadline } from '../../core/protocol/model/row-metadata.js';
 
 export interface SeedOptions {
   seed: number;
@@ -128,7 +129,9 @@ class SeedRun {
     applications.check();
     await this.awaitTask('stopping the watchers', applications.workloads.stopWatchers());
     await this.waitForRecovery('access policy propagation', healBoundMs, () => world.access.difference());
-    await this.waitForRecovery('the cleanup of internal rows', healBoundMs, () => this.leftoverRecord());
+    await this.waitForRecovery('the cleanup of internal rows and deadlines', healBoundMs, () =>
+      this.leftoverRecord(),
+    );
     await this.waitForRecovery('transaction cleanup', healBoundMs, () => this.leftoverTransaction());
     // A clock checkpoint can still be in flight, and it leaves no row that the previous wait would see.
     await this.waitForRecovery('the last checkpoint', healBoundMs);
@@ -247,13 +250,17 @@ class SeedRun {
 
   /** Describes an internal record of a TTL, claim, dependency or transaction that should have been removed by now. */
   private leftoverRecord(): string | undefined {
-    // Imported keys expire by the wall clock, which may have jumped. Unfinished jobs keep their attempt count.
+    // Imported keys expire by the wall clock, which may have jumped. Unfinished jobs may be delayed.
     // The availability probes never release their locks and claims.
     const mayRemain = (key: string) =>
       [prefixes.copies, prefixes.queues, heldByProbes].some((part) => key.includes(part));
     for (const { partition, replicas } of finalPartitions(this.world)) {
-      const keys = replicas.flatMap(({ table }) => [...table.rows.keys()]);
-      const left = keys.find((key) => key.startsWith('\0') && !mayRemain(key));
+      const rows = replicas.flatMap(({ table }) => [...table.rows]);
+      const [left] =
+        rows.find(
+          ([key, { metadata }]) =>
+            key.startsWith('\0') || (earliestDeadline(metadata) < Infinity && !mayRemain(key)),
+        ) ?? [];
       if (left !== undefined) return `partition ${partition} still has ${JSON.stringify(left)}`;
     }
     return undefined;

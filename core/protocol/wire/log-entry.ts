@@ -181,6 +181,12 @@ export function isMultiKeyEntry({ bytes }: Entry): boolean {
   return bytes[1] === entryKinds.changes;
 }
 
+/** Returns the number of changes in an entry without decoding them. An entry without changes counts as one. */
+export function countEntryChanges(entry: Entry): number {
+  const { bytes } = entry;
+  return isMultiKeyEntry(entry) ? Math.max(1, getUint32(bytes, bytes.length - 4 - getUint32(bytes, 32))) : 1;
+}
+
 export function readEntryTimestamp({ bytes }: Entry): number {
   return getFloat64(bytes, 20);
 }

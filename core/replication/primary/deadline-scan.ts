@@ -2,9 +2,11 @@
 import { thresholds } from '../../performance-thresholds.js';
 import { keyStringToBytes } from '../../protocol/model/queue.js';
 import { earliestDeadline } from '../../protocol/model/row-metadata.js';
-import { toKeyString } from '../../protocol/wire/log-entry.js';
+import { toKeyString, readEntryTimestamp } from '../../protocol/wire/log-entry.js';
 import { latestEntryIn, type LeaderState, type UnappliedEntry } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
+import { nextLogTime } from '../state/partition-clock.js';
+import type { ReplicaContext } from '../state/replica-context.js';
 
 /** The earliest deadline of a key. Times are log times in milliseconds. */
 export interface Deadline {
@@ -29,23 +31,33 @@ export interface DeadlineRead {
 export type DeadlineScan = Generator<Deadline[], number, undefined>;
 
 /**
+ * Number of rows after which a scan proceeds only while the table keeps up. A deletion is cheaper to log than to
+ * apply, so a backlog of them would otherwise grow until the writes of clients are rejected.
+ */
+const unthrottledRows = 2_000;
+
+/**
  * Scans the committed deadlines up to the time `through`. It may miss a key that is changed during the scan.
  *
  * @param from - A lower bound for all deadlines. Earlier rows are not read, because the log has replaced them.
  */
 export function* scanDeadlines(
-  { log }: Replica,
+  context: ReplicaContext,
+  replica: Replica,
   leader: LeaderState,
   from: number,
   through: number,
   readTable: (read: DeadlineRead) => Deadline[] | 'corrupt',
 ): DeadlineScan {
+  const { log } = replica;
   const limit = thresholds.expiredKeysPerWrite;
   // The log is read first. Otherwise an entry could be applied to a part of the table that was already read.
   const logged = unappliedDeadlines(leader, log.commitSeq, through);
   let { earliest } = logged;
   while (logged.due.length > 0) yield logged.due.splice(0, limit);
-  for (let after: DeadlineRead['after'] = { at: from, key: new Uint8Array(0) }; ;) {
+  let after: DeadlineRead['after'] = { at: from, key: new Uint8Array(0) };
+  for (let rowsRead = 0; ; rowsRead += limit) {
+    while (rowsRead >= unthrottledRows && isTableBehind(context, replica)) yield [];
     const rows = readTable({ after, through, limit });
     if (rows === 'corrupt') return from;
     const current = rows.filter(
@@ -57,6 +69,13 @@ export function* scanDeadlines(
     if (last === undefined || last.at > through) return earliest;
     after = last;
   }
+}
+
+/** Returns whether the oldest unapplied entry has waited clearly longer than batching explains. */
+function isTableBehind(context: ReplicaContext, replica: Replica): boolean {
+  const oldest = replica.log.entryAt(replica.log.appliedSeq + 1);
+  const waitedMs = oldest === undefined ? 0 : nextLogTime(context, replica) - readEntryTimestamp(oldest);
+  return waitedMs > context.limits.applyDelayMs + 1_000;
 }
 
 function unappliedDeadlines(leader: LeaderState, commitSeq: number, through: number) {

@@ -5,7 +5,7 @@
  * staggered schedule. The log is then compacted up to the latest synced checkpoint of the table.
  */
 import { assert } from '../../assert.js';
-import type { Entry } from '../../protocol/wire/log-entry.js';
+import { type Entry, countEntryChanges } from '../../protocol/wire/log-entry.js';
 import type { AcknowledgedPosition } from '../../protocol/messages/log-writer-command.js';
 import { oldestDataFormat } from '../../ring/data-format.js';
 import { localStoreKey, type WorkerId } from '../../ring/ring-record.js';
@@ -18,7 +18,7 @@ import { unindexAppliedEntries } from '../state/leader.js';
 import { releaseAppliedEntries, type Replica } from '../state/replica.js';
 import { LogApplySchedule } from './apply-schedule.js';
 
-const batchEntriesMax = 40_000;
+const batchChangesMax = 40_000;
 const batchBytesMax = 32 * 1024 * 1024;
 /**
  * Estimated bytes of SQLite pages that are written to the WAL when one log entry is applied to the table, not
@@ -38,7 +38,7 @@ const fullRetryMs = 200;
  */
 const immediateApplyShare = { entries: 1 / 3, bytes: 1 / 4 };
 /**
- * Maximum number of applied log entries to free from memory in one step, as a fraction of
+ * Maximum number of applied changes to free from memory in one step, as a fraction of
  * `maxApplyLagEntries`. Freeing a whole batch at once would block the event loop for tens of milliseconds.
  */
 const releaseShare = 1 / 120;
@@ -176,11 +176,12 @@ export class LogEntryApplier {
     this.resetBatchTimer();
     const batches: Batch[] = [];
     let count = 0;
+    let changes = 0;
     let bytes = 0;
     const walBytesMax = Math.min(this.walBytesMax, this.context.diskPressure.transactionBytesMax);
     const walBytes = () => bytes + count * pageBytesPerEntry;
     const isLargeEnough = () =>
-      count >= batchEntriesMax || bytes >= batchBytesMax || walBytes() >= walBytesMax;
+      changes >= batchChangesMax || bytes >= batchBytesMax || walBytes() >= walBytesMax;
     for (const replica of this.waiting) {
       // A stalled replica's memory is ahead of the disk and is about to be reset.
       if (replica.stalled) continue;
@@ -198,6 +199,7 @@ export class LogEntryApplier {
         if (count > 0 && isLargeEnough()) break;
         entries.push(entry);
         count += 1;
+        changes += countEntryChanges(entry);
         bytes += entry.bytes.length;
       }
       if (entries.length > 0) replica.log.startApply(entries.length);
@@ -205,8 +207,8 @@ export class LogEntryApplier {
       if (entries.length > 0) batches.push({ replica, entries, generation: replica.tableGeneration });
       if (isLargeEnough()) break;
     }
-    // If the WAL limit cut the batch short, the remaining entries are due immediately.
-    if (walBytes() >= walBytesMax) this.waitingSince = -Infinity;
+    // If a limit cut the batch short, the remaining entries are due immediately.
+    if (isLargeEnough()) this.waitingSince = -Infinity;
     if (batches.length > 0) this.start(batches, walBytes());
   }
 
@@ -269,9 +271,14 @@ export class LogEntryApplier {
       const batch = this.finishing.shift();
       if (batch === undefined) break;
       const { entries } = batch;
-      if (entries.length > left) this.finishing.unshift({ ...batch, entries: entries.slice(left) });
-      this.finish({ ...batch, entries: entries.slice(0, left) });
-      left -= entries.length;
+      let count = 0;
+      for (const entry of entries) {
+        count += 1;
+        left -= countEntryChanges(entry);
+        if (left <= 0) break;
+      }
+      if (entries.length > count) this.finishing.unshift({ ...batch, entries: entries.slice(count) });
+      this.finish({ ...batch, entries: entries.slice(0, count) });
     }
     this.isApplying = this.isFinishing;
     if (this.isFinishing) this.context.emit({ type: 'flush' });

@@ -23,7 +23,7 @@ const batchDelayMs = 100;
 /** Longest time between scans of a partition with deadlines. Its clock checkpoints end once it has none. */
 const rescanMs = 60_000;
 /** Approximate number of keys to process per tick, in all partitions. It leaves time for client requests. */
-const keysPerTick = 1_000;
+const keysPerTick = 600;
 /** The cost of one step of a scan, as a number of keys. */
 const stepCost = 20;
 

@@ -389,8 +389,8 @@ export class ModelEngine implements StorageEngine {
   tableView(partition: number): TableView {
     const found = this.table.partitions.get(partition);
     const rows: TableView['rows'] = new Map();
-    for (const [key, { epoch, seq, value, corrupt }] of found?.rows ?? []) {
-      rows.set(key, { epoch, seq, value: valueText(value), corrupt });
+    for (const [key, { epoch, seq, value, metadata, corrupt }] of found?.rows ?? []) {
+      rows.set(key, { epoch, seq, value: valueText(value), metadata, corrupt });
     }
     return { appliedSeq: found?.appliedSeq ?? 0, rows };
   }

@@ -36,15 +36,20 @@ import type {
 import { valueText } from './value-text.js';
 import { valueSql } from '../../../node/storage/table/table-schema.js';
 import type { Deadline, DeadlineRead } from '../../../core/replication/primary/deadline-scan.js';
+import {
+  metadataColumnsSql,
+  parseMetadataColumns,
+  type MetadataColumns,
+} from '../../../platform/row-columns.js';
 
 interface ShippingImage {
   log: Buffer;
   table: Buffer;
 }
 
-type RowColumns = [key: Uint8Array, epoch: number, seq: number, value: Uint8Array];
+type RowColumns = [key: Uint8Array, epoch: number, seq: number, value: Uint8Array, ...MetadataColumns];
 
-const rowsOfPartition = `SELECT key, epoch, seq, ${valueSql} FROM rows
+const rowsOfPartition = `SELECT key, epoch, seq, ${valueSql}, ${metadataColumnsSql} FROM rows
   WHERE slot = (SELECT slot FROM replicas WHERE partition = ?)`;
 
 export class SqliteEngine implements StorageEngine {
@@ -299,10 +304,16 @@ export class SqliteEngine implements StorageEngine {
   tableView(partition: number): TableView {
     const rows: TableView['rows'] = new Map();
     const found = this.databases.table.prepare<[number], RowColumns>(rowsOfPartition).raw().all(partition);
-    for (const [key, epoch, seq, value] of found) {
+    for (const [key, epoch, seq, value, ...columns] of found) {
       const text = Buffer.from(key).toString('latin1');
       const corrupt = this.table?.get(partition, key) === 'corrupt';
-      rows.set(text, { epoch, seq, value: valueText(value), corrupt });
+      rows.set(text, {
+        epoch,
+        seq,
+        value: valueText(value),
+        metadata: parseMetadataColumns(columns),
+        corrupt,
+      });
     }
     return { appliedSeq: this.table?.replica(partition)?.appliedSeq ?? 0, rows };
   }

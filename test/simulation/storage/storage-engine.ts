@@ -16,6 +16,7 @@ import type { StoredJobs, AppliedPosition, IdempotencyRecord } from '../../../no
 import type { WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import type { Random } from '../random.js';
 import type { Deadline, DeadlineRead } from '../../../core/replication/primary/deadline-scan.js';
+import type { RowMetadata } from '../../../core/protocol/model/row-metadata.js';
 
 export interface StagedChunk {
   number: number;
@@ -40,7 +41,7 @@ export interface LogView {
 export interface TableView {
   appliedSeq: number;
   /** The rows, by key as text. */
-  rows: Map<string, { epoch: number; seq: number; value: string; corrupt: boolean }>;
+  rows: Map<string, { epoch: number; seq: number; value: string; metadata?: RowMetadata; corrupt: boolean }>;
 }
 
 /**

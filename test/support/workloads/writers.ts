@@ -53,7 +53,7 @@ export function incrementCounter(actor: Actor): Promise<unknown> {
   });
 }
 
-/** Increments a counter that expires. Each increment gives the key and its expiry record a new version. */
+/** Increments a counter that expires. Each increment gives the key a new version. */
 export function incrementRateLimit(actor: Actor): Promise<unknown> {
   const key = `${prefixes.rateLimits}${actor.random.integer(1, 2)}`;
   return actor.write({ kind: 'increment', key, ttlMs: 2_000 }, async () => {

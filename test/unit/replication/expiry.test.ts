@@ -7,6 +7,7 @@ import { buildRangeQuery } from '../../../node/service/operations/list.js';
 import { op } from '../../support/operations.js';
 import { put } from './harness.js';
 import { Queue, textOf } from './queue-primary.js';
+import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
 
 afterEach(() => setThresholds());
 
@@ -93,4 +94,28 @@ it('the entry of a renewal has no value and no event for watchers', () => {
   const entry = primary.a.replica.log.unappliedAt(2);
   expect(entry.bytes.length).toBeLessThan(200);
   expect(extractChanges(entry, () => true)).toEqual([]);
+});
+
+it('the removal of many keys pauses while the table lags behind', () => {
+  const primary = new Primary();
+  const { rows, replica } = primary.a;
+  const row = { version: { epoch: 1, seq: 1 }, contentType: '', value: new Uint8Array(0) };
+  for (let key = 0; key < 3_000; key += 1) rows.set(String(key), { ...row, metadata: createMetadata(1) });
+  primary.set('unapplied');
+  primary.sweepAfter(10_000);
+  const { lastSeq } = replica.log;
+  primary.sweepAfter(0);
+  expect(replica.log.lastSeq).toBe(lastSeq);
+  primary.applyAll();
+  primary.sweepAfter(0);
+  primary.applyAll();
+  expect([...rows.keys()]).toEqual(['unapplied']);
+});
+
+it('a batch for the table is limited by its number of changes', () => {
+  const primary = new Primary();
+  const puts = Array.from({ length: 1_000 }, (_, key) => op('put', String(key)));
+  for (let entry = 0; entry < 41; entry += 1) primary.transact(puts);
+  primary.applyAll();
+  expect(primary.a.transactions).toEqual([40, 1]);
 });
