@@ -11,13 +11,13 @@ export interface PlacementLimits {
   readonly loadMax: number;
 }
 
-/** Normal limit of replicas (or primaries) per worker, in tenths of the average: 11 means 110%. */
+/** Normal limit of replicas per worker, in tenths of the average: 11 means 110%. */
 const loadBoundTenths = 11;
 /** Highest load, as a multiple of the average, that is accepted for spreading that adds no fault tolerance. */
 const optionalSpreadLoadFactor = 2;
 
-/** Returns the normal limit per worker when `total` replicas (or primaries) are spread over `workers` workers. */
-export function maxLoadPerWorker(total: number, workers: number): number {
+/** Returns the normal limit per worker when `total` replicas are spread over `workers` workers. */
+function maxLoadPerWorker(total: number, workers: number): number {
   return Math.ceil((loadBoundTenths * total) / (10 * workers));
 }
 

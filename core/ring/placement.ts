@@ -5,6 +5,7 @@
  *
  * - A worker never hosts two replicas of the same partition.
  * - A worker never hosts more replicas than the load limit.
+ * - The numbers of primaries per worker differ by at most one, unless uneven zones leave too little choice.
  * - Every partition tolerates the loss of a zone, and of a node, whenever any placement could.
  *
  * Fault tolerance takes priority over an even load: the load limit is raised as far as the workers in small
@@ -15,7 +16,7 @@
 import { assert } from '../assert.js';
 import { isPartitionCount } from './hash.js';
 import { HashRing } from './hash-ring.js';
-import { maxLoadPerWorker, placementLimits } from './placement-limits.js';
+import { placementLimits } from './placement-limits.js';
 import { PrimaryAssignment } from './primary-assignment.js';
 import { noWorkerIndex, ReplicaAssignment } from './replica-assignment.js';
 import type { WorkerId, WorkerLocation } from './ring-record.js';
@@ -72,7 +73,6 @@ function loadFloor(total: number, workers: number): number {
 class PlacementPlan {
   readonly #isFresh: boolean;
   readonly #ids: readonly WorkerId[];
-  readonly #partitionCount: number;
   readonly #replicaCount: number;
   readonly #currentVoters: readonly (readonly number[])[];
   /** The current primary of each partition, or `noWorkerIndex` if it is no longer a member. */
@@ -84,7 +84,6 @@ class PlacementPlan {
     this.#isFresh = request.current === undefined;
     const members = [...request.members].sort((a, b) => (a.id < b.id ? -1 : 1));
     this.#ids = members.map((member) => member.id);
-    this.#partitionCount = request.partitionCount;
     const voterCount = Math.min(request.replicationFactor, members.length);
     this.#replicaCount = voterCount * request.partitionCount;
     const limits = placementLimits(members, request.partitionCount, voterCount);
@@ -154,6 +153,13 @@ class PlacementPlan {
     return false;
   }
 
+  /** Gives each worker one more replica if that improves the balance. Returns whether any replica was moved. */
+  #evenOut(): boolean {
+    const before = this.#assignment.changeCount;
+    for (const worker of this.#byLoad()) this.#takeOver(worker);
+    return this.#assignment.changeCount > before;
+  }
+
   /** Moves replicas away from workers that exceed the load bound. */
   #shedExcess(): void {
     const assignment = this.#assignment;
@@ -186,20 +192,10 @@ class PlacementPlan {
 
   withPrimaries(): PartitionPlacement[] {
     const voters = this.#assignment.slots;
-    const kept = voters.map((workers, partition) => {
-      const primary = this.#currentPrimaries[partition] ?? noWorkerIndex;
-      return workers.includes(primary) ? primary : noWorkerIndex;
-    });
-    const primaries = new PrimaryAssignment(voters, kept, this.#ids.length, {
-      loadMax: maxLoadPerWorker(this.#partitionCount, this.#ids.length),
-      loadMin: loadFloor(this.#partitionCount, this.#ids.length),
-      loadTarget: Math.floor(this.#partitionCount / this.#ids.length),
-    });
-    voters.forEach((_, partition) => {
-      if (primaries.primaries[partition] !== noWorkerIndex) return;
-      primaries.choose(partition, this.#currentVoters[partition] ?? []);
-    });
-    primaries.even();
+    const assign = () => new PrimaryAssignment(voters, this.#currentVoters, this.#ids.length);
+    let primaries = assign();
+    // With few replicas per partition or per worker, balancing the primaries can require moving replicas.
+    while (!primaries.isBalanced && this.#evenOut()) primaries = assign();
     return voters.map((workers, partition) => ({
       voters: workers.map((worker) => this.#idOf(worker)),
       primary: this.#idOf(primaries.primaries[partition] ?? noWorkerIndex),

@@ -1,156 +1,88 @@
 /**
- * Selects which replica of each partition is its primary, so that primaries are spread evenly over the
- * workers. Changing a primary copies no data but briefly pauses writes. It is therefore done only if a worker
- * has too many primaries or far too few.
+ * Selects which replica of each partition is its primary, so that the numbers of primaries per worker differ by
+ * at most one. Changing a primary copies no data but briefly pauses writes, so current primaries are preferred.
  *
  * Balancing may take a chain of changes (an augmenting path): worker A hands a primary role to worker B, and
- * B hands a different one to C. By Hall's theorem, the limit on primaries per worker can always be met,
- * because the number of replicas per worker is limited too.
+ * B hands a different one to C. This finds a balanced assignment whenever the replica placement permits one.
  */
-import { assert } from '../assert.js';
 import { noWorkerIndex } from './replica-assignment.js';
 
-export interface PrimariesPerWorkerLimits {
-  readonly loadMax: number;
-  /**
-   * Minimum number of primaries per worker. A worker below it takes over primaries until it has `loadTarget`.
-   */
-  readonly loadMin: number;
-  readonly loadTarget: number;
-}
-
 export class PrimaryAssignment {
-  readonly #loads: number[];
-  readonly #heldBy: number[][];
+  /** The primary of each partition. */
+  readonly primaries: number[];
+  /** The partitions of which each worker is the primary. */
+  readonly #led: Set<number>[];
 
+  /**
+   * @param voters - The planned voters of each partition.
+   * @param current - The current voters of each partition, primary first.
+   */
   constructor(
     private readonly voters: readonly (readonly number[])[],
-    /** The primary of each partition, or {@link noWorkerIndex} until one is chosen. */
-    readonly primaries: number[],
+    current: readonly (readonly number[])[],
     workerCount: number,
-    private readonly limits: PrimariesPerWorkerLimits,
   ) {
-    this.#loads = new Array<number>(workerCount).fill(0);
-    this.#heldBy = Array.from({ length: workerCount }, () => []);
+    this.primaries = voters.map(() => noWorkerIndex);
+    this.#led = Array.from({ length: workerCount }, () => new Set());
+    const mean = voters.length / workerCount;
+    const [min, max] = [Math.floor(mean), Math.ceil(mean)];
+    current.forEach(([primary = noWorkerIndex], partition) => {
+      if (voters[partition]?.includes(primary)) this.#assign(partition, primary);
+    });
     voters.forEach((workers, partition) => {
-      for (const worker of workers) this.#heldBy[worker]?.push(partition);
-      const primary = primaries[partition] ?? noWorkerIndex;
-      if (primary !== noWorkerIndex) this.#add(primary, 1);
+      if (this.primaries[partition] !== noWorkerIndex) return;
+      // Prefer voters that already have the data.
+      const settled = workers.filter((worker) => current[partition]?.includes(worker));
+      const candidates = settled.length > 0 ? settled : workers;
+      this.#assign(
+        partition,
+        candidates.reduce((best, worker) => (this.#load(worker) < this.#load(best) ? worker : best)),
+      );
     });
+    // Moves that correct two workers at once come first.
+    while (this.#moveOne(max, min));
+    while (this.#moveOne(max, max));
+    while (this.#moveOne(min, min));
+  }
+
+  /** Whether the numbers of primaries per worker differ by at most one. */
+  get isBalanced(): boolean {
+    const loads = this.#led.map(({ size }) => size);
+    return Math.max(...loads) - Math.min(...loads) <= 1;
   }
 
   /**
-   * Chooses the partition's primary: the voter that has the fewest primaries so far. Voters that already have
-   * the partition's data (`alreadyVoters`) are preferred.
+   * Shifts one primary from a worker with more than `above` to a worker with fewer than `below`, along the
+   * shortest chain of changes. Returns false if there is no such chain.
    */
-  choose(partition: number, alreadyVoters: readonly number[]): void {
-    const voters = this.#votersOf(partition);
-    const settled = voters.filter((worker) => alreadyVoters.includes(worker) && this.#hasCapacity(worker));
-    const candidates = settled.length > 0 ? settled : voters;
-    const chosen = candidates.reduce((best, worker) => (this.load(worker) < this.load(best) ? worker : best));
-    this.primaries[partition] = chosen;
-    this.#add(chosen, 1);
-  }
-
-  /** Moves primaries away from workers above `loadMax`, then to workers below `loadMin`. */
-  even(): void {
-    this.#loads.forEach((_, worker) => {
-      while (this.load(worker) > this.limits.loadMax) this.#shed(worker);
-    });
-    this.#loads.forEach((load, worker) => {
-      if (load >= this.limits.loadMin) return;
-      while (this.load(worker) < this.limits.loadTarget && this.#take(worker));
-    });
-  }
-
-  load(worker: number): number {
-    return this.#loads[worker] ?? 0;
-  }
-
-  #hasCapacity(worker: number): boolean {
-    return this.load(worker) < this.limits.loadMax;
-  }
-
-  #shed(worker: number): void {
-    const changesFrom = (from: number) =>
-      this.#partitionsLedBy(from).flatMap((partition) => this.#toOtherVoters(partition, from));
-    const shed = this.#movePath(worker, changesFrom, (other) => this.#hasCapacity(other));
-    assert(shed, 'the replica placement must allow balancing the primaries', { worker });
-  }
-
-  #take(worker: number): boolean {
-    const hasSurplus = (other: number) => this.load(other) > this.limits.loadTarget;
-    return this.#movePath(worker, (taker) => this.#partitionsFollowedBy(taker), hasSurplus);
-  }
-
-  /**
-   * Searches breadth-first from `start` for a worker that satisfies `isEnd`, and moves the primary of every
-   * partition on that path. Returns false if there is no path.
-   */
-  #movePath(
-    start: number,
-    neighbours: (worker: number) => readonly Change[],
-    isEnd: (worker: number) => boolean,
-  ): boolean {
-    const reachedBy = new Map<number, Change | undefined>([[start, undefined]]);
-    const queue = [start];
-    for (const worker of queue) {
-      for (const change of neighbours(worker)) {
-        const other = change.from === worker ? change.to : change.from;
-        if (reachedBy.has(other)) continue;
-        reachedBy.set(other, change);
-        if (isEnd(other)) {
-          this.#applyPath(other, reachedBy);
-          return true;
-        }
-        queue.push(other);
+  #moveOne(above: number, below: number): boolean {
+    // For each worker that the breadth-first search has reached, the partition that it would take over.
+    const reached = new Map<number, number | undefined>();
+    for (const worker of this.#led.keys()) if (this.#load(worker) > above) reached.set(worker, undefined);
+    for (const giver of reached.keys()) {
+      for (const partition of this.#led[giver] ?? []) {
+        const takers = this.voters[partition]?.filter((worker) => !reached.has(worker)) ?? [];
+        for (const taker of takers) reached.set(taker, partition);
+        let taker = takers.find((worker) => this.#load(worker) < below);
+        if (taker === undefined) continue;
+        for (let moved = reached.get(taker); moved !== undefined; moved = reached.get(taker))
+          taker = this.#assign(moved, taker);
+        return true;
       }
     }
     return false;
   }
 
-  #applyPath(end: number, reachedBy: ReadonlyMap<number, Change | undefined>): void {
-    let worker = end;
-    for (let change = reachedBy.get(worker); change !== undefined; change = reachedBy.get(worker)) {
-      this.primaries[change.partition] = change.to;
-      this.#add(change.from, -1);
-      this.#add(change.to, 1);
-      worker = change.from === worker ? change.to : change.from;
-    }
+  /** Makes `worker` the primary of a partition, and returns the previous primary. */
+  #assign(partition: number, worker: number): number {
+    const previous = this.primaries[partition] ?? noWorkerIndex;
+    this.#led[previous]?.delete(partition);
+    this.#led[worker]?.add(partition);
+    this.primaries[partition] = worker;
+    return previous;
   }
 
-  #partitionsLedBy(worker: number): number[] {
-    return this.#held(worker).filter((partition) => this.primaries[partition] === worker);
+  #load(worker: number): number {
+    return this.#led[worker]?.size ?? 0;
   }
-
-  #toOtherVoters(partition: number, from: number): Change[] {
-    return this.#votersOf(partition).flatMap((to) => (to === from ? [] : [{ partition, from, to }]));
-  }
-
-  #partitionsFollowedBy(worker: number): Change[] {
-    return this.#held(worker).flatMap((partition) => {
-      const from = this.primaries[partition] ?? noWorkerIndex;
-      return from === worker || from === noWorkerIndex ? [] : [{ partition, from, to: worker }];
-    });
-  }
-
-  #held(worker: number): readonly number[] {
-    return this.#heldBy[worker] ?? [];
-  }
-
-  #votersOf(partition: number): readonly number[] {
-    const voters = this.voters[partition];
-    assert(voters !== undefined, 'unknown partition');
-    return voters;
-  }
-
-  #add(worker: number, count: number): void {
-    this.#loads[worker] = this.load(worker) + count;
-  }
-}
-
-interface Change {
-  readonly partition: number;
-  readonly from: number;
-  readonly to: number;
 }

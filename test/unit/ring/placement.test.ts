@@ -69,9 +69,13 @@ function expectValid(placement: readonly PartitionPlacement[], cluster: Cluster)
   );
   expect(invalid).toEqual([]);
   const replicas = boundOfReplicas(placement, cluster);
-  const primaries = bound(cluster.partitionCount, ids.size);
   expect(Math.max(...countReplicas(placement).values())).toBeLessThanOrEqual(replicas);
-  expect(Math.max(...countPrimaries(placement).values())).toBeLessThanOrEqual(primaries);
+  const counts = countPrimaries(placement);
+  const primaries = [...ids].map((id) => counts.get(id) ?? 0);
+  expect(Math.max(...primaries)).toBeLessThanOrEqual(bound(cluster.partitionCount, ids.size));
+  // With about one partition per worker, the workers of a large zone can have too few replicas to choose from.
+  const spread = cluster.partitionCount >= 2 * ids.size ? 1 : 2;
+  expect(Math.max(...primaries) - Math.min(...primaries)).toBeLessThanOrEqual(spread);
 }
 
 function join(cluster: Cluster, zone: string): Cluster {
