@@ -10,7 +10,7 @@ import { sendTransaction } from './transaction-request.js';
  * acknowledged before the call, and never part of a transaction. It writes nothing and never conflicts.
  *
  * @param collection - The collection that contains the keys.
- * @param keys - Up to 1,000 keys in up to 128 partitions. Their values must not exceed 8 MiB in total.
+ * @param keys - Up to 1,000 keys. Their values must not exceed 8 MiB in total.
  * @param callOptions - Abort signal and timeout.
  * @returns One entry per key, in order, or undefined for a key that does not exist.
  * @throws {@link InvalidRequestError} if a limit is exceeded.

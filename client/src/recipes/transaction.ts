@@ -130,7 +130,8 @@ const pauseToAttemptRatio = 12;
  * `work` runs again, so it must have no other side effects.
  *
  * Transactions are strictly serializable. A run of `work` can see keys from different points in time, but its
- * writes, result and error are then discarded. The keys may be in up to 128 partitions. A transaction is
+ * writes, result and error are then discarded. The keys may be in up to 128 partitions, which only
+ * restricts clusters with far more than the default 32. A transaction is
  * faster if its keys share a `{tag}`. To only read known keys, use {@link snapshot}.
  *
  * @param collection - The collection that contains the keys. Use {@link Transaction.in} for others.

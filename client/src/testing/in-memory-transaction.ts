@@ -36,7 +36,6 @@ interface RequestBody {
 
 const maxBodyBytes = 2 ** 20;
 const maxItems = 1_000;
-const maxPartitions = 128;
 const maxReadBytes = 8 * 2 ** 20;
 
 /** Handles `POST /v1/txn`. */
@@ -76,7 +75,7 @@ function parse(body: RequestBody): Transaction {
   return { conditions, writes, reads, placements };
 }
 
-function validate({ conditions, writes, reads, placements }: Transaction): FakeHttpResponse | undefined {
+function validate({ conditions, writes, reads }: Transaction): FakeHttpResponse | undefined {
   const jobs = writes.filter(({ op }) => op === 'enqueue');
   const written = keysOf(writes.filter(({ op }) => op !== 'enqueue'));
   const items = Math.max(conditions.length, writes.length, reads.length);
@@ -91,25 +90,11 @@ function validate({ conditions, writes, reads, placements }: Transaction): FakeH
     writes.some(hasInvalidNumber) && 'by, min and max must be integers.',
   ].find((message) => message !== false);
   if (violation !== undefined) return problemResponse('malformed-body', violation);
-  if (new Set([...placements].map(partitionOf)).size <= maxPartitions) return validateOperations(writes);
-  return problemResponse('too-many-partitions', `A transaction spans at most ${maxPartitions} partitions.`);
+  return validateOperations(writes);
 }
 
 function hasInvalidNumber({ op, by, min, max }: FakeStoreOperation): boolean {
   return op === 'increment' && ![by, min ?? 0, max ?? 0].every(Number.isSafeInteger);
-}
-
-/**
- * Spreads placements over 256 partitions, the default of a cluster. The hash differs from the server's, so
- * the two can disagree about a transaction that is close to the partition limit.
- */
-function partitionOf(placement: string): number {
-  let hash = 0;
-  for (const byte of toBytes(placement)) {
-    hash = Math.imul(hash ^ byte, 0x9e3779b1);
-    hash = Math.imul(hash ^ (hash >>> 15), 0x85ebca6b);
-  }
-  return hash >>> 24;
 }
 
 function rowsOf(table: FakeStoreTable, keys: readonly string[]): object[] {

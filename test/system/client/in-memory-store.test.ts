@@ -1,19 +1,12 @@
 /** Tests that the in-memory store provides the same guarantees as a real cluster. */
 import { describe, expect, it } from '@jest/globals';
-import { connect, snapshot, UnavailableError } from '@kvorum/client';
+import { connect, UnavailableError } from '@kvorum/client';
 import { memoryStore, MemoryStore } from '@kvorum/client/testing';
 import { clientCases, runCase } from './cases.js';
 
 describe('the in-memory store', () => {
   it.each(clientCases.map((one, number) => ({ ...one, number })))('$name', async ({ number, ...one }) => {
     await expect(runCase(one, memoryStore(), number)).resolves.toBeUndefined();
-  });
-
-  it('limits a transaction to 128 partitions, like a cluster with 256 partitions', async () => {
-    const keys = (length: number, tag = '') => Array.from({ length }, (_, index) => `${tag}key-${index}`);
-    await expect(snapshot(memoryStore(), keys(150))).resolves.toHaveLength(150);
-    await expect(snapshot(memoryStore(), keys(1_000, '{tag}'))).resolves.toHaveLength(1_000);
-    await expect(snapshot(memoryStore(), keys(220))).rejects.toMatchObject({ code: 'too-many-partitions' });
   });
 
   it.each([
