@@ -16,6 +16,7 @@ import { idempotency } from './scenarios/idempotency.js';
 import { misbehavingClients } from './scenarios/misbehaving-clients.js';
 import { profile } from './scenarios/profile.js';
 import { claims, outbox } from './scenarios/queues.js';
+import { rebuild } from './scenarios/rebuild.js';
 import { scalability } from './scenarios/scalability.js';
 import { scan } from './scenarios/scan.js';
 import { sustained } from './scenarios/sustained.js';
@@ -30,6 +31,7 @@ const scenarios: Scenario[] = [
   sustained,
   bulkLoad,
   massExpiry,
+  rebuild,
   scalability,
   scan,
   claims,

@@ -32,7 +32,12 @@ export class PacedWriter {
   private readonly finished: Promise<unknown>;
 
   /** Starts the clients, distributed across `urls`. Each has at most one write in flight. */
-  constructor(urls: readonly URL[], perSecond = 100, clients = 32) {
+  constructor(
+    urls: readonly URL[],
+    perSecond = 100,
+    clients = 32,
+    private readonly nextKey = () => `paced/${randomIndex(10_000)}`,
+  ) {
     const gapMs = 1_000 / perSecond;
     this.finished = Promise.all(
       times(clients, (client) => this.write(roundRobin(urls, client), gapMs * client, gapMs * clients)),
@@ -59,7 +64,7 @@ export class PacedWriter {
       if (earlyMs > 0) await sleep(earlyMs / 1_000);
       // Measure a delayed write from its scheduled time, to avoid coordinated omission.
       const startedAt = earlyMs > 0 ? performance.now() : dueAt;
-      const { status } = await connection.request('PUT', `/v1/kv/paced/${randomIndex(10_000)}`, value);
+      const { status } = await connection.request('PUT', `/v1/kv/${this.nextKey()}`, value);
       this.responses.add(status, performance.now() - startedAt);
     }
     connection.close();

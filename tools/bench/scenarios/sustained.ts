@@ -144,12 +144,13 @@ function windowRow(window: Window): Row {
   };
 }
 
-async function isRebuilt(cluster: Cluster, victim: { id: string; pid: number }): Promise<boolean> {
+/** Returns whether `victim` has restarted and all partitions are fully replicated. */
+export async function isRebuilt(cluster: Cluster, victim: { id: string; pid: number }): Promise<boolean> {
   const status = await cluster.status();
   return isReplicated(status) && status.workers.some(({ id, pid }) => id === victim.id && pid !== victim.pid);
 }
 
-function fileSizes({ dataDirectory }: Cluster): Pick<Window, `${'log' | 'table' | 'wal'}Megabytes`> {
+export function fileSizes({ dataDirectory }: Cluster): Pick<Window, `${'log' | 'table' | 'wal'}Megabytes`> {
   const sizes = { logMegabytes: 0, tableMegabytes: 0, walMegabytes: 0 };
   for (const worker of readdirSync(dataDirectory).filter((name) => name.startsWith('worker-'))) {
     for (const file of readdirSync(path.join(dataDirectory, worker))) {
