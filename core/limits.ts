@@ -60,6 +60,7 @@ export interface Limits {
   writePauseTimeoutMs: number;
   /** Interval between timer ticks of the state machines. */
   tickIntervalMs: number;
+  /** Size of a log above which it is compacted despite lagging replicas. See `retentionPerPartition`. */
   maxLogBytesPerPartition: number;
   /**
    * Size of the old replication log entries that each worker keeps so that watches can resume, in bytes. Less
@@ -88,7 +89,7 @@ export interface Limits {
   /**
    * Soft limit on the number of write results that a partition stores for idempotent retries. Above the
    * limit, the oldest results are evicted before their TTL expires. Results younger than
-   * `idempotencyMinTtlMs` are never evicted.
+   * `idempotencyMinTtlMs` are never evicted. See `retentionPerPartition`.
    */
   maxIdempotencyKeysPerPartition: number;
   idempotencyMinTtlMs: number;
@@ -148,7 +149,7 @@ export const defaultLimits: Limits = {
   reconfigurationBatchWaitMs: 200,
   writePauseTimeoutMs: 500,
   tickIntervalMs: 50,
-  maxLogBytesPerPartition: 64 * 1024 * 1024,
+  maxLogBytesPerPartition: 512 * 1024 * 1024,
   historyBytes: 64 * 1024 * 1024,
   maxPeerQueueBytes: 32 * 1024 * 1024,
   maxUncommittedEntries: 1_024,
@@ -159,7 +160,7 @@ export const defaultLimits: Limits = {
   rowCacheSize: 32 * 1024 * 1024,
   maxSyncBytes: 8 * 1024 * 1024,
   idempotencyTtlMs: 600_000,
-  maxIdempotencyKeysPerPartition: 10_000,
+  maxIdempotencyKeysPerPartition: 80_000,
   idempotencyMinTtlMs: 60_000,
   rollbackWindowMs: 86_400_000,
   maxConcurrentTransfers: 8,

@@ -39,7 +39,7 @@ import type {
 } from '../core/protocol/messages/range-read.js';
 import type { IdempotencyRecord } from '../core/replication/primary/idempotency.js';
 import type { ReadMode } from '../core/replication/primary/read-lease.js';
-import type { RingMember, RingRecord, WorkerId } from '../core/ring/ring-record.js';
+import type { TableSettings, RingMember, RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Clock } from '../platform/time/clock.js';
 import type { Change } from './cluster/watch/change.js';
 import type { PartitionLogPositions } from './cluster/watch/cursor.js';
@@ -125,13 +125,10 @@ export interface KeyValueTable {
    * Applies committed log entries to the key-value table. `done` receives `'applied'` once the changes are
    * visible to reads, which is before they are synced to disk. It receives `'full'` if nothing was applied
    * for lack of disk space.
-   *
-   * @param dataFormat - The highest version of the file format that the cluster currently allows to be
-   *   written.
    */
   apply(
     batches: { partition: number; entries: readonly Entry[] }[],
-    dataFormat: number,
+    settings: TableSettings,
     done: (outcome: 'applied' | 'full') => void,
   ): void;
   /**

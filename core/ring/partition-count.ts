@@ -1,6 +1,6 @@
 /**
- * Chooses the partition count of a new cluster. With fewer partitions, writes are batched better and listings
- * merge fewer sources. With more, the load can be spread over more workers.
+ * The default partition count, and the limits that depend on the count. With fewer partitions, writes are
+ * batched better and listings merge fewer sources. With more, the load can be spread over more workers.
  */
 
 const partitionsPerWorker = 8;
@@ -15,4 +15,23 @@ const largestDefault = 2_048;
 export function defaultPartitionCount(workers: number): number {
   const closest = 2 ** Math.round(Math.log2(partitionsPerWorker * workers));
   return Math.min(largestDefault, Math.max(smallestDefault, closest));
+}
+
+/**
+ * Returns the share of a retention limit that applies to each partition. Up to 32 partitions, that is the whole
+ * limit. From there to 256, the cluster's total stays the same, so that more partitions need no more memory or
+ * disk space. Beyond 256, it stays at one eighth.
+ */
+export function retentionPerPartition(limit: number, partitionCount: number): number {
+  return limit / Math.min(8, Math.max(1, partitionCount / smallestDefault));
+}
+
+/**
+ * Returns a warning if there are fewer than two partitions per worker, and otherwise null. Some workers then
+ * have twice as many primaries as others, or none at all.
+ */
+export function describeTooFewPartitions(partitionCount: number, workers: number): string | null {
+  if (workers === 1 || partitionCount >= 2 * workers) return null;
+  const guide = "see 'Migrate to more partitions' in docs/how-to/scaling.md";
+  return `the partition count (${partitionCount}) is too low for ${workers} workers: ${guide}`;
 }

@@ -133,3 +133,6 @@ export function hasSameReplicas(a: readonly ReplicaIdentity[], b: readonly Repli
 export function includesReplica(list: readonly ReplicaIdentity[], wanted: ReplicaIdentity): boolean {
   return list.some((identity) => isSameReplicaIdentity(identity, wanted));
 }
+
+/** The fields of the ring that determine how log entries are applied to a table. */
+export type TableSettings = Pick<RingRecord, 'formatVersion' | 'partitionCount'>;

@@ -140,7 +140,7 @@ export class EffectRunner {
         );
       case 'apply': {
         const done = this.timed('table', effect.done);
-        return table.apply(effect.batches, effect.dataFormat, (outcome) => {
+        return table.apply(effect.batches, effect.settings, (outcome) => {
           if (outcome === 'applied') this.handlers.applied();
           done(outcome);
         });

@@ -3,6 +3,7 @@
  * main thread, through a read-only connection.
  */
 import Database from 'better-sqlite3';
+import type { TableSettings } from '../../core/ring/ring-record.js';
 import { assert } from '../../core/assert.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../core/protocol/messages/range-read.js';
 import type { Row } from '../../core/protocol/model/operation.js';
@@ -142,12 +143,12 @@ export class TableStore implements KeyValueTable {
 
   apply(
     batches: readonly EntryBatchToApply[],
-    dataFormat: number,
+    settings: TableSettings,
     done: (outcome: ApplyOutcome) => void,
   ): void {
     const packed = packEntryGroups(batches);
     const id = this.register('applied', ({ outcome }) => done(outcome));
-    this.thread.post({ type: 'apply', id, dataFormat, packed }, [packed]);
+    this.thread.post({ type: 'apply', id, settings, packed }, [packed]);
   }
 
   private register<K extends keyof TableResultByRequest>(

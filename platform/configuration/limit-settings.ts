@@ -40,7 +40,8 @@ const descriptions: Record<keyof Limits, string> = {
     'maximum time that the ready partitions of a reconfiguration batch wait for the others',
   writePauseTimeoutMs: 'maximum time that a primary handover pauses writes',
   tickIntervalMs: 'interval between timer ticks of the state machines',
-  maxLogBytesPerPartition: 'maximum size of the log retained for lagging replicas, per partition',
+  maxLogBytesPerPartition:
+    'maximum size of the log retained for lagging replicas, per partition; reduced above 32 partitions',
   historyBytes:
     'size of the log that each worker retains for watches and version history, if disk space permits; the last 90 seconds can use twice as much in addition',
   maxPeerQueueBytes: 'size of the send queue at which a peer connection is closed; at least 32MiB is used',
@@ -54,8 +55,9 @@ const descriptions: Record<keyof Limits, string> = {
     'maximum size of the log sent to a lagging replica; a replica that needs more receives a snapshot',
   idempotencyTtlMs: 'time for which an idempotency key is retained',
   maxIdempotencyKeysPerPartition:
-    'number of idempotency keys per partition above which the oldest are evicted early',
-  idempotencyMinTtlMs: 'minimum age of an idempotency key before it can be evicted early',
+    'number of idempotency keys per partition above which the oldest are evicted early; reduced above 32 partitions',
+  idempotencyMinTtlMs:
+    'minimum age of an idempotency key before it can be evicted early; reduced above 32 partitions',
   rollbackWindowMs: 'time after an upgrade during which a rollback to the previous release is possible',
   maxConcurrentTransfers: 'maximum number of concurrent snapshot transfers',
   maxTransferRate: 'maximum rate of snapshot transfers, in bytes per second',

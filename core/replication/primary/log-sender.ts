@@ -204,6 +204,8 @@ export class LogSender {
     }
     progress.nextSeq = Math.max(progress.matchSeq + 1, wasInSync ? progress.nextSeq : 0);
     if (message.leaseMs > 0) this.takeLease(progress, message);
+    if (progress.matchSeq >= replica.log.appliedSeq) progress.isReplaying = false;
+    else if (!wasInSync && progress.snapshot !== null) progress.isReplaying = true;
     if (!wasInSync) {
       this.snapshots.end(progress);
       if (!leader.active) this.leadership.attemptProgressed(replica, leader);

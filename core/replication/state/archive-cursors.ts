@@ -12,7 +12,7 @@ export interface ArchiveCursor {
 
 /**
  * Total log size per worker, in bytes, above which compaction no longer waits for backup and log archive
- * readers. It prevents a stalled reader from filling the disk.
+ * readers that lag by more than their partition's share of it. It prevents a stalled reader from filling the disk.
  */
 export const archiveRetentionBytesMax = 256 * 1024 * 1024;
 

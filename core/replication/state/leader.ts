@@ -119,6 +119,8 @@ export interface FollowerProgress {
   reofferAt: number;
   /** Monotonic time at which the follower last declined a snapshot offer for lack of disk space. */
   snapshotDeclinedAt: number;
+  /** Whether the follower has installed a snapshot, and has not caught up with the log since. */
+  isReplaying: boolean;
   /** The follower's replication lag, for status and metrics. */
   readonly lag: LagSample;
   /** Whether the latest heartbeat to the controller reported the follower as caught up. */
@@ -282,6 +284,7 @@ export function createFollowerProgress(
     sentChunks: 0,
     reofferAt: -Infinity,
     snapshotDeclinedAt: -Infinity,
+    isReplaying: false,
     lag: { seq: 0, setAt: 0, lagMs: 0 },
     reportedCaughtUp: false,
   };

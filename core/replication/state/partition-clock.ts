@@ -10,6 +10,7 @@
  * still waiting unread on a socket. The lost time is never made up, so log time can lag behind the wall
  * clock.
  */
+import { retentionPerPartition } from '../../ring/partition-count.js';
 import { readEntryTimestamp, type Entry } from '../../protocol/wire/log-entry.js';
 import type { Limits } from '../../limits.js';
 import { isRuleEnabled } from '../../safety-rules.js';
@@ -76,8 +77,8 @@ export function nextLogTime({ awakeMs, wall }: ReplicaContext, { logTimeAtZero }
  * Above the per-partition limit, retention drops to the minimum TTL, which still covers retries that are in
  * flight.
  */
-export function idempotencyRetentionMs(keys: number, limits: IdempotencyLimits): number {
+export function idempotencyRetentionMs(keys: number, limits: IdempotencyLimits, partitionCount = 1): number {
   const { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition } = limits;
-  if (keys <= maxIdempotencyKeysPerPartition) return idempotencyTtlMs;
+  if (keys <= retentionPerPartition(maxIdempotencyKeysPerPartition, partitionCount)) return idempotencyTtlMs;
   return isRuleEnabled('idempotency-min-ttl-enforced') ? Math.min(idempotencyMinTtlMs, idempotencyTtlMs) : -1;
 }

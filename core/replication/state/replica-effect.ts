@@ -10,7 +10,7 @@ import type { Entry } from '../../protocol/wire/log-entry.js';
 import type { LogWriterCommand, LogWriterResult } from '../../protocol/messages/log-writer-command.js';
 import type { ReadOutcome, WriteOutcome } from '../../protocol/model/operation.js';
 import type { PeerMessage } from '../../protocol/messages/peer-message.js';
-import type { RingMember, WorkerId } from '../../ring/ring-record.js';
+import type { TableSettings, RingMember, WorkerId } from '../../ring/ring-record.js';
 
 /** One chunk of a received snapshot, to be staged in the table file. */
 export interface ReceivedSnapshotChunk {
@@ -34,11 +34,7 @@ export type ReplicaEffect =
   | {
       type: 'apply';
       batches: { partition: number; entries: readonly Entry[] }[];
-      /**
-       * The highest storage format version that may be written to the table, as set in the ring
-       * configuration.
-       */
-      dataFormat: number;
+      settings: TableSettings;
       done: (outcome: 'applied' | 'full') => void;
     }
   | { type: 'openSnapshot'; partition: number; done: (snapshot: { handle: number; atSeq: number }) => void }

@@ -4,6 +4,7 @@
  * once, and no request waits for it, because newer values are served from memory. Workers apply on a
  * staggered schedule. The log is then compacted up to the latest synced checkpoint of the table.
  */
+import { retentionPerPartition } from '../../ring/partition-count.js';
 import { assert } from '../../assert.js';
 import { type Entry, countEntryChanges } from '../../protocol/wire/log-entry.js';
 import type { AcknowledgedPosition } from '../../protocol/messages/log-writer-command.js';
@@ -235,10 +236,11 @@ export class LogEntryApplier {
 
   private start(batches: Batch[], walBytes: number): void {
     this.isApplying = true;
+    const { formatVersion = oldestDataFormat, partitionCount = 1 } = this.context.ring ?? {};
     this.context.emit({
       type: 'apply',
       batches: batches.map(({ replica, entries }) => ({ partition: replica.partition, entries })),
-      dataFormat: this.context.ring?.formatVersion ?? oldestDataFormat,
+      settings: { formatVersion, partitionCount },
       done: (outcome) => {
         if (outcome === 'applied') {
           this.walBytesMax *= 2;
@@ -330,6 +332,11 @@ export class LogEntryApplier {
     if (commits.length > 0) this.context.submit({ type: 'note', commits });
   }
 
+  private get maxLogBytes(): number {
+    const { limits, ring } = this.context;
+    return retentionPerPartition(limits.maxLogBytesPerPartition, ring?.partitionCount ?? 1);
+  }
+
   private shareHistory(): void {
     const { limits, replicas, diskPressure } = this.context;
     const sizes = Array.from(replicas.values(), ({ log }) => log.bytes);
@@ -337,25 +344,25 @@ export class LogEntryApplier {
     // Stay well below the disk and partition limits, because a log that exceeds one loses all its history.
     const budget = Math.min(limits.historyBytes, diskPressure.logBytesMax / 2 / (1 + recentHistoryFactor));
     const quota = historyQuotaPerLog(sizes, budget);
-    this.historyBytes = Math.min(quota, limits.maxLogBytesPerPartition / 2);
+    this.historyBytes = Math.min(quota, this.maxLogBytes / 2);
     const recentSizes = Array.from(replicas.values(), ({ partition, log: { bytes, durable } }) => {
       const recent = durable.lastSeq - Math.max(durable.baseSeq, this.ages.oldSeq(partition));
       return recent > 0 ? (bytes * recent) / (durable.lastSeq - durable.baseSeq) : 0;
     });
     const recentQuota = historyQuotaPerLog(recentSizes, recentHistoryFactor * budget);
-    this.recentHistoryBytes = Math.min(recentQuota, limits.maxLogBytesPerPartition / 2);
+    this.recentHistoryBytes = Math.min(recentQuota, this.maxLogBytes / 2);
   }
 
   /**
    * Returns the position up to which a log can be compacted while keeping its quota of history for watchers
-   * and the log archive. The position is estimated from the average entry size.
+   * and the log archive.
    */
-  private historySeq({ partition, log: { bytes, durable } }: Replica): number {
-    const held = durable.lastSeq - durable.baseSeq;
-    const seqForQuota = (share: number) =>
-      bytes <= share ? durable.baseSeq : durable.lastSeq - Math.floor((held * share) / bytes);
-    const recentSeq = Math.max(this.ages.oldSeq(partition), seqForQuota(this.recentHistoryBytes));
-    return Math.min(seqForQuota(this.historyBytes), recentSeq);
+  private historySeq(replica: Replica): number {
+    const recentSeq = Math.max(
+      this.ages.oldSeq(replica.partition),
+      seqForQuota(replica, this.recentHistoryBytes),
+    );
+    return Math.min(seqForQuota(replica, this.historyBytes), recentSeq);
   }
 
   /**
@@ -365,20 +372,23 @@ export class LogEntryApplier {
    */
   private archiveSeq(replica: Replica): number {
     const { isScarce, isLogTooLarge } = this.context.diskPressure;
-    const hasSpace = !isScarce && !isLogTooLarge && this.allLogsBytes <= archiveRetentionBytesMax;
-    return hasSpace ? slowestArchiveCursorSeq(replica) : Infinity;
+    if (isScarce || isLogTooLarge) return Infinity;
+    const readSeq = slowestArchiveCursorSeq(replica);
+    // The logs can also be large because a follower is down, which must not affect a reader that keeps up.
+    const keepsUp = readSeq >= seqForQuota(replica, archiveRetentionBytesMax / this.context.replicas.size);
+    return keepsUp || this.allLogsBytes <= archiveRetentionBytesMax ? readSeq : Infinity;
   }
 
   private trim(replica: Replica): void {
     if (replica.tableBusy || replica.deleting || replica.stalled) return;
-    const { limits, diskPressure, peers } = this.context;
+    const { diskPressure, peers } = this.context;
     const { log } = replica;
     const { baseSeq } = log.durable;
-    const isTooLarge = log.bytes > limits.maxLogBytesPerPartition || diskPressure.isLogTooLarge;
+    const isTooLarge = log.bytes > this.maxLogBytes || diskPressure.isLogTooLarge;
     // A snapshot needs more disk space than the entries that it replaces. When space is low, keep the entries
     // that connected peers need, so that only disconnected peers require a snapshot.
     const neededSeq = diskPressure.isHigh ? connectedPeersSeq(replica, peers) : fullyReplicatedSeq(replica);
-    const kept = isTooLarge ? pinnedSeq(replica) : neededSeq;
+    const kept = isTooLarge ? pinnedSeq(replica, !diskPressure.isLogTooLarge) : neededSeq;
     const isScarce = isTooLarge || diskPressure.isHigh || diskPressure.isScarce;
     const historySeq = isScarce ? Infinity : this.historySeq(replica);
     const throughSeq = Math.min(log.checkpointedSeq, kept, historySeq, this.archiveSeq(replica));
@@ -405,6 +415,12 @@ export function acknowledgedPositions(replica: Replica): AcknowledgedPosition[] 
   return all.sort((a, b) => b.epoch - a.epoch || b.seq - a.seq).slice(0, acksMax);
 }
 
+/** Returns the position after which a log has `quota` bytes, estimated from the average entry size. */
+function seqForQuota({ log: { bytes, durable } }: Replica, quota: number): number {
+  const held = durable.lastSeq - durable.baseSeq;
+  return bytes <= quota ? durable.baseSeq : durable.lastSeq - Math.floor((held * quota) / bytes);
+}
+
 /** Returns the position that all voters and learners have reached. */
 export function fullyReplicatedSeq(replica: Replica): number {
   const leader = replica.leader;
@@ -428,11 +444,16 @@ function connectedPeersSeq(replica: Replica, connected: ReadonlyMap<WorkerId, un
 /**
  * Returns the highest position up to which the log may ever be compacted. Later entries are still needed,
  * because they are not yet durable in the table or are newer than a snapshot that is being sent.
+ *
+ * @param includesReplays - Whether to also keep the entries that a follower still needs after a snapshot.
+ *   Otherwise, if the log outgrows its limit during every transfer, each snapshot is followed by another.
  */
-function pinnedSeq(replica: Replica): number {
+function pinnedSeq(replica: Replica, includesReplays = false): number {
   let least = replica.log.checkpointedSeq;
   for (const progress of replica.leader?.peers.values() ?? []) {
     if (progress.snapshot !== null) least = Math.min(least, progress.snapshot.atSeq);
+    if (includesReplays && progress.isReplaying && progress.state === 'inSync')
+      least = Math.min(least, progress.matchSeq);
   }
   return least;
 }

@@ -57,11 +57,11 @@ export class IdempotencyRecords {
     owner.idempotencyCount += records.length;
   }
 
-  prune(replica: TableReplica): void {
+  prune(replica: TableReplica, partitionCount: number): void {
     const { partition, slot, idempotencyCount, appliedLogTime } = replica;
     if (idempotencyCount === 0) return;
     const isDue = (logTime: number, remaining: number) =>
-      appliedLogTime - logTime > idempotencyRetentionMs(remaining, this.limits);
+      appliedLogTime - logTime > idempotencyRetentionMs(remaining, this.limits, partitionCount);
     if (!isDue(this.oldest.get(partition) ?? 0, idempotencyCount)) return;
     const remaining = this.blocks.prune(slot, idempotencyCount, isDue);
     replica.idempotencyCount = remaining.count;

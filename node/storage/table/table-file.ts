@@ -176,9 +176,14 @@ export class TableFile {
    *
    * @param dataFormat - The data format version that is enabled for the cluster. The schema is migrated to it
    *   if needed.
+   * @param partitionCount - Determines how many idempotency records to retain. The default retains the most.
    * @throws StorageError
    */
-  apply(batches: readonly EntryBatchToApply[], dataFormat = oldestDataFormat): ApplyOutcome {
+  apply(
+    batches: readonly EntryBatchToApply[],
+    dataFormat = oldestDataFormat,
+    partitionCount = 1,
+  ): ApplyOutcome {
     const merged = new Map<number, Entry[]>();
     for (const { partition, entries } of batches) {
       const existing = merged.get(partition);
@@ -190,7 +195,8 @@ export class TableFile {
         this.migrateFor(Math.max(dataFormat, highestEntryFormat(entries)));
       const replicas = [...merged.keys()].map((partition) => this.slots.ensureReplica(partition));
       replicas.sort((a, b) => a.slot - b.slot);
-      for (const replica of replicas) this.applyTo(replica, merged.get(replica.partition) ?? []);
+      for (const replica of replicas)
+        this.applyTo(replica, merged.get(replica.partition) ?? [], partitionCount);
     });
     return fits ? 'applied' : 'full';
   }
@@ -202,7 +208,7 @@ export class TableFile {
   }
 
   /** Applies one partition's entries. Only the final state of each key is written, in key order. */
-  private applyTo(replica: TableReplica, entries: readonly Entry[]): void {
+  private applyTo(replica: TableReplica, entries: readonly Entry[], partitionCount: number): void {
     const { partition, slot } = replica;
     const latestChanges = new Map<string, LogEntryChange>();
     const idempotencyRows: IdempotencyRow[] = [];
@@ -227,7 +233,7 @@ export class TableFile {
       if (content !== undefined) this.rows.applyContent(partition, slot, content);
     }
     this.idempotencyRecords.add(replica, idempotencyRows);
-    this.idempotencyRecords.prune(replica);
+    this.idempotencyRecords.prune(replica, partitionCount);
     this.slots.saveReplica(replica);
   }
 

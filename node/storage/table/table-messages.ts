@@ -1,6 +1,7 @@
 /**
  * Messages between `TableStore` and the table thread. Each request with an `id` gets exactly one response.
  */
+import type { TableSettings } from '../../../core/ring/ring-record.js';
 import type { Limits } from '../../../core/limits.js';
 import type { ReceivedSnapshotChunk } from '../../../core/replication/state/replica-effect.js';
 import type { AppliedPosition } from '../../ports.js';
@@ -18,7 +19,7 @@ export interface TableWriterData {
 }
 
 export type TableRequest =
-  | { type: 'apply'; id: number; dataFormat: number; packed: ArrayBuffer }
+  | { type: 'apply'; id: number; settings: TableSettings; packed: ArrayBuffer }
   | { type: 'checkpoint'; id: number }
   | { type: 'openSnapshot'; id: number; partition: number }
   | { type: 'readSnapshot'; id: number; handle: number; maxBytes: number }

@@ -6,6 +6,7 @@
 import { statfsSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads';
+import type { TableSettings } from '../../../core/ring/ring-record.js';
 import { assert } from '../../../core/assert.js';
 import { diskReserveBytes } from '../../../core/replication/state/disk-pressure.js';
 import { pageBytesPerEntry } from '../../../core/replication/table/log-entry-applier.js';
@@ -145,7 +146,7 @@ class TableWriter {
     switch (request.type) {
       case 'apply': {
         const startedAt = performance.now();
-        const outcome = this.apply(unpackEntryGroups(request.packed), request.dataFormat);
+        const outcome = this.apply(unpackEntryGroups(request.packed), request.settings);
         this.isApplyBlocked = outcome === 'full';
         freeBuffer(request.packed);
         this.stats.applySeconds.record((performance.now() - startedAt) / 1_000);
@@ -203,8 +204,8 @@ class TableWriter {
   }
 
   /** Applies log entries, unless that would leave too little disk space to checkpoint the WAL. */
-  private apply(batches: readonly EntryBatchToApply[], dataFormat: number): ApplyOutcome {
-    const write = () => this.table.apply(batches, dataFormat);
+  private apply(batches: readonly EntryBatchToApply[], settings: TableSettings): ApplyOutcome {
+    const write = () => this.table.apply(batches, settings.formatVersion, settings.partitionCount);
     const { freeBytes, reserveBytes, growthBytes } = this.diskCapacity();
     if (freeBytes >= lowSpaceBytes) return write();
     const availableBytes = freeBytes - logMarginShare * reserveBytes;

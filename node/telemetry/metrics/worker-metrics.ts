@@ -304,7 +304,7 @@ export const storageMetrics = {
   retained: gauge(
     'kvorum_log_retained_bytes',
     'Bytes retained in the replication log for lagging replicas and until the table is synced. A value ' +
-      'near 64 MiB per partition indicates a replica that has been down for a long time.',
+      'far above three times the history budget indicates a replica that is down or being rebuilt.',
   ),
   apply: histogram(
     'kvorum_apply_duration_seconds',

@@ -62,6 +62,21 @@ describe('idempotency records (saved results of writes, stored on disk in blocks
     });
   });
 
+  it.each([
+    [4, 16],
+    [32, 16],
+    [64, 8],
+    [256, 2],
+    [4_096, 2],
+  ])('are limited, in a cluster of %i partitions, to %i of the configured 16', (partitionCount, retained) => {
+    const options = { newStoreId: 'a1', limits: { ...limits, maxIdempotencyKeysPerPartition: 16 } };
+    const table = new TableFile(new Database(':memory:'), options);
+    for (let seq = 1; seq <= 20; seq += 1) write(table, [keyed(seq, `key-${seq}`)]);
+    table.apply([{ partition: 1, entries: [keyed(21, 'last', 5_500)] }], undefined, partitionCount);
+    expect(seqOf(table, `key-${22 - retained}`)).not.toBeNull();
+    expect(seqOf(table, `key-${20 - retained}`)).toBeNull();
+  });
+
   it('are split into blocks that each fit in one snapshot transfer message', () => {
     const table = open();
     const change = { kind: 'put', created: true, key: Buffer.from('k'), contentType: '' } as const;

@@ -76,7 +76,13 @@ export function read(
 }
 
 export function apply(store: LocalStore, partition: number, entries: Entry[]): Promise<'applied' | 'full'> {
-  return new Promise((resolve) => store.table.apply([{ partition, entries }], oldestDataFormat, resolve));
+  return new Promise((resolve) =>
+    store.table.apply(
+      [{ partition, entries }],
+      { formatVersion: oldestDataFormat, partitionCount: 32 },
+      resolve,
+    ),
+  );
 }
 
 export function checkpoint(store: LocalStore): Promise<{ partition: number; seq: number }[]> {

@@ -194,14 +194,14 @@ export class SimulatedDisk {
       },
       getIdempotencyRecord: (partition, idempotencyKey) =>
         process.alive ? engine.getIdempotencyRecord(partition, idempotencyKey) : null,
-      apply: (batches, dataFormat, done) =>
+      apply: (batches, { formatVersion }, done) =>
         later('apply', () => {
           const bytes = batches
             .flatMap(({ entries }) => entries)
             .reduce((sum, { bytes }) => sum + bytes.length, 0);
           if (!this.takes('rows', this.files?.takeRows(bytes))) return done('full');
           this.onApply(batches);
-          engine.apply(batches, dataFormat);
+          engine.apply(batches, formatVersion);
           done('applied');
         }),
       checkpoint: (done) => later('checkpoint', () => done(engine.checkpoint())),

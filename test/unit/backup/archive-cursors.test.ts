@@ -6,7 +6,8 @@ import { CommittedEntryFeed } from '../../../node/backup/committed-entry-feed.js
 import { entry, ScriptedWorker } from '../replication/harness.js';
 
 const lastSeq = 10;
-const oversizedBytes = defaultLimits.maxLogBytesPerPartition + 1;
+const maxLogBytesPerPartition = 64 * 2 ** 20;
+const oversizedBytes = maxLogBytesPerPartition + 1;
 
 /** Returns the position up to which a checkpoint compacts an oversized log. */
 function compactedSeq(
@@ -14,7 +15,7 @@ function compactedSeq(
   logBytes = oversizedBytes,
 ) {
   const found = { lastSeq, commitSeq: lastSeq, appliedSeq: lastSeq - 1, tail: [entry(1, lastSeq)], logBytes };
-  const worker = new ScriptedWorker(found);
+  const worker = new ScriptedWorker(found, { maxLogBytesPerPartition });
   const replicas = { inspect: () => [worker.replica], readHistory: () => undefined };
   prepare((afterSeq) => {
     const feed = new CommittedEntryFeed({ replicas, send: () => undefined, onGap: () => false });
@@ -46,6 +47,10 @@ it.each<[string, (feed: CommittedEntryFeed) => void]>([
   expect(compactedSeq((follow) => release(follow(4)))).toBe(lastSeq);
 });
 
-it('log compaction stops retaining entries for a stalled archiver once the logs exceed the size limit', () => {
-  expect(compactedSeq((follow) => void follow(4), archiveRetentionBytesMax + 1)).toBe(lastSeq);
+it('log compaction stops retaining entries for a stalled archiver once its backlog exceeds the size limit', () => {
+  expect(compactedSeq((follow) => void follow(4), 2 * archiveRetentionBytesMax)).toBe(lastSeq);
+});
+
+it('log compaction waits for an archiver that keeps up, even if the log has reached its default limit', () => {
+  expect(compactedSeq((follow) => void follow(9), defaultLimits.maxLogBytesPerPartition + 1)).toBe(9);
 });

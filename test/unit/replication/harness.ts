@@ -190,7 +190,7 @@ export class ScriptedWorker {
       valueBytes: (_partition, key) => this.lookUp(key)?.value.length ?? 0,
       readRange: (_partitions, read) => this.rangeOf(read),
       getIdempotencyRecord: (_partition, recordId) => this.replies.get(idempotencyLookupId(recordId)) ?? null,
-      apply: (batches, _dataFormat, done) => {
+      apply: (batches, _settings, done) => {
         const entries = batches.flatMap((batch) => batch.entries);
         this.transactions.push(entries.length);
         if (entries.length > this.tableCapacity) {
