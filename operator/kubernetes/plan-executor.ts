@@ -149,7 +149,13 @@ export class PlanExecutor {
     const { outcome, applied } = await this.actions.applyStatefulSet(desired, observation, scale);
     if (applied !== null) {
       this.recordApplied(desired, applied);
-      reportStatefulSetApplied(events, before, applied, scale.replicas);
+      reportStatefulSetApplied(
+        events,
+        before,
+        applied,
+        scale.replicas,
+        observation.controller?.ring?.partitionCount,
+      );
     }
     return this.check(outcome, subject);
   }

@@ -1,4 +1,5 @@
 /** The Kubernetes Events that report changes to the workers. */
+import { describeTooFewPartitions } from '../../core/ring/partition-count.js';
 import type { EventRecorder } from './event-recorder.js';
 import type { StatefulSet } from './api/api-objects.js';
 import type { Replacement } from './plans/plan-replacement.js';
@@ -9,12 +10,14 @@ import type { RolloutStep } from './plans/plan-rollout.js';
  *
  * @param before - The previous StatefulSet; null if there was none.
  * @param to - The new number of workers.
+ * @param partitionCount - Undefined if the cluster has no ring yet.
  */
 export function reportStatefulSetApplied(
   events: EventRecorder,
   before: StatefulSet | null,
   applied: StatefulSet,
   to: number,
+  partitionCount: number | undefined,
 ): void {
   const from = before?.spec?.replicas ?? 0;
   if (before === null) events.emit('Normal', 'Created', `Starting ${to} workers`);
@@ -24,6 +27,8 @@ export function reportStatefulSetApplied(
     const message = 'The pod template changed; workers will be restarted one at a time';
     events.emit('Normal', 'SettingsChanged', message);
   }
+  const warning = describeTooFewPartitions(partitionCount ?? Infinity, to);
+  if (to > from && warning !== null) events.emit('Warning', 'TooFewPartitions', `Scaling up, but ${warning}`);
 }
 
 /** Reports a completed step of a rolling restart. */

@@ -2,6 +2,7 @@
  * Builds the human-readable cluster status: the state of each worker, partition counts, and a message that
  * describes what the controller is doing or waiting for.
  */
+import { describeTooFewPartitions } from '../../ring/partition-count.js';
 import { describeDegradedWorkers } from '../../status-snapshot/degraded-message.js';
 import type { RestoreFailure } from '../../backup/restore-message.js';
 import { httpUrl } from '../../address.js';
@@ -291,8 +292,14 @@ function phaseOf(
     const ids = draining.map((worker) => worker.id).join(', ');
     return { phase, message: `draining ${ids}`, waitingFor: 'other workers with capacity for its replicas' };
   }
-  const message = phase === 'ready' ? 'fully replicated' : describeLowReplication(record.replicationFactor);
-  return { phase, message, waitingFor: null };
+  if (phase !== 'ready')
+    return { phase, message: describeLowReplication(record.replicationFactor), waitingFor: null };
+  const warning = describeTooFewPartitions(record.partitionCount, workers.length);
+  return {
+    phase,
+    message: `fully replicated${warning === null ? '' : `, but ${warning}`}`,
+    waitingFor: null,
+  };
 }
 
 /** Formats a count as `1 partition` or `2 partitions`. */

@@ -2,6 +2,7 @@
  * Derives the human-readable phase, message and conditions of a KvorumCluster. The phase reflects the most
  * urgent state, and each condition has its own message.
  */
+import { describeTooFewPartitions } from '../../../core/ring/partition-count.js';
 import { describeFaultTolerance, isLessTolerant } from '../../../core/ring/fault-tolerance.js';
 import { describeDegradedWorkers } from '../../../core/status-snapshot/degraded-message.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
@@ -170,9 +171,15 @@ function determinePhase(input: StatusSummaryInput): PhaseText {
   if (pending !== null) return pending;
   const phase = cluster.spec.paused ? 'Paused' : 'Running';
   const available = `All ${counts.total} partitions are available`;
-  if (counts.lowReplicationFactor === 0)
-    return steadyPhase(phase, `${available} and fully replicated`, 'Reconciled');
-  return steadyPhase(phase, `${available}, but ${describeLowReplication(controller.ring)}`, 'Reconciled');
+  const warning =
+    counts.lowReplicationFactor > 0
+      ? describeLowReplication(controller.ring)
+      : describeTooFewPartitions(counts.total, scale.wanted);
+  return steadyPhase(
+    phase,
+    available + (warning === null ? ' and fully replicated' : `, but ${warning}`),
+    'Reconciled',
+  );
 }
 
 /** Describes the part of the spec that is not in effect yet, or returns null if all of it is. */

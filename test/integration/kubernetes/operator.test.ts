@@ -258,6 +258,16 @@ describe('operator', () => {
     },
   );
 
+  it('warns, but stays ready, when the workers outgrow the partition count', async () => {
+    const { cluster } = await created();
+    expect(events(cluster)).not.toContain('TooFewPartitions');
+    cluster.patchSpec({ workers: 5 });
+    await reached(cluster, () => cluster.status.phase === 'Running' && cluster.pods().length === 5);
+    expect(cluster.status.message).toContain('the partition count (8) is too low for 5 workers');
+    expect(events(cluster)).toContain('TooFewPartitions');
+    expect(cluster.condition('Ready')).toBe('True');
+  });
+
   it('raises the replication factor automatically up to three as workers are added, and above three if the spec requests it', async () => {
     const { cluster, checker } = await created({ workers: 1 });
     const copies = () => new Set(cluster.ring()?.partitions.map(({ voters }) => voters.length));

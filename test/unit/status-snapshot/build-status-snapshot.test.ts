@@ -54,7 +54,9 @@ describe('the reported status of a partition', () => {
     });
     expect(snapshot.head).toMatchObject({
       condition: 'healthy',
-      message: 'fully replicated',
+      message: expect.stringMatching(
+        /^fully replicated, but the partition count \(1\) is too low for 4 workers/,
+      ),
       waitingFor: null,
     });
     expect(snapshot.works).toEqual([]);
