@@ -57,14 +57,18 @@ export class PacedWriter {
   }
 
   private async write(url: URL, offsetMs: number, intervalMs: number): Promise<void> {
-    const connection = await HttpConnection.open(url);
+    let connection = await HttpConnection.open(url);
     const value = Buffer.alloc(256, 'v');
+    const put = async () => {
+      if (!connection.isOpen) connection = await HttpConnection.open(url);
+      return connection.request('PUT', `/v1/kv/${this.nextKey()}`, value);
+    };
     for (let dueAt = performance.now() + offsetMs; !this.isStopped; dueAt += intervalMs) {
       const earlyMs = dueAt - performance.now();
       if (earlyMs > 0) await sleep(earlyMs / 1_000);
       // Measure a delayed write from its scheduled time, to avoid coordinated omission.
       const startedAt = earlyMs > 0 ? performance.now() : dueAt;
-      const { status } = await connection.request('PUT', `/v1/kv/${this.nextKey()}`, value);
+      const { status } = await put().catch(() => ({ status: 0 }));
       this.responses.add(status, performance.now() - startedAt);
     }
     connection.close();
