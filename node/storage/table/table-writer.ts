@@ -199,6 +199,8 @@ class TableWriter {
       case 'closeSnapshot':
         this.snapshots.get(request.handle)?.close();
         this.snapshots.delete(request.handle);
+        // Otherwise the next snapshot could open before the WAL is reset, and it would grow for a whole rebuild.
+        if (this.snapshots.size === 0) this.table.checkpointWal();
         return true;
     }
   }
