@@ -262,7 +262,7 @@ describe('operator', () => {
     const { cluster } = await created();
     expect(events(cluster)).not.toContain('TooFewPartitions');
     cluster.patchSpec({ workers: 5 });
-    await reached(cluster, () => cluster.status.phase === 'Running' && cluster.pods().length === 5);
+    await reached(cluster, () => cluster.status.phase === 'Running' && cluster.status.ready === '5/5');
     expect(cluster.status.message).toContain('the partition count (8) is too low for 5 workers');
     expect(events(cluster)).toContain('TooFewPartitions');
     expect(cluster.condition('Ready')).toBe('True');
