@@ -11,6 +11,7 @@ import {
   rowToJsonFields,
   type FakeHttpResponse,
 } from './in-memory-responses.js';
+import { queueOf } from './in-memory-queue.js';
 import type { FakeStoreTable } from './in-memory-table.js';
 
 type Outcome = 'created' | 'replaced' | 'unchanged' | 'skipped' | 'expired' | 'conflict';
@@ -56,6 +57,8 @@ export async function importRows(
   }
   const problem = lines.map(({ row }) => validateKey(row.key)).find((found) => found !== undefined);
   if (problem !== undefined) return problem;
+  if (lines.some(({ row }) => row.notBefore !== undefined && queueOf(row.key) === undefined))
+    return problemResponse('invalid-import', 'notBefore requires the key of a job.');
   const outcomes = new Map(lines.map((line) => [line, importRow(table, line.row, onConflict, isDryRun)]));
   const having = (outcome: Outcome) => lines.filter((line) => outcomes.get(line) === outcome);
   const names = (outcome: Outcome) => having(outcome).map(({ row }) => row.key);

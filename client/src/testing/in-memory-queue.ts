@@ -26,7 +26,7 @@ export function isValidDelay(seconds: number): boolean {
 }
 
 /** Returns the queue of a job, or undefined for any other key. */
-function queueOf(key: string): string | undefined {
+export function queueOf(key: string): string | undefined {
   const queue = key.replace(jobId, '');
   return queue !== key && tag.test(queue) ? queue : undefined;
 }

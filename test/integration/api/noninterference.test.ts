@@ -29,7 +29,7 @@ interface TestRequest {
   body?: string;
 }
 
-const keys = ['{t}a', '{t}ab', '{t}b', '{t}b/1', '{t}b/2', '{t}c'];
+const keys = ['{t}a', '{t}a0000000000000001', '{t}b', '{t}b/1', '{t}b/0000000000000002', '{t}c'];
 const prefixes = ['', '{t}', '{t}a', '{t}b', '{t}b/'];
 /** Returns the key's version in the first store and in the second. */
 const versionsOf = (key: string) => [`3-${1_000 + keys.indexOf(key)}`, `3-${2_000 + keys.indexOf(key)}`];

@@ -42,7 +42,7 @@ export const callers: readonly Caller[] = [
 const seed = [
   ['{t}a/text', 'canary-a-value', 'text/canary-a'],
   ['{t}a/number', '918273645', 'text/canary-a'],
-  ['{t}a/q/canary-a-name', 'canary-a-job', 'text/canary-a'],
+  ['{t}a/q/0000000000000001.canary-a-name', 'canary-a-job', 'text/canary-a'],
   ['{t}b/other', 'canary-b-value', 'text/canary-b'],
   ['{t}a.canary-c', 'canary-c-value', 'text/canary-c'],
   ['{t}a0canary-c', 'canary-c-value', 'text/canary-c'],

@@ -181,7 +181,7 @@ export const entries: readonly Entry[] = [
     ...get('/v1/export', '/v1/watch?prefix=&wait=0'),
     ['DELETE /v1/keys?all=true', 200],
     ['DELETE /v1/keys?start={t}a/&end={t}a1', 200],
-    ['POST /v1/claim?prefix={t}a', 200],
+    ['POST /v1/claim?prefix={t}a', 204],
     [`POST ${kv('{t}a')}&enqueue`, 201, { body }],
   ]),
 ].flatMap((entry) => [entry, ...withKeyInPath(entry), ...multiplexed(entry)]);

@@ -69,7 +69,7 @@ const intents = [
   intentOf(token, [
     put(to, '110'),
     { ...put(`${to}/receipt`, 'paid'), metadata: createMetadata(inOneHour) },
-    { ...put(`${to}/jobs/1`, 'notify'), metadata: createMetadata(0, inOneHour) },
+    { ...put(`${to}/jobs/0000000000000001`, 'notify'), metadata: createMetadata(0, inOneHour) },
   ]),
 ];
 const record = encodeCommitRecord([0, 1].map((partition) => ({ partition, token })));
@@ -84,7 +84,7 @@ const after = {
   [from]: { value: '89' },
   [to]: { value: '110' },
   [`${to}/receipt`]: { value: 'paid', ttl: expect.closeTo(3_600, 0) },
-  [`${to}/jobs/1`]: { value: 'notify', notBefore: expect.any(String) },
+  [`${to}/jobs/0000000000000001`]: { value: 'notify', notBefore: expect.any(String) },
   [fee]: { value: '1' },
 };
 

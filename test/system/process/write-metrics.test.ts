@@ -63,8 +63,8 @@ const cases: { name: string; setup?: string[]; request: string; body?: string }[
   { name: 'a claim', setup: [enqueue('b')], request: claim('b') },
   {
     name: 'a release',
-    setup: ['PUT /v1/kv?key={c}/job', claim('c')],
-    request: 'POST /v1/kv?key={c}/job&release=3600',
+    setup: ['PUT /v1/kv?key={c}/0000000000000001', claim('c')],
+    request: 'POST /v1/kv?key={c}/0000000000000001&release=3600',
   },
   {
     name: 'a renewal',

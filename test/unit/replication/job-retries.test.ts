@@ -184,13 +184,14 @@ describe('the dead-letter queue', () => {
     expect([claimFrom('{jobs}'), claimFrom(`${name}~dead/`)]).toEqual([undefined, dead]);
   });
 
-  it('does not block the delivery of a job whose key sorts after hundreds of dead-lettered jobs', () => {
+  it('is counted separately, and does not affect deliveries', () => {
     const queue = new Queue();
-    queue.transact(Array.from({ length: 600 }, (_, at) => op('put', `${name}~dead/${at}~1-1`)));
-    queue.put(`${name}é`);
+    queue.transact(Array.from({ length: 600 }, (_, at) => op('put', `${name}~dead/0000000000000001.${at}~1-1`)));
+    const job = queue.append();
     queue.apply();
     queue.lead();
-    expect(queue.claim()).toBe(`${name}é`);
+    expect(queue.claim()).toBe(job);
+    expect(queue.stats()).toMatchObject({ ready: 0, claimed: 1, dead: 600 });
   });
 
   it('keeps two failed jobs that had the same key, and requeues a job only while that key is unused', () => {
@@ -227,7 +228,7 @@ describe('the dead-letter queue', () => {
 
   it('does not receive a failed job whose key is too long for a dead letter', () => {
     const queue = new Queue();
-    const job = name.padEnd(1_024, 'x');
+    const job = `${name}0000000000000001.`.padEnd(1_024, 'x');
     queue.transact([op('put', job, { ttlMs: 3_600_000 })]);
     expect(deadLetter(queue)).toBe('not dead-lettered');
     expect(queue.dueAt() - (queue.a.worker.logTime(0) ?? 0)).toBe(900_000);

@@ -89,7 +89,8 @@ parts AS (
     (instr((SELECT bytes FROM byte_values), substr(entry, 3, 1)) - 1) & 1 AS created,
     (instr((SELECT bytes FROM byte_values), substr(entry, 4, 1)) - 1) AS idempotency_bytes,
     (instr((SELECT bytes FROM byte_values), substr(entry, 29, 1)) - 1) * 256 + (instr((SELECT bytes FROM byte_values), substr(entry, 30, 1)) - 1) AS key_bytes,
-    (instr((SELECT bytes FROM byte_values), substr(entry, 31, 1)) - 1) AS content_type_bytes
+    (instr((SELECT bytes FROM byte_values), substr(entry, 31, 1)) - 1) AS content_type_bytes,
+    (instr((SELECT bytes FROM byte_values), substr(entry, 32, 1)) - 1) AS metadata_bytes
   FROM placed JOIN replicas ON replicas.partition = placed.partition
   WHERE flags = 0 AND record >= replicas.first_record AND seq > replicas.base_seq
 )
@@ -97,7 +98,9 @@ SELECT partition, seq, epoch, kind, created,
   CAST(substr(entry, 37, key_bytes) AS TEXT) AS key,
   CAST(substr(entry, 37 + key_bytes, content_type_bytes) AS TEXT) AS content_type,
   CAST(substr(entry, 37 + key_bytes + content_type_bytes, idempotency_bytes) AS TEXT) AS idempotency_key,
-  CASE kind WHEN 'put' THEN CAST(substr(entry, 37 + key_bytes + content_type_bytes + idempotency_bytes,
-    length(entry) - 40 - key_bytes - content_type_bytes - idempotency_bytes) AS TEXT) END AS value,
+  CASE kind WHEN 'put' THEN CAST(substr(entry,
+    37 + key_bytes + content_type_bytes + idempotency_bytes + metadata_bytes,
+    length(entry) - 40 - key_bytes - content_type_bytes - idempotency_bytes - metadata_bytes
+  ) AS TEXT) END AS value,
   length(entry) AS entry_bytes
 FROM parts ORDER BY partition, seq;
