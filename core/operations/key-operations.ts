@@ -1,6 +1,7 @@
 /** The operations that write, delete, increment or renew one key. */
-import { claimSecondsMax, keyStringToBytes, parseJobKeyBytes } from '../protocol/model/queue.js';
+import { claimSecondsMax, parseJobKeyBytes } from '../protocol/model/queue.js';
 import { buildDeleteChange, emptyValueBytes, type Change } from '../protocol/wire/log-entry-changes.js';
+import { keyStringToBytes } from '../protocol/wire/log-entry.js';
 import { isRuleEnabled } from '../safety-rules.js';
 import { lockKey, readValue, readMetadataOf, type OperationDefinition } from './definition.js';
 import { createMetadata, remainingTtlMs, type RowMetadata } from '../protocol/model/row-metadata.js';

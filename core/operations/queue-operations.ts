@@ -9,7 +9,7 @@
  */
 import type { OperationOf } from '../protocol/model/transaction-operations.js';
 import { buildDeleteChange, emptyValueBytes, type Change } from '../protocol/wire/log-entry-changes.js';
-import { toKeyString } from '../protocol/wire/log-entry.js';
+import { toKeyString, keyStringToBytes } from '../protocol/wire/log-entry.js';
 import {
   encodeJobRecord,
   isJobUnavailable,
@@ -21,7 +21,6 @@ import {
   deadLetterKey,
   deadLetterToJobKey,
   jobKey,
-  keyStringToBytes,
   maxQueueNameBytes,
   deadLetterQueueOf,
   parseJobKey,

@@ -8,11 +8,9 @@ import { readValue, type KeyRead, type IndexReads } from '../../core/operations/
 import { readSetOf, returnedKeys, definitionOf } from '../../core/operations/registry.js';
 import { indexedJobOf } from '../../core/protocol/model/job-records.js';
 import type { ReadOperation, Row, Version, WriteOperation } from '../../core/protocol/model/operation.js';
-import { keyStringToBytes } from '../../core/protocol/model/queue.js';
 import type { TransactionOperation } from '../../core/protocol/model/transaction-operations.js';
 import { findKeyChange } from '../../core/protocol/wire/log-entry-changes.js';
-import { toKeyString } from '../../core/protocol/wire/log-entry.js';
-import { isInternalKey } from '../../core/protocol/model/internal-keys.js';
+import { toKeyString, keyStringToBytes } from '../../core/protocol/wire/log-entry.js';
 import { tryDecodeTransaction } from '../../core/protocol/model/transaction.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../core/protocol/messages/range-read.js';
 import type { LoadedReadSet } from '../../core/replication/primary/latest-state.js';
@@ -156,7 +154,7 @@ export class KeyLookup {
     for (const job of jobs) readSet.set(job, readValue(keyStringToBytes(job)));
     const rows = new Map<string, Row | null>();
     for (const [text, read] of readSet) {
-      if (!isInternalKey(text) && partitionOf(read.key, partitionCount) !== partition) return null;
+      if (partitionOf(read.key, partitionCount) !== partition) return null;
       const row = this.load(partition, read, text);
       if (row === 'corrupt') return row;
       rows.set(text, row);

@@ -23,6 +23,8 @@ const defaults: { [Type in OperationType]: Omit<OperationOf<Type>, 'type' | 'key
   queueStats: {},
 };
 
+export const operationTypes = Object.keys(defaults) as OperationType[];
+
 export function op<Type extends OperationType>(
   type: Type,
   key: string | Uint8Array,

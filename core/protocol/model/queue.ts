@@ -8,7 +8,7 @@
  * Claims and attempt counts are stored in the metadata of a job (`job-records.ts`).
  */
 import { assert } from '../../assert.js';
-import { toKeyString } from '../wire/log-entry.js';
+import { toKeyString, keyStringToBytes } from '../wire/log-entry.js';
 import type { Version } from './operation.js';
 import { hasHashTag } from '../../ring/hash.js';
 
@@ -31,13 +31,6 @@ export const delaySecondsMax = 365 * 86_400;
 
 const deadLetterSegment = '~dead/';
 const deadLetterSuffix = /~[\da-z]+-[\da-z]+$/;
-
-/** Converts a `toKeyString` string back to bytes. */
-export function keyStringToBytes(text: string): Uint8Array {
-  const bytes = new Uint8Array(text.length);
-  for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
-  return bytes;
-}
 
 /**
  * Returns the key of a newly appended job: the queue name, a 16-digit job number and a suffix.

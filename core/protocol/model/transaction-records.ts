@@ -7,14 +7,13 @@
  *
  * A restore must copy both unchanged. The epochs in attempt IDs and tokens only identify rows.
  */
-import { type LogEntryChange, changeCodec } from '../wire/log-entry-changes.js';
-import { toKeyString } from '../wire/log-entry.js';
+import { changeCodec, type LogEntryChange } from '../wire/log-entry-changes.js';
+import { toKeyString, keyStringToBytes } from '../wire/log-entry.js';
 import { keyCodec, partitionNumberCodec, versionCodec } from '../wire/message-fields.js';
 import { decode, encode, list, struct, timeCodec, type Codec } from '../wire/wire.js';
 import type { KeyRange } from './key-range.js';
 import type { Version } from './operation.js';
 import { transactionItemsMax, transactionPartitionsMax } from './transaction.js';
-import { keyStringToBytes } from './queue.js';
 
 /**
  * Identifies one attempt to execute a transaction, as `PARTITION-EPOCH-COUNTER`. The partition is the
@@ -50,7 +49,7 @@ const intentCodec: Codec<Intent> = struct({
   preparedAt: timeCodec,
   sharedKeys: lockedKeysCodec,
   exclusiveKeys: lockedKeysCodec,
-  changes: list(changeCodec, 4 * transactionItemsMax),
+  changes: list(changeCodec, transactionItemsMax),
 });
 const commitRecordCodec: Codec<CommitRecord> = list(
   struct({ partition: partitionNumberCodec, token: versionCodec }),

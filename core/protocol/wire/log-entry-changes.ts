@@ -37,7 +37,7 @@ export type Change = Omit<LogEntryChange, 'version'>;
 
 export const emptyValueBytes = new Uint8Array(0);
 
-/** Returns a change that writes an internal bookkeeping key, such as an expiry record. */
+/** Returns a change that writes an internal bookkeeping key, such as an intent. */
 export function buildPutChange(key: Uint8Array, value: Uint8Array, created: boolean): Change {
   return { kind: 'put', created, key, contentType: '', value };
 }

@@ -195,3 +195,10 @@ export function readEntryTimestamp({ bytes }: Entry): number {
 export function toKeyString(key: Uint8Array): string {
   return readLatin1(key, 0, key.length);
 }
+
+/** Converts a `toKeyString` string back to bytes. */
+export function keyStringToBytes(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
+  return bytes;
+}

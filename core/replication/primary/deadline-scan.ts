@@ -1,8 +1,7 @@
 /** Finds the keys of a partition that are due to expire or to be released, in the table and in the log. */
 import { thresholds } from '../../performance-thresholds.js';
-import { keyStringToBytes } from '../../protocol/model/queue.js';
 import { earliestDeadline } from '../../protocol/model/row-metadata.js';
-import { toKeyString, readEntryTimestamp } from '../../protocol/wire/log-entry.js';
+import { keyStringToBytes, toKeyString, readEntryTimestamp } from '../../protocol/wire/log-entry.js';
 import { latestEntryIn, type LeaderState, type UnappliedEntry } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import { nextLogTime } from '../state/partition-clock.js';

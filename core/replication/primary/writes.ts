@@ -15,6 +15,7 @@ import {
   encodeEntry,
   decodeEntryContent,
   toKeyString,
+  keyStringToBytes,
   type EntryContent,
 } from '../../protocol/wire/log-entry.js';
 import { idempotencyLookupId, conflictWithRejectedWrite } from '../../protocol/model/idempotency.js';
@@ -48,7 +49,6 @@ import { notAppliedOutcome, checkWriteAdmission } from './request-admission.js';
 import { noOpToResult, resultToNoOp, type IdempotencyLookup, type NoOpOutcome } from './idempotency.js';
 import { isServingPrimary } from './read-lease.js';
 import { operationKeyString, type ReadHandler } from './reads.js';
-import { keyStringToBytes } from '../../protocol/model/queue.js';
 import { metadataOfPut } from '../../operations/key-operations.js';
 import { earliestDeadline } from '../../protocol/model/row-metadata.js';
 
@@ -78,6 +78,12 @@ export interface ChangesEntry {
   result?: TransactionResult;
 }
 
+interface WriteRequest {
+  operation: WriteOperation;
+  stored: StoredWriteState;
+  done: WriteCallback;
+}
+
 const noResult = { result: null, stored: emptyValueBytes };
 
 type AppliedOutcome = Extract<WriteOutcome, { type: 'applied' }>;
@@ -98,20 +104,19 @@ export class WriteHandler {
 
     const before = isRuleEnabled('idempotency-before-precondition');
     if (before && this.answerRetry(replica, leader, operation, stored.idempotency, done)) return;
+    const request = { operation, stored, done };
     if (operation.transaction !== undefined)
-      return this.transact(replica, leader, operation, operation.transaction, stored, done);
+      return this.transact(replica, leader, request, operation.transaction);
     const key = operationKeyString(operation);
     const newestSeq = latestUnappliedSeq(leader, key, Infinity);
     const current = newestSeq === null ? stored.version : this.versionAt(replica, newestSeq, key);
     if (!preconditionHolds(operation.precondition, current)) {
       const outcome = { type: 'preconditionFailed', current } as const;
-      return this.answerNoOp(replica, leader, { operation, stored, done }, newestSeq ?? 0, outcome);
+      return this.answerNoOp(replica, leader, request, newestSeq ?? 0, outcome);
     }
     if (!before && this.answerRetry(replica, leader, operation, stored.idempotency, done)) return;
     if (operation.type === 'delete' && current === null)
-      return this.answerNoOp(replica, leader, { operation, stored, done }, newestSeq ?? 0, {
-        type: 'absent',
-      });
+      return this.answerNoOp(replica, leader, request, newestSeq ?? 0, { type: 'absent' });
     const { contentType, value } = operation;
     const kind = operation.type === 'delete' ? 'delete' : 'put';
     const metadata =
@@ -133,21 +138,14 @@ export class WriteHandler {
   private transact(
     replica: Replica,
     leader: LeaderState,
-    operation: WriteOperation,
+    request: WriteRequest,
     transaction: Transaction,
-    stored: StoredWriteState,
-    done: WriteCallback,
   ): void {
+    const { operation, stored, done } = request;
     const state = new LatestState(this.context, replica, leader, stored.rows);
     const { changes, result } = evaluateTransaction(transaction, state, operation.headOnly);
     if (changes.length === 0)
-      return this.answerNoOp(
-        replica,
-        leader,
-        { operation, stored, done },
-        state.needSeq,
-        unchangedOutcome(result),
-      );
+      return this.answerNoOp(replica, leader, request, state.needSeq, unchangedOutcome(result));
     const recordId = stored.idempotency?.recordId ?? '';
     this.appendChanges(replica, leader, { key: operation.key, changes, recordId, result }, done);
     this.context.stats.operations.record(result.results);
@@ -157,7 +155,7 @@ export class WriteHandler {
   private answerNoOp(
     replica: Replica,
     leader: LeaderState,
-    { operation, stored, done }: { operation: WriteOperation; stored: StoredWriteState; done: WriteCallback },
+    { operation, stored, done }: WriteRequest,
     needSeq: number,
     outcome: NoOpOutcome,
   ): void {

@@ -17,7 +17,6 @@ import {
   type Version,
   type WriteOperation,
 } from '../../protocol/model/operation.js';
-import { keyStringToBytes } from '../../protocol/model/queue.js';
 import {
   coordinatorPartitionOf,
   encodeIntent,
@@ -33,7 +32,7 @@ import {
   type Transaction,
 } from '../../protocol/model/transaction.js';
 import { buildDeleteChange, buildPutChange } from '../../protocol/wire/log-entry-changes.js';
-import { toKeyString } from '../../protocol/wire/log-entry.js';
+import { toKeyString, keyStringToBytes } from '../../protocol/wire/log-entry.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import { LatestState } from '../primary/latest-state.js';

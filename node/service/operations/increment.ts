@@ -16,14 +16,9 @@ export type IncrementCommand = IncrementFields & IdempotentCommand;
 
 export type IncrementResult = (AppliedWrite & { value: number | undefined }) | TransactionFailure;
 
-/** Throws `KvorumError` if an increment is invalid. */
-export function checkIncrement({ condition }: IncrementFields, where: string | null): void {
-  checkTransactionalCondition(condition, where);
-}
-
 export const incrementKeyOperation: Operation<IncrementCommand, IncrementResult> = {
   access: 'write',
-  validate: checkIncrement,
+  validate: ({ condition }, where) => checkTransactionalCondition(condition, where),
   permissions: readWritePermissionsOf,
 
   run(command, caller, context, done) {

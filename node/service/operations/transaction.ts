@@ -21,6 +21,7 @@ import type { Operation, IdempotentCommand } from '../operation.js';
 import {
   checkPut,
   checkQueueName,
+  checkTransactionalCondition,
   permissionsOfWrite,
   readWritePermissionsOf,
   type Write,
@@ -37,7 +38,7 @@ import {
   type TransactionFailure,
 } from '../store-operations.js';
 import { permissionsOfEnqueue, type EnqueueFields } from './enqueue.js';
-import { checkIncrement, type IncrementFields } from './increment.js';
+import type { IncrementFields } from './increment.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 
@@ -89,7 +90,7 @@ export const runTransactionOperation: Operation<TransactionCommand, TransactionR
   validate(command) {
     for (const [index, write] of command.writes.entries()) {
       if (write.type === 'put') checkPut(write, `do ${index}`);
-      else if (write.type === 'increment') checkIncrement(write, `do ${index}`);
+      else if (write.type === 'increment') checkTransactionalCondition(write.condition, `do ${index}`);
       else if (write.type === 'enqueue') checkQueueName(write.key, 'key', `do ${index}`);
     }
     checkKeys(command);
