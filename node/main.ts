@@ -135,11 +135,11 @@ async function run(): Promise<void> {
   const endOfTick = new EndOfTickScheduler();
   const metrics = new Metrics({ enabled: values.metrics, perPartition: values.metricsPerPartition });
   registerProcessMetrics(metrics, logCounts);
-  const runId = randomId();
-  const identity = { id, clusterId, deploymentId: values.deploymentId, runId };
+  const bootId = randomId();
+  const identity = { id, clusterId, deploymentId: values.deploymentId, bootId };
   const tracer = await startWorkerTracer();
   const onCorruption = (partition: number | null): void => worker.foundCorruption(partition);
-  const store = await openStore(runId, endOfTick, onCorruption);
+  const store = await openStore(bootId, endOfTick, onCorruption);
   const { storeId, bootCount } = store.recovered;
   const streamMetrics = new StreamMetrics(metrics);
   const streams = {
@@ -195,7 +195,7 @@ async function run(): Promise<void> {
   });
   const ticker: Ticker = createTicker(worker, gateway);
   const inbox: PeerMessageDispatcher = new PeerMessageDispatcher(worker, gateway, () => ticker.wake());
-  const components = { runId, store, worker, gateway, restorer, ticker, peers, controllers, tracer, keys };
+  const components = { bootId, store, worker, gateway, restorer, ticker, peers, controllers, tracer, keys };
   await serve(components, new TcpListener(streams, peers, controllers), clock, metrics);
 }
 
@@ -225,7 +225,7 @@ function createTicker(worker: Worker, gateway: Gateway): Ticker {
 }
 
 interface Components {
-  runId: string;
+  bootId: string;
   store: LocalStore;
   worker: Worker;
   gateway: Gateway;
@@ -244,7 +244,7 @@ async function serve(
   clock: SystemClock,
   metrics: Metrics,
 ): Promise<void> {
-  const { runId, store, worker, gateway, ticker, peers, tracer, keys } = components;
+  const { bootId, store, worker, gateway, ticker, peers, tracer, keys } = components;
   const tls = createClientTls(values, keys, logger, rejected);
   const authorizer = createAuthorizer(values, { keys, policyFile, metrics, logger, rejected, tls, worker });
   let leaving = false;
@@ -267,7 +267,7 @@ async function serve(
     keys,
     reconfigurations,
     now: () => clock.now(),
-    activity: { worker: id, bootId: runId, directory: dataDir, latency, wall: () => clock.wall() },
+    activity: { worker: id, bootId, directory: dataDir, latency, wall: () => clock.wall() },
   };
   registerWorkerMetrics(metrics, { ...sources, peers });
   registerStorageMetrics(metrics, store);
@@ -311,7 +311,7 @@ async function serve(
  * creates an empty store, which is then rebuilt from other workers.
  */
 async function openStore(
-  runId: string,
+  bootId: string,
   endOfTick: EndOfTickScheduler,
   onCorruption: (partition: number | null) => void,
 ): Promise<LocalStore> {
@@ -319,7 +319,7 @@ async function openStore(
     openLocalStore(dataDir, {
       clusterId,
       newStoreId: randomId(),
-      boot: { worker: id, runId },
+      boot: { worker: id, bootId },
       limits,
       endOfTurn: endOfTick.flush,
       afterTurn: endOfTick.last,

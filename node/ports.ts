@@ -23,19 +23,30 @@ import type {
   PeerBootRecord,
   RecoveredLocalStore,
 } from '../core/protocol/messages/log-writer-command.js';
-import type { ReadOperation, Row, WriteOperation } from '../core/protocol/model/operation.js';
+import type {
+  ReadOperation,
+  Row,
+  WriteOperation,
+  ReadCallback,
+  WriteCallback,
+} from '../core/protocol/model/operation.js';
 import type { PeerMessage } from '../core/protocol/messages/peer-message.js';
-import type { ChangeFeedReadRequest } from '../core/protocol/messages/change-feed-message.js';
+import type {
+  ChangeFeedReadRequest,
+  ChangeFeedReadCallback,
+} from '../core/protocol/messages/change-feed-message.js';
 import type {
   HistoryQuery,
   LogRangeReadRequest,
   HistoryResult,
+  LogRangeReadCallback,
 } from '../core/protocol/messages/history-message.js';
 import type { RangeQuery, RangeResult } from '../core/protocol/model/range-query.js';
 import type {
   PartitionEpoch,
   PartitionRangeRead,
   TableRangeResult,
+  RangeReadCallback,
 } from '../core/protocol/messages/range-read.js';
 import type { IdempotencyRecord } from '../core/replication/primary/idempotency.js';
 import type { ReadMode } from '../core/replication/primary/read-lease.js';
@@ -45,12 +56,6 @@ import type { Change } from './cluster/watch/change.js';
 import type { PartitionLogPositions } from './cluster/watch/cursor.js';
 import type { WatchTarget } from './cluster/watch/watch-index.js';
 import type { ResourceUsage } from '../core/replication/state/replica-context.js';
-import type { ReadCallback, WriteCallback } from '../core/replication/state/replica-effect.js';
-import type {
-  ChangeFeedReadCallback,
-  LogRangeReadCallback,
-} from '../core/replication/primary/change-feed-reads.js';
-import type { RangeReadCallback } from '../core/replication/primary/range-reads.js';
 import type { KeyLockState } from '../core/replication/transactions/lock-table.js';
 import type { Deadline, DeadlineRead, DeadlineScan } from '../core/replication/primary/deadline-scan.js';
 
@@ -386,7 +391,7 @@ export interface WorkerOptions {
   /** The deployment ID, which distinguishes the cluster from its clones, or '' if there is none. */
   deploymentId: string;
   /** Unique ID of this start (boot) of the worker process. */
-  runId: string;
+  bootId: string;
   limits: Limits;
   /** The state of the local store when it was opened. */
   recovered: RecoveredLocalStore;

@@ -289,7 +289,7 @@ export class Controller implements ControllerInbox {
           this.step({ type: 'swapped', token, outcome });
         });
       }
-      case 'note':
+      case 'logEvent':
         return observe({ message: effect.message, fields: effect.fields });
       case 'stop':
         return this.options.stop(effect.reason);

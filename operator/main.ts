@@ -94,7 +94,7 @@ type ConnectionOptions = Pick<DialerOptions, 'keys' | 'logger'> & { limits: Limi
 
 /** Creates the manager of a controller's TCP connections to the workers. */
 function connectWorkers(
-  self: { id: string; clusterId: string; deploymentId: string; runId: string },
+  self: { id: string; clusterId: string; deploymentId: string; bootId: string },
   { keys, limits, logger, metrics }: ConnectionOptions,
   inbox: () => ControllerInbox,
 ): TcpWorkerConnections {
@@ -116,13 +116,13 @@ async function runLocally(configuration: ControllerConfiguration, logger: Logger
   rejectObsoleteRingStore(dataDir);
   prepareDataDirectory(dataDir, /^ring\.json/);
   const metrics = createMetrics(values);
-  const runId = randomId();
-  const id = `controller-${runId.slice(0, 8)}`;
+  const bootId = randomId();
+  const id = `controller-${bootId.slice(0, 8)}`;
 
   const keys = watchKeyFile(values.clusterKeyFile, logger);
   const options = { keys, limits, logger, metrics: new StreamMetrics(metrics) };
   const identity = { id, clusterId, deploymentId: values.deploymentId };
-  const connections = connectWorkers({ ...identity, runId }, options, () => controller);
+  const connections = connectWorkers({ ...identity, bootId }, options, () => controller);
   const controller: Controller = new Controller({
     ...identity,
     limits,
@@ -151,7 +151,7 @@ async function runLocally(configuration: ControllerConfiguration, logger: Logger
   const { heartbeatTimeoutMs } = limits;
   const source = { controller: id, heartbeatTimeoutMs, controllerView, active: () => id, backup };
   const fetchActivity = createActivityFetcher(keys);
-  const page = createLocalStatusPage(dataDir, { streamId: runId, source, fetchActivity, timers });
+  const page = createLocalStatusPage(dataDir, { streamId: bootId, source, fetchActivity, timers });
   const counts = () => controller.status().partitions;
   const shouldReportLoss = () => controller.ring() !== null;
   const events = new ClusterEvents(timers, { counts, shouldReportLoss }, page.emit);
@@ -290,7 +290,7 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
         id,
         clusterId: clusterIdOf(cluster),
         deploymentId: cluster.deploymentId,
-        runId: randomId(),
+        bootId: randomId(),
       };
       return connectWorkers(self, { keys, limits, logger, metrics: streamMetrics }, inbox);
     },

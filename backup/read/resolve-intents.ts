@@ -6,7 +6,7 @@
 import {
   attemptIdOfKey,
   commitRecordRange,
-  committedToken,
+  committedIntentToken,
   coordinatorPartitionOf,
   decodeCommitRecord,
   decodeIntent,
@@ -43,7 +43,7 @@ export async function resolveIntents(
   const records = await loadRecords(rows.map(({ key }) => coordinatorPartitionOf(attemptIdOfKey(key))));
   for (const { key, epoch, seq, value } of rows) {
     const intent = decodeIntent(value);
-    const token = committedToken(records.get(attemptIdOfKey(key)) ?? [], participant.partition);
+    const token = committedIntentToken(records.get(attemptIdOfKey(key)) ?? [], participant.partition);
     const isCommitted = hasToken(intent, token) || !isRuleEnabled('restore-checks-commit-record');
     const isApplied = isCommitted && isRuleEnabled('restore-keeps-intents');
     const changes = isApplied ? intent.changes : [];

@@ -38,7 +38,7 @@ interface BackupDirectory {
   manifest: Manifest | null;
 }
 
-interface PruneCommand extends Omit<BackupCommandOf<'survey'>, 'type' | 'target' | 'keep'> {
+interface PruneCommand extends Omit<BackupCommandOf<'pruneAndList'>, 'type' | 'target' | 'keep'> {
   keep: RetentionPolicy | null;
 }
 
@@ -52,9 +52,9 @@ const maxReportedBackups = 10_000;
 export async function pruneBackups(
   target: BackupTarget,
   command: PruneCommand,
-): Promise<BackupReportOf<'surveyed'>> {
+): Promise<BackupReportOf<'listed'>> {
   const { run, directory, wallMs, busy, keep, logMs } = command;
-  const report = { type: 'surveyed' as const, run };
+  const report = { type: 'listed' as const, run };
   const windowMs = logMs ?? disabledRecoveryWindowMs;
   try {
     const found = await listBackupDirectories(target, `${directory}/backups/`);

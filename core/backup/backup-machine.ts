@@ -367,7 +367,7 @@ export class BackupStateMachine {
         return this.finished(worker, report);
       case 'published':
         return this.published(worker, report.reason, wallMs);
-      case 'surveyed':
+      case 'listed':
         return undefined;
     }
   }

@@ -65,7 +65,7 @@ const counts = { last: u32, hourly: u32, daily: u32, weekly: u32, monthly: u32, 
  * Command that makes a worker delete the backups that the retention policy no longer retains, and list the
  * remaining backups.
  */
-const survey = struct({
+const pruneAndList = struct({
   ...targetLocationFields,
   wallMs: timeCodec,
   /** The ID of the backup in progress; '' if there is none. */
@@ -81,7 +81,7 @@ const survey = struct({
   logMs: optional(timeCodec),
 });
 
-export const backupCommandCodec = taggedUnion({ archive, finish, publish, end, survey });
+export const backupCommandCodec = taggedUnion({ archive, finish, publish, end, pruneAndList });
 export type BackupCommand = CodecValue<typeof backupCommandCodec>;
 export type BackupCommandOf<T extends BackupCommand['type']> = Extract<BackupCommand, { type: T }>;
 
@@ -106,9 +106,9 @@ const summary = struct({
   bytes: safeIntegerCodec,
 });
 /**
- * Response to `survey`: the latest backups. `reason` explains a failure, and is '' on success.
+ * Response to `pruneAndList`: the latest backups. `reason` explains a failure, and is '' on success.
  */
-const surveyed = struct({
+const listed = struct({
   run: identifierCodec,
   reason: ascii(512),
   backups: list(summary, 10_000),
@@ -119,7 +119,7 @@ const surveyed = struct({
   expired: list(id, 10_000),
 });
 
-export const backupReportCodec = taggedUnion({ archived, lost, finished, published, surveyed });
+export const backupReportCodec = taggedUnion({ archived, lost, finished, published, listed });
 export type BackupReport = CodecValue<typeof backupReportCodec>;
 export type BackupReportOf<T extends BackupReport['type']> = Extract<BackupReport, { type: T }>;
 export type BackupSummary = CodecValue<typeof summary>;

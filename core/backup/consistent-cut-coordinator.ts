@@ -178,7 +178,7 @@ export class ConsistentCutCoordinator {
 
   private sendStep({ requestId, primaries }: Attempt, step: 'hold' | 'resume'): void {
     for (const id of primaries)
-      this.dependencies.send(id, { type: 'mark', requestId, step, holdMs: this.holdMs });
+      this.dependencies.send(id, { type: 'consistentCut', requestId, step, holdMs: this.holdMs });
   }
 }
 

@@ -3,7 +3,7 @@
  * worker for archiving, and periodically writes a restore point to which a backup can be rolled forward. It
  * performs no I/O: the caller sends its commands and delivers the reports.
  *
- *   find the latest restore point ─▶ gathering (files written for the previous controller) ─▶ resting
+ *   find the latest restore point ─▶ takingOver (files written for the previous controller) ─▶ resting
  *
  *   resting ──every interval──▶ taking ──▶ reaching ──▶ writing ──▶ resting
  *      ▲                          │            │ the cut falls into a gap
@@ -69,8 +69,8 @@ interface Writing {
  * State of log archiving after a controller change: the new controller waits for the workers to report the
  * log files that they stored for the previous controller.
  */
-interface Gathering {
-  type: 'gathering';
+interface TakingOver {
+  type: 'takingOver';
   requested: Set<WorkerId>;
   /** The workers that have reported all their files. */
   completed: Set<WorkerId>;
@@ -89,7 +89,7 @@ interface Reaching {
   since: number;
 }
 
-type Step = Gathering | { type: 'resting' } | { type: 'taking' } | Reaching | Writing;
+type Step = TakingOver | { type: 'resting' } | { type: 'taking' } | Reaching | Writing;
 
 const retryMs = 5_000;
 /**
@@ -102,7 +102,7 @@ const responseTimeoutMs = 120_000;
  * Time limit for collecting the files that workers archived for the previous controller, in milliseconds. If
  * it is exceeded, those entries are archived again from the logs.
  */
-const gatherMs = 15_000;
+const handOverMs = 15_000;
 
 /** Coordinates continuous log archiving for one controller. */
 export class LogArchiveCoordinator {
@@ -216,7 +216,7 @@ export class LogArchiveCoordinator {
     cluster: BackupSourceSelectionInput,
   ): void {
     const { step } = this;
-    if (step.type === 'gathering') return this.gather(step, now, cluster);
+    if (step.type === 'takingOver') return this.takeOver(step, now, cluster);
     this.assign(positions, now, cluster);
     const { cut } = this.options;
     switch (step.type) {
@@ -235,12 +235,12 @@ export class LogArchiveCoordinator {
     }
   }
 
-  private gather(step: Gathering, now: number, { record, workers }: BackupSourceSelectionInput): void {
+  private takeOver(step: TakingOver, now: number, { record, workers }: BackupSourceSelectionInput): void {
     const { requested, completed, until } = step;
     for (const worker of workers.all()) {
       if (!canRunBackup(worker) || requested.has(worker.id)) continue;
       requested.add(worker.id);
-      this.send(worker.id, { type: 'gather', ...this.location });
+      this.send(worker.id, { type: 'handOver', ...this.location });
     }
     const areAllDone = record.partitions.every(({ voters }) => voters.every(({ id }) => completed.has(id)));
     if (areAllDone || now >= until) this.step = { type: 'resting' };
@@ -341,7 +341,12 @@ export class LogArchiveCoordinator {
     const { number, first, wallMs } = step.restorePoint;
     const content = encodeRestorePoint(step.restorePoint);
     const command = { ...this.location, number, wallMs, content };
-    this.send(worker, { type: 'checkedMark', ...command, continues: first < number, base: this.baseId });
+    this.send(worker, {
+      type: 'writeRestorePoint',
+      ...command,
+      continues: first < number,
+      base: this.baseId,
+    });
   }
 
   handleReport(
@@ -360,7 +365,7 @@ export class LogArchiveCoordinator {
           this.assignment.confirm(partition);
         }
         return;
-      case 'short':
+      case 'entriesCompacted':
         return report.partitions.forEach((partition) => this.assignment.release(partition, worker, now));
       case 'stored':
         return this.positions?.recordFile(report);
@@ -371,14 +376,14 @@ export class LogArchiveCoordinator {
         this.reason = report.reason;
         for (const partition of report.partitions) this.assignment.release(partition, worker, now + retryMs);
         return;
-      case 'marked':
-        return this.marked(report, now);
-      case 'broken':
-        return this.broken(report, now);
+      case 'restorePointResult':
+        return this.restorePointResult(report, now);
+      case 'previousPointMissing':
+        return this.previousPointMissing(report, now);
       case 'unusableBase':
         return;
-      case 'gathered':
-        if (this.step.type === 'gathering') this.step.completed.add(worker);
+      case 'handedOver':
+        if (this.step.type === 'takingOver') this.step.completed.add(worker);
         return;
     }
   }
@@ -398,7 +403,7 @@ export class LogArchiveCoordinator {
     const latest = newest !== null && this.isOnTimeline(newest, cluster) ? newest : null;
     this.range = { first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0, ...latest, number };
     this.positions = new ArchivedPositionTracker(this.assignment.partitionCount, latest?.partitions ?? null);
-    this.step = { type: 'gathering', requested: new Set(), completed: new Set(), until: now + gatherMs };
+    this.step = { type: 'takingOver', requested: new Set(), completed: new Set(), until: now + handOverMs };
   }
 
   /**
@@ -420,7 +425,10 @@ export class LogArchiveCoordinator {
     });
   }
 
-  private marked({ number, reason }: LogArchiveReportOf<'marked'>, now: number): void {
+  private restorePointResult(
+    { number, reason }: LogArchiveReportOf<'restorePointResult'>,
+    now: number,
+  ): void {
     const { step } = this;
     if (step.type !== 'writing' || step.restorePoint.number !== number) return;
     this.reason = reason;
@@ -443,7 +451,7 @@ export class LogArchiveCoordinator {
    * Archived log files may have disappeared too, so the log archive is restarted and future restore points do
    * not depend on older files.
    */
-  private broken({ number }: LogArchiveReportOf<'broken'>, now: number): void {
+  private previousPointMissing({ number }: LogArchiveReportOf<'previousPointMissing'>, now: number): void {
     if (this.step.type !== 'writing' || this.step.restorePoint.number !== number) return;
     this.reason = 'The latest restore point has disappeared from the target.';
     this.positions?.restart();

@@ -3,7 +3,7 @@
  * Defines the controller's commands and the workers' reports.
  *
  * If the controller disconnects, a worker keeps archiving for a limited time. The next controller sends the
- * `gather` command to learn which files were stored.
+ * `handOver` command to learn which files were stored.
  */
 import { identifierCodec, messageBytesMax, partitionNumberCodec } from '../protocol/wire/message-fields.js';
 import {
@@ -39,7 +39,7 @@ const startPosition = struct({ partition: partitionNumberCodec, seq: safeInteger
  * Command that a newly started controller sends to take over log archiving from the previous controller. The
  * worker uploads its buffered log entries, reports the files that it has stored, and stops archiving.
  */
-const gather = struct(location);
+const handOver = struct(location);
 /**
  * Command that makes a worker start archiving the committed log entries of each listed partition, beginning
  * after sequence number `seq`.
@@ -59,7 +59,7 @@ const seal = struct({ run: identifierCodec, items: positions });
  * Command that makes a worker write a restore point, after checking that the files needed to restore to it
  * still exist.
  */
-const checkedMark = struct({
+const writeRestorePoint = struct({
   ...location,
   number: safeIntegerCodec,
   wallMs: timeCodec,
@@ -83,8 +83,8 @@ export const logArchiveCommandCodec = taggedUnion({
   seal,
   findLatest,
   end,
-  gather,
-  checkedMark,
+  handOver,
+  writeRestorePoint,
 });
 export type LogArchiveCommand = CodecValue<typeof logArchiveCommandCodec>;
 export type LogArchiveCommandOf<T extends LogArchiveCommand['type']> = Extract<
@@ -101,7 +101,7 @@ const following = struct({ run: identifierCodec, items: positions });
  * Reports that the worker cannot archive the listed partitions, because its logs no longer contain the
  * requested entries. Other replicas may still have them.
  */
-const short = struct({ run: identifierCodec, partitions });
+const entriesCompacted = struct({ run: identifierCodec, partitions });
 /** Reports that the worker has stopped archiving the listed partitions, so that they must be reassigned. */
 const lost = struct({ run: identifierCodec, partitions, reason: ascii(512) });
 /** Reports that a file has been stored in the target. */
@@ -123,7 +123,7 @@ const stored = struct({
 /** Reports that files cannot be stored at the moment. The worker keeps retrying. */
 const delayed = struct({ run: identifierCodec, reason: ascii(512) });
 /** Response to a command to write a restore point. `reason` is the error message, or '' on success. */
-const marked = struct({ run: identifierCodec, number: safeIntegerCodec, reason: ascii(512) });
+const restorePointResult = struct({ run: identifierCodec, number: safeIntegerCodec, reason: ascii(512) });
 /** Response to `findLatest`. `reason` explains a failure, and is '' on success. */
 const latest = struct({
   run: identifierCodec,
@@ -143,14 +143,14 @@ const latest = struct({
   ),
 });
 /**
- * A worker's final response to the `gather` command. It signals that the worker has reported every log
+ * A worker's final response to the `handOver` command. It signals that the worker has reported every log
  * archive file that it stored for the previous controller.
  */
-const gathered = struct({ run: identifierCodec });
+const handedOver = struct({ run: identifierCodec });
 /**
  * Reports that a restore point was not written, because the previous one is missing from the backup target.
  */
-const broken = struct({ run: identifierCodec, number: safeIntegerCodec });
+const previousPointMissing = struct({ run: identifierCodec, number: safeIntegerCodec });
 /**
  * Reports that the archived log cannot be replayed on top of the full backup `id`. That backup is either
  * missing, or encrypted with different keys than the log.
@@ -166,11 +166,11 @@ export const logArchiveReportCodec = taggedUnion({
   lost,
   stored,
   delayed,
-  marked,
+  restorePointResult,
   latest,
-  gathered,
-  short,
-  broken,
+  handedOver,
+  entriesCompacted,
+  previousPointMissing,
   unusableBase,
 });
 export type LogArchiveReport = CodecValue<typeof logArchiveReportCodec>;

@@ -69,8 +69,8 @@ export function hasBetterSource(
 }
 
 /** Returns whether the worker can accept backup commands. */
-export function canRunBackup({ connected, leaving, runId }: WorkerRecord): boolean {
-  return connected && !leaving && runId !== '';
+export function canRunBackup({ connected, leaving, bootId }: WorkerRecord): boolean {
+  return connected && !leaving && bootId !== '';
 }
 
 function canArchive(worker: WorkerRecord | undefined, voter: ReplicaIdentity, partition: number): boolean {

@@ -41,8 +41,8 @@ export class AccessPolicyPublisher {
    * version.
    */
   private isDue(worker: WorkerRecord, { version }: SerializedPolicy, now: number): boolean {
-    const { liveness, runId, access, accessSentAt } = worker;
-    if (liveness === 'dead' || runId === '') return false;
+    const { liveness, bootId, access, accessSentAt } = worker;
+    if (liveness === 'dead' || bootId === '') return false;
     if (accessSentAt === -Infinity) return true;
     return (access?.version ?? 0) < version && now - accessSentAt >= 2 * this.limits.heartbeatIntervalMs;
   }

@@ -83,7 +83,7 @@ export type ControlEffect =
   | { type: 'probe'; token: number; worker: WorkerId; timeoutMs: number }
   | { type: 'load'; token: number }
   | { type: 'swap'; token: number; expected: string | null; record: RingRecord; notes: RingMetadata }
-  | { type: 'note'; message: string; fields: LogFields }
+  | { type: 'logEvent'; message: string; fields: LogFields }
   | { type: 'stop'; reason: string };
 
 /** Callback through which the components of the state machine emit effects. */

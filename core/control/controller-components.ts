@@ -97,7 +97,7 @@ export class ControllerComponents {
     this.access = new AccessPolicyPublisher(limits, workers, this.requests);
     this.cuts = new ConsistentCutCoordinator({
       record: () => (this.updater.trusted ? this.updater.record : null),
-      hasSentHeartbeat: (worker) => (workers.get(worker)?.runId ?? '') !== '',
+      hasSentHeartbeat: (worker) => (workers.get(worker)?.bootId ?? '') !== '',
       send: (worker, request) => this.requests.send(worker, request),
     });
     const initializer = { topology: this.topology, home, limits, confirmedLossToken, restore };
@@ -131,7 +131,7 @@ export class ControllerComponents {
   }
 
   logEvent(message: string, fields: LogFields): void {
-    this.emit({ type: 'note', message, fields });
+    this.emit({ type: 'logEvent', message, fields });
   }
 
   private taskEnded(outcome: ReconfigurationOutcome, now: number): void {

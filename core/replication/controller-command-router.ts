@@ -62,7 +62,7 @@ export class ControllerCommandRouter {
         return health.announce(request.workers);
       case 'claim':
         return heartbeat.claimed(request);
-      case 'mark':
+      case 'consistentCut':
         return this.components.writeBarrier.handleRequest(controller, request);
       // These commands are handled outside the state machine.
       case 'restore':

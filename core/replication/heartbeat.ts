@@ -117,12 +117,12 @@ export class Heartbeat {
       state.reported.set(replica.partition, replica.reportVersion);
       replicas.push(buildReplicaReport(replica));
     }
-    const { storeId, bootCount, runId } = context.self;
+    const { storeId, bootCount, bootId } = context.self;
     context.report(controller, {
       type: 'heartbeat',
       storeId,
       bootCount,
-      runId,
+      bootId,
       ringVersion: context.ring?.version ?? 0,
       ringEpochSum: epochSum(context.ring),
       claims: this.claims.map(({ id, rank }) => ({ id, rank })),

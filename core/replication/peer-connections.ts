@@ -19,7 +19,7 @@ export class PeerConnections {
     this.disconnected(run.id);
     const seen = context.peerBoots.of(run.id, run.storeId);
     const distrusted = isBootCountOutOfRange(run, seen);
-    const isRemembered = distrusted || seen?.runId === run.runId;
+    const isRemembered = distrusted || seen?.bootId === run.bootId;
     const comparison = { isCompared: false, sentPosition: -1 };
     const trust = { distrusted, isMember: isRingMember(context.ring, run.id) };
     const clock = context.peerClocks.of(run);
@@ -28,8 +28,8 @@ export class PeerConnections {
     context.peers.set(run.id, peer);
     heartbeat.reportToPeers();
     if (seen !== undefined) {
-      const { storeId, bootCount, runId } = seen;
-      context.send(run.id, { type: 'remembered', storeId, bootCount, runId });
+      const { storeId, bootCount, bootId } = seen;
+      context.send(run.id, { type: 'remembered', storeId, bootCount, bootId });
     }
     if (distrusted) {
       const { id: peer, bootCount } = run;

@@ -116,25 +116,26 @@ export class PeerMessageRouter {
    */
   private compare(
     from: WorkerId,
-    { storeId, runId, position, runs, votes }: PeerMessageOf<'ownStore'>,
+    { storeId, bootId, position, runs, votes }: PeerMessageOf<'ownStore'>,
   ): void {
     const { peerBoots, replicas } = this.context;
     const lastKnown = peerBoots.positionOf(from, storeId);
     const distrustReason = lastKnown === undefined ? '' : detectStaleDisk(lastKnown, runs);
     const bootCount = runs.at(-1)?.bootCount ?? 0;
-    if (distrustReason === '') peerBoots.recordPosition(from, storeId, { bootCount, runId, position }, votes);
+    if (distrustReason === '')
+      peerBoots.recordPosition(from, storeId, { bootCount, bootId, position }, votes);
     const peer = this.context.peers.get(from);
     if (lastKnown === undefined || peer === undefined || peer.isCompared) return;
-    const hasBaseline = lastKnown.firstVotingRunId !== null && lastKnown.firstVotingRunId !== runId;
+    const hasBaseline = lastKnown.firstVotingBootId !== null && lastKnown.firstVotingBootId !== bootId;
     if (distrustReason === '' && !hasBaseline && isRuleEnabled('approval-needs-earlier-boot')) return;
     peer.isCompared = true;
     const length = Math.max(-1, ...replicas.keys()) + 1;
     const promisedEpochs = Array.from({ length }, (_, at) => replicas.get(at)?.promisedEpoch ?? 0);
-    this.context.send(from, { type: 'compared', storeId, runId, distrustReason, promisedEpochs });
+    this.context.send(from, { type: 'compared', storeId, bootId, distrustReason, promisedEpochs });
   }
 
   /**
-   * Persists the boot count and run ID of a peer's current process, so that a later rollback of the peer's
+   * Persists the boot count and boot ID of a peer's current process, so that a later rollback of the peer's
    * disk can be detected. They are recorded only once the peer takes part in replication, because by then its
    * disk has been verified.
    */
@@ -143,6 +144,6 @@ export class PeerMessageRouter {
     if (peer === undefined || peer.isRemembered) return;
     peer.isRemembered = true;
     this.context.peerBoots.remember(peer.run);
-    this.context.submit({ type: 'peerRun', run: peer.run });
+    this.context.submit({ type: 'peerBoot', run: peer.run });
   }
 }

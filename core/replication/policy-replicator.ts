@@ -52,7 +52,11 @@ export class PolicyReplicator {
     // Copy the body, because the decoded message shares memory with its frame.
     const { version, hash } = policy;
     const own = { version, hash, body: policy.body.slice() };
-    context.emit({ type: 'keepAccess', policy: own, done: (isValid) => this.handlePersisted(own, isValid) });
+    context.emit({
+      type: 'persistPolicy',
+      policy: own,
+      done: (isValid) => this.handlePersisted(own, isValid),
+    });
   }
 
   /** Activates and announces a persisted policy. `isValid` is false if the body does not match its hash. */
@@ -63,7 +67,7 @@ export class PolicyReplicator {
     }
     this.held = policy;
     this.isCompared = true;
-    this.context.emit({ type: 'adoptAccess', policy });
+    this.context.emit({ type: 'enforcePolicy', policy });
     for (const peer of this.context.peers.values()) this.announceToPeer(peer);
     for (const controller of this.context.controllers.keys()) this.reportToController(controller);
   }
@@ -75,7 +79,7 @@ export class PolicyReplicator {
   private compared(): void {
     if (this.isCompared) return;
     this.isCompared = true;
-    if (this.held !== null) this.context.emit({ type: 'adoptAccess', policy: this.held });
+    if (this.held !== null) this.context.emit({ type: 'enforcePolicy', policy: this.held });
   }
 
   tick(): void {

@@ -10,21 +10,31 @@ import type { SerializedPolicy } from '../protocol/messages/access-policy-messag
 import type { ControlRequest } from '../protocol/messages/control-message.js';
 import type { ChecksumFunction } from '../protocol/wire/log-entry.js';
 import type { PeerBootRecord, RecoveredLocalStore } from '../protocol/messages/log-writer-command.js';
-import type { NotAppliedOutcome, ReadOperation, Row, WriteOperation } from '../protocol/model/operation.js';
+import {
+  notAppliedOutcome,
+  type NotAppliedOutcome,
+  type ReadOperation,
+  type Row,
+  type WriteOperation,
+  type ReadCallback,
+  type WriteCallback,
+} from '../protocol/model/operation.js';
 import type { PeerMessage } from '../protocol/messages/peer-message.js';
-import type { ChangeFeedReadRequest } from '../protocol/messages/change-feed-message.js';
-import type { LogRangeReadRequest } from '../protocol/messages/history-message.js';
+import type {
+  ChangeFeedReadRequest,
+  ChangeFeedReadCallback,
+} from '../protocol/messages/change-feed-message.js';
+import type { LogRangeReadRequest, LogRangeReadCallback } from '../protocol/messages/history-message.js';
 import type {
   PartitionEpoch,
   PartitionRangeRead,
   TableRangeResult,
+  RangeReadCallback,
 } from '../protocol/messages/range-read.js';
 import { decodeRing } from '../protocol/wire/ring-codec.js';
 import type { WorkerId } from '../ring/ring-record.js';
 import { isRuleEnabled } from '../safety-rules.js';
-import { notAppliedOutcome, checkCanServePartition } from './primary/request-admission.js';
-import type { ChangeFeedReadCallback, LogRangeReadCallback } from './primary/change-feed-reads.js';
-import type { RangeReadCallback } from './primary/range-reads.js';
+import { checkCanServePartition } from './primary/request-admission.js';
 import type { ReadMode } from './primary/read-lease.js';
 import type { OperationKey } from './primary/reads.js';
 import type { StoredWriteState } from './primary/writes.js';
@@ -36,7 +46,7 @@ import { createReplicaComponents, type ReplicaComponents } from './replica-compo
 import { ReplicaTimers } from './replica-timers.js';
 import { ReplicaContext, type ClockReading } from './state/replica-context.js';
 import type { DiskSpace } from './state/disk-pressure.js';
-import type { ReplicaEffect, ReadCallback, WriteCallback } from './state/replica-effect.js';
+import type { ReplicaEffect } from './state/replica-effect.js';
 import { advanceUptime, resetLogTimeFromEntry, resetLogTime, nextLogTime } from './state/partition-clock.js';
 import type { ReplicaStats } from './state/replica-stats.js';
 import { createReplicaFromDiskState, type Replica } from './state/replica.js';
@@ -50,7 +60,7 @@ export interface ReplicaMachineOptions {
   id: WorkerId;
   clusterId: string;
   deploymentId: string;
-  runId: string;
+  bootId: string;
   limits: Limits;
   checksum: ChecksumFunction;
   recovered: RecoveredLocalStore;
@@ -92,8 +102,8 @@ export class ReplicaStateMachine {
   private readonly controllerRouter: ControllerCommandRouter;
 
   constructor(options: ReplicaMachineOptions) {
-    const { id, runId, clusterId, deploymentId, recovered, limits, checksum, stats } = options;
-    const self = { id, storeId: recovered.storeId, bootCount: recovered.bootCount, runId, deploymentId };
+    const { id, bootId, clusterId, deploymentId, recovered, limits, checksum, stats } = options;
+    const self = { id, storeId: recovered.storeId, bootCount: recovered.bootCount, bootId, deploymentId };
     const context = new ReplicaContext(self, clusterId, limits, checksum, stats, options.position);
     this.context = context;
     context.reads = options.reads ?? 'lease';
@@ -110,7 +120,7 @@ export class ReplicaStateMachine {
     if (options.heldAccess !== undefined) this.components.access.open(options.heldAccess);
     for (const found of recovered.replicas)
       context.replicas.set(found.partition, createReplicaFromDiskState(found));
-    for (const run of recovered.peerRuns) context.peerBoots.remember(run);
+    for (const run of recovered.peerBoots) context.peerBoots.remember(run);
   }
 
   /**
@@ -173,7 +183,7 @@ export class ReplicaStateMachine {
     done: RefusalCallback,
   ): ReplicaEffect[] {
     return this.step(at, () => {
-      const proceed = () => this.context.answer(retry);
+      const proceed = () => this.context.respond(retry);
       const refuse = (refusal: NotAppliedOutcome) => this.refuse(done, refusal);
       const table = this.transactions.locksOf(partition);
       if (table === null) proceed();
@@ -225,7 +235,7 @@ export class ReplicaStateMachine {
   }
 
   private refuse(done: RefusalCallback, refusal: NotAppliedOutcome): void {
-    this.context.answer(() => done(refusal));
+    this.context.respond(() => done(refusal));
   }
 
   read(

@@ -43,7 +43,7 @@ export function acceptsNonMemberMessage(
   const isMemberOnly = isDistrust || memberOnlyTypes.has(message.type) || isTransactionMessage(message);
   if (!isMemberOnly || !isRuleEnabled('non-members-rejected')) return true;
   context.stats.nonMemberRejections += 1;
-  const { id, runId } = peer.run;
-  context.logThrottled('rejected a message from a non-member', { peer: id, runId, message: message.type });
+  const { id, bootId } = peer.run;
+  context.logThrottled('rejected a message from a non-member', { peer: id, bootId, message: message.type });
   return false;
 }

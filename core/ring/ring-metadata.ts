@@ -12,7 +12,7 @@ export interface WorkerDiskRecord {
   id: WorkerId;
   storeId: LocalStoreId;
   bootCount: number;
-  runId: string;
+  bootId: string;
   position: number;
 }
 
@@ -69,8 +69,8 @@ export function parseRingMetadata(value: unknown): RingMetadata | null {
 
 function isKnownStore(value: unknown): value is WorkerDiskRecord {
   if (typeof value !== 'object' || value === null) return false;
-  const { id, storeId, runId, bootCount, position } = value as Record<string, unknown>;
-  const areStrings = [id, storeId, runId].every((field) => typeof field === 'string');
+  const { id, storeId, bootId, bootCount, position } = value as Record<string, unknown>;
+  const areStrings = [id, storeId, bootId].every((field) => typeof field === 'string');
   return areStrings && Number.isSafeInteger(bootCount) && Number.isSafeInteger(position);
 }
 

@@ -28,7 +28,7 @@ export interface EffectHandlers {
 
 type DiskEffect = Exclude<
   ReplicaEffect,
-  { type: 'log' | 'send' | 'answer' | 'report' | 'flush' | 'connect' | 'note' | 'stop' }
+  { type: 'log' | 'send' | 'respond' | 'report' | 'flush' | 'connect' | 'logEvent' | 'stop' }
 >;
 
 export class EffectRunner {
@@ -79,7 +79,7 @@ export class EffectRunner {
     const done = (results: LogWriterResult[]) =>
       results.forEach((result, index) => commandsDone[index]?.(result));
     // The log delays notes on purpose, so their latency does not measure the disk.
-    const isUrgent = commands.some(({ type }) => type !== 'note');
+    const isUrgent = commands.some(({ type }) => type !== 'recordCommits');
     this.options.log.submit(commands, isUrgent ? this.timed('logWrites', done) : this.resuming(done));
   }
 
@@ -92,7 +92,7 @@ export class EffectRunner {
         return;
       case 'send':
         return options.peers.send(effect.peer, effect.message);
-      case 'answer':
+      case 'respond':
         return effect.done();
       case 'report':
         return this.handlers.report(effect.controller, effect.report);
@@ -100,7 +100,7 @@ export class EffectRunner {
         return options.defer(this.handlers.flush);
       case 'connect':
         return options.peers.connect(effect.members);
-      case 'note':
+      case 'logEvent':
         return options.observe({ message: effect.message, fields: effect.fields });
       case 'stop':
         this.ended = true;
@@ -157,9 +157,9 @@ export class EffectRunner {
         return table.installSnapshot(effect.partition, effect.number, this.timed('table', effect.done));
       case 'drop':
         return table.drop(effect.partition, this.timed('table', effect.done));
-      case 'keepAccess':
+      case 'persistPolicy':
         return this.options.access?.save(effect.policy, this.resuming(effect.done));
-      case 'adoptAccess':
+      case 'enforcePolicy':
         return this.options.access?.adopt(effect.policy);
       case 'deleteQuarantined':
         return this.options.deleteQuarantined(effect.number);

@@ -4,15 +4,19 @@
  *
  * Reads that allow stale data never wait. They see the committed state from before the transaction.
  */
-import type { PartitionEpoch, PartitionRangeRead } from '../../core/protocol/messages/range-read.js';
+import type {
+  PartitionEpoch,
+  PartitionRangeRead,
+  RangeReadCallback,
+} from '../../core/protocol/messages/range-read.js';
 import { readKeyRange } from '../../core/protocol/model/key-range.js';
 import type {
   NotAppliedOutcome,
   ReadOperation,
   WriteOperation,
+  ReadCallback,
+  WriteCallback,
 } from '../../core/protocol/model/operation.js';
-import type { RangeReadCallback } from '../../core/replication/primary/range-reads.js';
-import type { ReadCallback, WriteCallback } from '../../core/replication/state/replica-effect.js';
 import {
   locksOfRangeRead,
   locksOfRead,

@@ -1,8 +1,7 @@
 /** Performs the table lookups that the cross-partition transaction protocol requests. */
 import type { RangeRow } from '../../core/protocol/messages/range-read.js';
 import type { KeyRange } from '../../core/protocol/model/key-range.js';
-import type { WriteOperation } from '../../core/protocol/model/operation.js';
-import { notAppliedOutcome } from '../../core/replication/primary/request-admission.js';
+import { notAppliedOutcome, type WriteOperation } from '../../core/protocol/model/operation.js';
 import {
   malformedTransaction,
   type LoadedPart,

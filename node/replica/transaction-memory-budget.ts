@@ -6,7 +6,7 @@
  * heartbeats.
  */
 import { largeValueThresholdBytes } from '../../core/limits.js';
-import type { WriteCallback } from '../../core/replication/state/replica-effect.js';
+import type { WriteCallback } from '../../core/protocol/model/operation.js';
 import type { Clock } from '../ports.js';
 
 /**

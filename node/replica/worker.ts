@@ -5,22 +5,35 @@
 import { largeValueThresholdBytes } from '../../core/limits.js';
 import type { ControlRequest, ControlRequestOf } from '../../core/protocol/messages/control-message.js';
 import type { PeerBootRecord } from '../../core/protocol/messages/log-writer-command.js';
-import type { ReadOperation, WriteOperation, WriteOutcome } from '../../core/protocol/model/operation.js';
+import {
+  notAppliedOutcome,
+  type ReadOperation,
+  type WriteOperation,
+  type WriteOutcome,
+  type ReadCallback,
+  type WriteCallback,
+} from '../../core/protocol/model/operation.js';
 import type { DegradedWorker } from '../../core/protocol/model/degradation.js';
 import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
-import type { ChangeFeedReadRequest } from '../../core/protocol/messages/change-feed-message.js';
-import type { LogRangeReadRequest } from '../../core/protocol/messages/history-message.js';
-import type { PartitionEpoch, PartitionRangeRead } from '../../core/protocol/messages/range-read.js';
+import type {
+  ChangeFeedReadRequest,
+  ChangeFeedReadCallback,
+} from '../../core/protocol/messages/change-feed-message.js';
+import type {
+  LogRangeReadRequest,
+  LogRangeReadCallback,
+} from '../../core/protocol/messages/history-message.js';
+import type {
+  PartitionEpoch,
+  PartitionRangeRead,
+  RangeReadCallback,
+} from '../../core/protocol/messages/range-read.js';
 import { sumQuarantinedStores, type QuarantineTotals } from '../../core/protocol/model/quarantine.js';
 import { tooLargeOutcome } from '../../core/protocol/model/transaction.js';
 import type { RingRecord, WorkerId } from '../../core/ring/ring-record.js';
 import type { ClockReading } from '../../core/replication/state/replica-context.js';
 import type { DiskSpace } from '../../core/replication/state/disk-pressure.js';
-import type {
-  ReplicaEffect,
-  ReadCallback,
-  WriteCallback,
-} from '../../core/replication/state/replica-effect.js';
+import type { ReplicaEffect } from '../../core/replication/state/replica-effect.js';
 import { ReplicaStateMachine } from '../../core/replication/replica-state-machine.js';
 import type { StoredWriteState } from '../../core/replication/primary/writes.js';
 import { hasReadLease, isServingPrimary } from '../../core/replication/primary/read-lease.js';
@@ -36,12 +49,6 @@ import type { LocalReplicas, WorkerNetworkHandlers, WorkerOptions } from '../por
 import { KeyLookup } from './key-lookup.js';
 import { EventLoopBudget } from '../cluster/event-loop-budget.js';
 import { TransactionMemoryBudget } from './transaction-memory-budget.js';
-import type {
-  ChangeFeedReadCallback,
-  LogRangeReadCallback,
-} from '../../core/replication/primary/change-feed-reads.js';
-import type { RangeReadCallback } from '../../core/replication/primary/range-reads.js';
-import { notAppliedOutcome } from '../../core/replication/primary/request-admission.js';
 import { LockGate } from './lock-gate.js';
 import { corruptRow, createTransactionHost } from './transaction-host.js';
 import { malformedTransaction } from '../../core/replication/transactions/transaction-runtime.js';
@@ -410,7 +417,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     if (request.type === 'log') return this.options.backups?.handleLogCommand(controller, request.order);
     if (request.type === 'keyRestore')
       return this.options.keyRestores?.handleCommand(controller, request.order);
-    if (request.type === 'mark' && request.step === 'hold') this.beforeCut();
+    if (request.type === 'consistentCut' && request.step === 'hold') this.beforeCut();
     this.run(this.machine.controllerRequest(this.readClocks(), controller, request));
   }
 

@@ -3,7 +3,7 @@
  * data format check, tracing, metrics and auditing to every command. A protocol layer only parses requests
  * into commands and formats their results.
  */
-import type { WriteOperation } from '../../core/protocol/model/operation.js';
+import type { WriteOperation, WriteCallback } from '../../core/protocol/model/operation.js';
 import { requireDataFormat } from '../../core/ring/data-format.js';
 import type { LatencyHistory } from '../../core/status-snapshot/latency-history.js';
 import type { KvBackend } from '../ports.js';
@@ -14,7 +14,6 @@ import type { Caller, OperationContext, TypeTaggedValue } from './operation.js';
 import type { StoreFailure } from './store-operations.js';
 import { ChangeStream, type ChangeSink } from './watch/change-stream.js';
 import { resolveWatchPositions, type WatchCommand, type WatchScope } from './watch/watch-command.js';
-import type { WriteCallback } from '../../core/replication/state/replica-effect.js';
 
 /** Enforces the access policy and writes the audit log. Methods throw `KvorumError` to reject a request. */
 export interface Authorizer {

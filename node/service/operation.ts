@@ -1,10 +1,9 @@
 /** The contract between the service and the operations in `operations/`. */
 import type { RequiredPermission } from '../../core/access/permissions.js';
 import type { Limits } from '../../core/limits.js';
-import type { WriteOperation } from '../../core/protocol/model/operation.js';
+import type { WriteOperation, WriteCallback } from '../../core/protocol/model/operation.js';
 import type { Clock, KvBackend, Timers } from '../ports.js';
 import type { BlockedClaimRequests } from './blocked-claim-requests.js';
-import type { WriteCallback } from '../../core/replication/state/replica-effect.js';
 
 /** A command, a result, or any other value that is discriminated by its `type`. */
 export interface TypeTaggedValue {

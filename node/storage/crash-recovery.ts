@@ -17,13 +17,13 @@ import type { LogFile, LogSummary } from './log/log-file.js';
 import { DataLossError, StorageError } from './storage-error.js';
 import type { TableFile } from './table/table-file.js';
 
-/** Identifies the worker that is opening its database files. `runId` identifies this start of its process. */
+/** Identifies the worker that is opening its database files. `bootId` identifies this start of its process. */
 export interface WorkerBootIdentity {
   worker: string;
-  runId: string;
+  bootId: string;
 }
 
-const anonymousBoot: WorkerBootIdentity = { worker: '', runId: '' };
+const anonymousBoot: WorkerBootIdentity = { worker: '', bootId: '' };
 /** Maximum number of log bytes applied per transaction. */
 const applyBytes = 4 * 1024 * 1024;
 

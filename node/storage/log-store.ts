@@ -30,7 +30,7 @@ import type {
   LogThreadData,
   LogWriterReply,
   LogWriterRequest,
-} from './log/log-messages.js';
+} from './log/log-thread-messages.js';
 import { isEmptyLogTransaction, type LogShrinkPlan, type LogTransactionRows } from './log/log-rows.js';
 import { isDiskSpaceScarce, LogShrinker } from './log/log-shrinker.js';
 import { busyTimeoutMs } from './lock-holders.js';
@@ -171,7 +171,7 @@ export class LogStore implements ReplicationLogStore {
     // Drop the commands without a callback, as if the process had already exited.
     if (this.closing || this.failed) return;
     this.batches.add(commands, done);
-    if (commands.some(({ type }) => type !== 'note')) this.scheduleFlush();
+    if (commands.some(({ type }) => type !== 'recordCommits')) this.scheduleFlush();
     else this.noteTimer ??= setTimeout(() => this.flush(), noteDelayMs);
     const { queuedBytes } = this;
     if (queuedBytes > maxQueuedBytes)

@@ -19,7 +19,7 @@ import type {
   TableReply,
   TableRequest,
   TableWriterData,
-} from './table/table-messages.js';
+} from './table/table-thread-messages.js';
 import { TableReader } from './table/table-reader.js';
 import { databaseBytes } from './file-growth.js';
 import { freePageBytes } from './vacuum.js';

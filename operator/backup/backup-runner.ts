@@ -48,7 +48,7 @@ export interface BackupRequest {
 }
 
 /** The backups that a worker found in a backup target. A non-empty `reason` means that the listing failed. */
-export type BackupListing = BackupReportOf<'surveyed'>;
+export type BackupListing = BackupReportOf<'listed'>;
 
 interface PendingListing {
   run: string;
@@ -169,7 +169,7 @@ export class BackupRunner {
     const destination = this.destinationOf(target);
     const command = { run, ...destination, wallMs: clock.wall(), busy: this.current?.id ?? '' };
     const logMs = this.configured?.keepMs ?? null;
-    send(worker, { type: 'survey', ...command, keep: keep && { groups: [], ...keep }, logMs });
+    send(worker, { type: 'pruneAndList', ...command, keep: keep && { groups: [], ...keep }, logMs });
   }
 
   /** Advances the running backup and times out listings. Call it on every controller tick. */
@@ -199,7 +199,7 @@ export class BackupRunner {
   }
 
   handleReport(worker: WorkerId, report: BackupReport): void {
-    if (report.type === 'surveyed') return this.finishListing(report);
+    if (report.type === 'listed') return this.finishListing(report);
     const { clock } = this.options;
     this.run?.handleReport(worker, report, clock.now(), clock.wall());
     // Record a finished backup immediately instead of at the next tick.
@@ -235,7 +235,7 @@ export class BackupRunner {
 export function availableWorkers({ workers }: ControllerStatusInput) {
   const all = workers.all();
   return avoidImpaired(
-    all.filter(({ connected, liveness, runId }) => connected && liveness === 'alive' && runId !== ''),
+    all.filter(({ connected, liveness, bootId }) => connected && liveness === 'alive' && bootId !== ''),
   );
 }
 
@@ -255,7 +255,7 @@ function locationOf(target: TargetSpec): string {
 }
 
 function failedListing(run: string, reason: string): BackupListing {
-  return { type: 'surveyed', run, reason, backups: [], expired: [] };
+  return { type: 'listed', run, reason, backups: [], expired: [] };
 }
 
 /**

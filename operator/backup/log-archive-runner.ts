@@ -173,7 +173,7 @@ export class LogArchiveRunner {
     const { clock, view, stats } = this.options;
     if (report.type === 'stored') stats.bytes += report.bytes;
     if (report.type === 'unusableBase') this.running?.bases.handleUnusableBase(report);
-    if (report.type === 'broken') this.running?.bases.handleFileLoss();
+    if (report.type === 'previousPointMissing') this.running?.bases.handleFileLoss();
     this.running?.archive.handleReport(worker, report, clock.now(), toSourceSelectionInput(view()));
   }
 

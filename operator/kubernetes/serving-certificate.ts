@@ -256,7 +256,7 @@ export class ServingCertificate {
     return cert;
   }
 
-  /** Warns if `cert` comes without a CA, and clients that mount the ConfigMap of an earlier CA reject it. */
+  /** Warns if the CA bundle that clients still mount cannot verify `cert`, whose Secret contains no CA. */
   private async checkPublishedCa(cluster: KvorumCluster, cert: string): Promise<void> {
     const { ca: name } = clusterObjectNames(cluster.name);
     const bundle = (await this.read('configmaps', name))?.data[fields.ca] ?? '';

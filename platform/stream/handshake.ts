@@ -60,7 +60,15 @@ export function encodeHandshakeHello(self: HandshakeIdentity, seen: HandshakeHel
  * versions and this process's role.
  */
 export function encodeRedactedHandshakeHello({ role }: HandshakeIdentity): Uint8Array {
-  const anonymous = { clusterId: '', deploymentId: '', id: '', storeId: '', bootCount: 0, runId: '', pid: 0 };
+  const anonymous = {
+    clusterId: '',
+    deploymentId: '',
+    id: '',
+    storeId: '',
+    bootCount: 0,
+    bootId: '',
+    pid: 0,
+  };
   const supported = { protocolVersions: localProtocolVersions, capabilities: [] };
   return encode(helloCodec, { ...supported, role, ...anonymous, seen: null });
 }

@@ -206,7 +206,7 @@ export class BackupRestore extends ClusterRollback {
     const source = this.world.newEngine();
     const target = this.world.newEngine();
     const logs: MadeStore['logs'] = [];
-    for (const engine of [source, target]) engine.open({ worker: '', runId: '' });
+    for (const engine of [source, target]) engine.open({ worker: '', bootId: '' });
     const { epoch } = order;
     for (const partition of order.partitions) {
       const { seq: atSeq } = present(this.cut?.positions[partition]);

@@ -53,7 +53,7 @@ function startWriter({ process, node }: WorkerRun, output: (message: BackupWrite
       case 'publish':
         return reply({ type: 'published', run, reason: '' });
       case 'drop':
-      case 'survey':
+      case 'pruneAndList':
         return;
     }
   };

@@ -15,7 +15,7 @@ export class ConsistentCuts {
     const { markEveryMs, restoresAll, losesMost } = this.world.profile;
     // A restore or accepted data loss reuses log positions, which invalidates earlier cuts.
     if (markEveryMs === 0 || restoresAll || losesMost) return;
-    this.world.scheduler.schedule(this.random.between(0.5, 1.5) * markEveryMs, 'mark', () => {
+    this.world.scheduler.schedule(this.random.between(0.5, 1.5) * markEveryMs, 'consistentCut', () => {
       this.take();
       this.start();
     });

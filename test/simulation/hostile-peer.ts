@@ -40,7 +40,7 @@ export class HostilePeer {
     const partition = this.random.integer(0, ring.partitionCount - 1);
     const epoch = ring.epochCounter + ahead;
     const replica = run.worker.inspect().find((found) => found.partition === partition);
-    const newer = { storeId, bootCount: bootCount + ahead, runId: this.world.newRunId() };
+    const newer = { storeId, bootCount: bootCount + ahead, bootId: this.world.newBootId() };
     const beyond = {
       partition,
       epoch: replica?.log.syncedEpoch ?? 0,
@@ -50,7 +50,7 @@ export class HostilePeer {
     const args: PeerMessage[] = [
       { type: 'ring', payload: encodeRing(forged(ring, epoch)) },
       { type: 'remembered', ...newer },
-      { type: 'compared', storeId, runId: run.identity.runId, distrustReason, promisedEpochs: [] },
+      { type: 'compared', storeId, bootId: run.identity.bootId, distrustReason, promisedEpochs: [] },
       { type: 'lostEntries', ...beyond },
       emptyAppend(partition, epoch),
     ];
@@ -58,7 +58,7 @@ export class HostilePeer {
     const send = (messages: PeerMessage[]) =>
       run.process.enter(() => run.worker.peerMessages(nonMember, messages));
     run.process.enter(() => {
-      run.worker.peerConnected({ id: nonMember, storeId: 's', bootCount: 1, runId: this.world.newRunId() });
+      run.worker.peerConnected({ id: nonMember, storeId: 's', bootCount: 1, bootId: this.world.newBootId() });
     });
     send([word]);
     scheduler.schedule(staysMs, 'malicious peer', () => {

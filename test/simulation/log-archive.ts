@@ -155,13 +155,13 @@ class SimulatedChild {
         return this.output({ type: 'taken', bytes: message.packed.length });
       case 'seal':
         return this.endFile();
-      case 'gather':
+      case 'handOver':
         this.endFile();
-        return this.report({ type: 'gathered', run });
-      case 'mark': {
+        return this.report({ type: 'handedOver', run });
+      case 'writeRestorePoint': {
         const { number, content } = message.command;
         this.log.write(parseRestorePoint(Buffer.from(content).toString()));
-        return this.report({ type: 'marked', run, number, reason: '' });
+        return this.report({ type: 'restorePointResult', run, number, reason: '' });
       }
       case 'findLatest':
         return this.poll();

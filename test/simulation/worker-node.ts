@@ -64,7 +64,7 @@ export class WorkerNode {
     if (this.run !== null || this.staysDown) return;
     this.machineUp = true;
     this.machine.wakeUp();
-    const run = { worker: this.id, runId: this.world.newRunId() };
+    const run = { worker: this.id, bootId: this.world.newBootId() };
     let opened = this.disk.engine.open(run);
     if (opened.status === 'foreign') {
       this.world.coverage.count('store of another worker rejected');
@@ -81,7 +81,7 @@ export class WorkerNode {
       this.world.coverage.count('corrupt log discarded at startup');
     this.starts += 1;
     this.world.observeDisk(this);
-    this.run = new WorkerRun(this.world, this, run.runId, opened.store);
+    this.run = new WorkerRun(this.world, this, run.bootId, opened.store);
     this.run.begin();
   }
 
@@ -142,7 +142,7 @@ export class WorkerRun implements Endpoint {
   constructor(
     private readonly world: World,
     readonly node: WorkerNode,
-    runId: string,
+    bootId: string,
     recovered: RecoveredLocalStore,
   ) {
     this.name = node.id;
@@ -151,7 +151,7 @@ export class WorkerRun implements Endpoint {
     this.process.iterationMsMax = world.profile.applications.iterationMsMax;
     const { storeId, bootCount } = recovered;
     this.capabilities = world.upgrade.capabilities;
-    this.identity = { id: node.id, storeId, bootCount, runId };
+    this.identity = { id: node.id, storeId, bootCount, bootId };
     const { disk } = node;
     this.disk = disk;
     const clock = node.machine;
@@ -161,7 +161,7 @@ export class WorkerRun implements Endpoint {
       id: node.id,
       clusterId: world.clusterId,
       deploymentId: world.deploymentId,
-      runId: this.identity.runId,
+      bootId: this.identity.bootId,
       limits: world.profile.limits,
       recovered,
       reads: world.profile.reads,
@@ -261,8 +261,8 @@ export class WorkerRun implements Endpoint {
     // The peer's handshake includes the last boot of this worker that it has recorded.
     const seen = peer.worker.recordedBoot(this.name, this.identity.storeId);
     if (seen !== null) {
-      const { storeId, bootCount, runId } = seen;
-      this.worker.peerMessages(peer.name, [{ type: 'remembered', storeId, bootCount, runId }]);
+      const { storeId, bootCount, bootId } = seen;
+      this.worker.peerMessages(peer.name, [{ type: 'remembered', storeId, bootCount, bootId }]);
     }
     this.gateway.peerConnected(peer.name);
   }

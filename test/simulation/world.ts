@@ -129,7 +129,7 @@ export class World {
     return new Machine(id, this.scheduler, this.random.fork(`machine ${id}`), { driftMax, clockSetAt });
   }
 
-  newRunId(): string {
+  newBootId(): string {
     return this.random.hex(16);
   }
 

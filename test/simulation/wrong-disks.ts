@@ -66,8 +66,8 @@ export class WrongDisks {
     this.replace(node, { image: engine.image(), storeId, position });
     const epoch = ring.epochCounter + versionsAhead;
     const elsewhere = { ...ring, version: ring.version + versionsAhead, epochCounter: epoch };
-    for (const runId of [world.newRunId(), world.newRunId()]) {
-      engine.open({ worker: node.id, runId });
+    for (const bootId of [world.newBootId(), world.newBootId()]) {
+      engine.open({ worker: node.id, bootId });
     }
     engine.execute([
       { type: 'home', home: 'elsewhere' },

@@ -32,7 +32,7 @@ const self = {
   id: 'a',
   storeId: 's',
   bootCount: 1,
-  runId: 'r',
+  bootId: 'r',
   pid: 0,
   seen: null,
 };
@@ -49,7 +49,7 @@ const attacksOn = (storeId) => [
     hello: { ...self, role: 'worker' },
     payload: encode(peerFrameCodec, [{ type: 'ring', payload: forged() }]),
   },
-  { hello: { ...self, role: 'worker', seen: { storeId, bootCount: 1_000, runId: 'z' } } },
+  { hello: { ...self, role: 'worker', seen: { storeId, bootCount: 1_000, bootId: 'z' } } },
   { hello: { ...self, role: 'controller' }, payload: encode(controlRequestFrameCodec, [fence]) },
   { hello: { ...self, role: 'controller', clusterId: 'whose?' } },
 ];

@@ -74,7 +74,7 @@ export class DesiredPlacement {
  */
 function canRead({ formatVersion }: RingRecord, worker: WorkerRecord): boolean {
   if (!isRuleEnabled('placement-needs-format-support')) return true;
-  return worker.runId === '' || supportsDataFormat(worker, formatVersion);
+  return worker.bootId === '' || supportsDataFormat(worker, formatVersion);
 }
 
 function hasVoter(record: PartitionRecord, id: WorkerId): boolean {

@@ -42,8 +42,8 @@ function planRevocation(view: PlannerInput): StorageCleanupCommand[] {
     .sort((a, b) => (a.id < b.id ? -1 : 1))
     .find((one) => isDispensable(view, one));
   if (worker === undefined) return [];
-  const { id, storeId, runId, retirement: distrustReason } = worker;
-  const request = { storeId, runId, distrustReason, isOfAnotherCluster: false, losses: [] };
+  const { id, storeId, bootId, retirement: distrustReason } = worker;
+  const request = { storeId, bootId, distrustReason, isOfAnotherCluster: false, losses: [] };
   return [{ worker: id, request: { type: 'compared', ...request } }];
 }
 
@@ -61,7 +61,7 @@ function planDeletions(view: PlannerInput): StorageCleanupCommand[] {
 }
 
 function planReplicaRemoval(view: PlannerInput, worker: WorkerRecord): CleanupRequest | null {
-  const { storeId, runId, replicas } = worker;
+  const { storeId, bootId, replicas } = worker;
   const items = [...replicas.values()].flatMap((replica) => {
     const { partition, promisedEpoch, syncedEpoch, lastSeq, corrupt } = replica;
     const record = view.record.partitions[partition];
@@ -71,12 +71,12 @@ function planReplicaRemoval(view: PlannerInput, worker: WorkerRecord): CleanupRe
     if (isListed || !hasEnded || !hasSyncedQuorumWithout(view, partition, record, worker)) return [];
     return [{ partition, epoch: record.epoch }];
   });
-  return items.length === 0 ? null : { type: 'remove', storeId, runId, items };
+  return items.length === 0 ? null : { type: 'remove', storeId, bootId, items };
 }
 
 function planQuarantine(view: PlannerInput, worker: WorkerRecord): CleanupRequest | null {
-  const { storeId, runId, distrustReason } = worker;
-  return isDispensable(view, worker) ? { type: 'quarantine', storeId, runId, reason: distrustReason } : null;
+  const { storeId, bootId, distrustReason } = worker;
+  return isDispensable(view, worker) ? { type: 'quarantine', storeId, bootId, reason: distrustReason } : null;
 }
 
 /**
@@ -100,7 +100,7 @@ function isDispensable(view: PlannerInput, store: ReplicaIdentity): boolean {
  * - No administrator has ever confirmed a data loss in this cluster.
  */
 function planQuarantineDeletion(view: PlannerInput, worker: WorkerRecord): CleanupRequest | null {
-  const { id, storeId, runId, store } = worker;
+  const { id, storeId, bootId, store } = worker;
   const oldest = store?.report.quarantined.find(({ isRetained }) => !isRetained);
   if (oldest === undefined || view.hasLoss) return null;
   const isSpare = view.record.partitions.every((record, partition) => {
@@ -110,7 +110,7 @@ function planQuarantineDeletion(view: PlannerInput, worker: WorkerRecord): Clean
   });
   const canDelete =
     (store?.report.hasDiskPressure === true && isSpare) || !isRuleEnabled('quarantine-retained');
-  return canDelete ? { type: 'deleteQuarantined', storeId, runId, number: oldest.number } : null;
+  return canDelete ? { type: 'deleteQuarantined', storeId, bootId, number: oldest.number } : null;
 }
 
 /**

@@ -26,7 +26,7 @@ type FencedItem = Fenced['items'][number];
 
 /** One voter's response to a fence request for one partition. It reports the voter's log position. */
 export interface FenceResponse extends Omit<FencedItem, 'partition'>, PeerBootRecord {
-  peerRuns: Fenced['peerRuns'];
+  peerBoots: Fenced['peerBoots'];
 }
 
 export interface LeaderSelectionInput {
@@ -140,12 +140,12 @@ function isListed(response: FenceResponse, record: PartitionRecord): boolean {
  */
 function isStaleDisk(response: FenceResponse, peers: readonly FenceResponse[]): boolean {
   if (!isRuleEnabled('boot-count-not-reused')) return false;
-  const { bootCount, runId } = response;
+  const { bootCount, bootId } = response;
   const boots = peers
-    .flatMap(({ peerRuns }) => peerRuns)
+    .flatMap(({ peerBoots }) => peerBoots)
     .filter((boot) => isSameReplicaIdentity(boot, response));
   return boots.some(
-    (boot) => boot.bootCount > bootCount || (boot.bootCount === bootCount && boot.runId !== runId),
+    (boot) => boot.bootCount > bootCount || (boot.bootCount === bootCount && boot.bootId !== bootId),
   );
 }
 

@@ -242,11 +242,11 @@ export class Reconfiguration {
       this.dependencies.updater.reload(now);
       return;
     }
-    const { storeId, bootCount, runId, peerRuns } = report;
+    const { storeId, bootCount, bootId, peerBoots } = report;
     for (const { partition, ...position } of report.items) {
       const item = this.items.get(partition);
       if (item?.state !== 'fencing') continue;
-      item.responses.set(worker, { id: worker, storeId, bootCount, runId, peerRuns, ...position });
+      item.responses.set(worker, { id: worker, storeId, bootCount, bootId, peerBoots, ...position });
     }
     for (const item of this.inState('fencing')) item.responded.add(worker);
     this.tick(now);

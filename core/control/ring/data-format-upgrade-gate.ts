@@ -15,10 +15,10 @@ import { dataFormatCapability } from '../../protocol/model/negotiation.js';
  * Returns whether a worker is known to support the given data format version. Every worker supports the
  * oldest version.
  */
-export function supportsDataFormat({ runId, capabilities }: WorkerRecord, format: number): boolean {
+export function supportsDataFormat({ bootId, capabilities }: WorkerRecord, format: number): boolean {
   if (format <= oldestDataFormat) return true;
   // Without a heartbeat from the current boot, the capabilities may be those of an earlier process.
-  return runId !== '' && capabilities.includes(dataFormatCapability(format));
+  return bootId !== '' && capabilities.includes(dataFormatCapability(format));
 }
 
 /** Returns the latest data format that all of the given workers read. */
@@ -42,7 +42,7 @@ export function allWorkersReadLatestFormat(record: RingRecord, workers: WorkerDi
 
 /** Returns whether a worker has reported that it does not read the latest format. */
 function isUnable(worker: WorkerRecord): boolean {
-  return worker.runId !== '' && !supportsDataFormat(worker, latestDataFormat());
+  return worker.bootId !== '' && !supportsDataFormat(worker, latestDataFormat());
 }
 
 export class DataFormatUpgradeGate {

@@ -46,7 +46,7 @@ interface Plan {
 
 interface WorkerResponse extends RestoreReport {
   /** ID of the worker boot that sent the response. */
-  runId: string;
+  bootId: string;
 }
 
 const requestIntervalMs = 1_000;
@@ -79,8 +79,8 @@ export class RestoredRingBuilder {
   ) {}
 
   handleResponse(worker: WorkerId, report: RestoreReport): void {
-    const runId = this.workers.get(worker)?.runId ?? '';
-    this.responses.set(worker, { ...report, runId });
+    const bootId = this.workers.get(worker)?.bootId ?? '';
+    this.responses.set(worker, { ...report, bootId });
   }
 
   /** Advances the restore. Call it while there is no persisted ring and no worker has data. */
@@ -127,9 +127,9 @@ export class RestoredRingBuilder {
    * Returns the worker's latest response to a restore request, or null if it has not responded since it last
    * started.
    */
-  private responseOf({ id, runId }: WorkerRecord): WorkerResponse | null {
+  private responseOf({ id, bootId }: WorkerRecord): WorkerResponse | null {
     const response = this.responses.get(id);
-    return response?.runId === runId ? response : null;
+    return response?.bootId === bootId ? response : null;
   }
 
   /**

@@ -72,7 +72,7 @@ export class RingBootstrap {
     }
     const record = buildInitialRing(this.topology, seen, expected, known);
     // A worker that has not reported yet has no data to roll back, so it does not hold the format back.
-    const formatVersion = latestCommonDataFormat(expected.filter(({ runId }) => runId !== ''));
+    const formatVersion = latestCommonDataFormat(expected.filter(({ bootId }) => bootId !== ''));
     return { type: 'create', record: { ...record, formatVersion } };
   }
 }

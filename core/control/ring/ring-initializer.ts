@@ -111,8 +111,8 @@ export class RingInitializer {
     this.updater.create(record, homes, now, (outcome) => {
       if (outcome !== 'swapped') return;
       const fields = { event: 'ring_created', version, epochCounter } as const;
-      this.emit({ type: 'note', message: 'ring created', fields });
-      if (accepted !== null) this.emit({ type: 'note', ...dataLossConfirmedEvent(accepted) });
+      this.emit({ type: 'logEvent', message: 'ring created', fields });
+      if (accepted !== null) this.emit({ type: 'logEvent', ...dataLossConfirmedEvent(accepted) });
       this.found();
       this.created(now);
     });

@@ -217,7 +217,7 @@ export class RingUpdater {
    * ignored if it exceeds this cluster's epoch counter.
    */
   observeHighestPromise(worker: WorkerRecord, promisedEpoch: number, now: number): void {
-    if (worker.runId === '' && promisedEpoch > (this.record?.epochCounter ?? Infinity)) return;
+    if (worker.bootId === '' && promisedEpoch > (this.record?.epochCounter ?? Infinity)) return;
     if (this.observePromises(worker, 0, [{ promisedEpoch }], now)) this.compared(worker);
   }
 
@@ -258,7 +258,7 @@ export class RingUpdater {
   private logOutOfRange(worker: string, reported: number): void {
     if (this.outOfRangeReporter === worker) return;
     this.outOfRangeReporter = worker;
-    this.emit({ type: 'note', message: 'ignored an out-of-range epoch', fields: { worker, reported } });
+    this.emit({ type: 'logEvent', message: 'ignored an out-of-range epoch', fields: { worker, reported } });
   }
 
   reload(now: number): void {
@@ -308,7 +308,7 @@ export class RingUpdater {
     if (outcome.status === 'failed') {
       const { reason } = outcome;
       if (this.unreadable === '')
-        this.emit({ type: 'note', message: 'failed to read the ring', fields: { reason } });
+        this.emit({ type: 'logEvent', message: 'failed to read the ring', fields: { reason } });
       this.unreadable = reason;
       this.stats.ringStoreFailures += 1;
       this.loadAt = now + loadRetryMs;
@@ -454,7 +454,7 @@ export class RingUpdater {
       const worker = this.promisedSkipped === '' ? evidence.worker : this.promisedSkipped;
       const { version: newestVersion, epoch: newestEpoch } = evidence;
       const fields = { worker, version, epochCounter, newestVersion, newestEpoch };
-      this.emit({ type: 'note', message: 'the persisted ring is stale', fields });
+      this.emit({ type: 'logEvent', message: 'the persisted ring is stale', fields });
     }
     this.outdated = record;
     this.record = null;

@@ -36,7 +36,7 @@ interface History {
   faultMs: number;
   /** Time at which the worker's process was last seen to be stopping, stopped or replaced. */
   stoppedAt: number;
-  runId: string;
+  bootId: string;
   /** Latest time at which no slow connection could be attributed to the worker. */
   unsuspectedAt: number;
 }
@@ -126,8 +126,8 @@ export class DegradationDetector {
   private observeProcess(worker: WorkerRecord, now: number): void {
     const history = this.historyOf(worker);
     const isDead = worker.liveness === 'dead';
-    const isReplaced = history.runId !== '' && history.runId !== worker.runId;
-    history.runId = worker.runId;
+    const isReplaced = history.bootId !== '' && history.bootId !== worker.bootId;
+    history.bootId = worker.bootId;
     // A host that loses power is degraded before it is declared dead. Its restart shows that this was a crash.
     if (isReplaced && worker.lostBy === 'silence' && !worker.isPersistentlyDegraded)
       this.update(worker, null, now);
@@ -189,7 +189,7 @@ export class DegradationDetector {
       factor: 1,
       faultMs: 0,
       stoppedAt: -Infinity,
-      runId: '',
+      bootId: '',
       unsuspectedAt: -Infinity,
     };
     this.histories.set(worker, history);

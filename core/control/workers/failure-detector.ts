@@ -196,6 +196,6 @@ export class FailureDetector {
     if (worker.missed) this.stats.lost += 1;
     const evidence = lostBy === 'refusal' ? 'connection refused' : 'no response';
     const event = worker.missed ? 'worker_unreachable' : 'worker_not_started';
-    this.emit({ type: 'note', message, fields: { event, worker: worker.id, evidence } });
+    this.emit({ type: 'logEvent', message, fields: { event, worker: worker.id, evidence } });
   }
 }

@@ -151,7 +151,7 @@ export class LocalStoreRegistry {
    */
   recordReport(worker: WorkerRecord, report: StoreReport, now: number): boolean {
     const before = worker.store;
-    const isFirst = before?.report.runId !== report.runId;
+    const isFirst = before?.report.bootId !== report.bootId;
     // Ignore a reordered report: within one boot, the position only increases and a granted vote remains.
     const hadVote = before?.report.votes === true && !report.votes;
     if (!isFirst && (report.position < before.report.position || hadVote)) return false;
@@ -165,11 +165,11 @@ export class LocalStoreRegistry {
 
   private trackUnverified(
     id: string,
-    { storeId, bootCount, runId, position, runs, home, distrustReason }: StoreReport,
+    { storeId, bootCount, bootId, position, runs, home, distrustReason }: StoreReport,
   ): void {
     if (this.find(id, storeId) === undefined || distrustReason !== '' || !this.isOwnDeployment(home)) return;
     if (this.findRollback(id, storeId, runs) === '' && isRuleEnabled('unverified-boots-tracked'))
-      this.unverified.set(id, { id, storeId, bootCount, runId, position });
+      this.unverified.set(id, { id, storeId, bootCount, bootId, position });
   }
 
   /** Returns how a disk's boot history contradicts the records, or '' if it does not. */
@@ -181,23 +181,24 @@ export class LocalStoreRegistry {
   }
 
   /**
-   * Returns whether the records in memory show that a fence response comes from a rolled-back disk that no controller
-   * has verified. Such a worker may already vote, if its peers approved it from older records.
+   * Returns whether a worker's disk was rolled back, judging by its fence response and the boots recorded in
+   * memory. Applies only to disks that no controller has verified yet: their worker may already vote, because
+   * its peers can have approved it from older records.
    */
   isUnverifiedAndStale(
     { id, store }: WorkerRecord,
-    { storeId, runId, runs }: WorkerReportOf<'fenced'>,
+    { storeId, bootId, runs }: WorkerReportOf<'fenced'>,
   ): boolean {
     if (!isRuleEnabled('no-vote-until-verified')) return false;
-    const report = store?.report.runId === runId ? store.report : undefined;
+    const report = store?.report.bootId === bootId ? store.report : undefined;
     if (report?.votes === true) return false;
     if (report === undefined && !isRuleEnabled('fence-carries-boot-history')) return false;
     return this.findRollback(id, storeId, runs) !== '';
   }
 
-  private rememberReported(id: string, { storeId, bootCount, runId, position }: StoreReport): void {
+  private rememberReported(id: string, { storeId, bootCount, bootId, position }: StoreReport): void {
     this.unverified.delete(id);
-    this.remember({ id, storeId, bootCount, runId, position });
+    this.remember({ id, storeId, bootCount, bootId, position });
   }
 
   /**
@@ -218,9 +219,9 @@ export class LocalStoreRegistry {
       if (this.isLeftOver(worker, record) && !isConfirmedByVoters(record, this.workers)) continue;
       if (worker.distrustReason === '') this.verify(worker, store.report, record);
       worker.isOfAnotherCluster = this.isOfAnotherCluster(worker, store.report, record);
-      const { storeId, runId } = store.report;
+      const { storeId, bootId } = store.report;
       const { distrustReason, isOfAnotherCluster } = worker;
-      const result = { storeId, runId, distrustReason, isOfAnotherCluster, losses: this.recentLosses() };
+      const result = { storeId, bootId, distrustReason, isOfAnotherCluster, losses: this.recentLosses() };
       this.emit({ type: 'send', worker: worker.id, via: null, request: { type: 'compared', ...result } });
     }
   }
@@ -236,7 +237,7 @@ export class LocalStoreRegistry {
     worker.distrustReason = this.findDistrustReason(worker, report, record);
     if (worker.distrustReason === '') return this.rememberReported(worker.id, report);
     const fields = { event: 'vote_suspended', worker: worker.id, reason: worker.distrustReason } as const;
-    this.emit({ type: 'note', message: 'local store is not eligible to vote', fields });
+    this.emit({ type: 'logEvent', message: 'local store is not eligible to vote', fields });
   }
 
   /**
@@ -250,10 +251,10 @@ export class LocalStoreRegistry {
       const { id, store, distrustReason } = worker;
       if (store === null || distrustReason === '' || !includesReplica(named, { id, storeId: worker.storeId }))
         return [];
-      const { storeId, bootCount, runId, position } = store.report;
+      const { storeId, bootCount, bootId, position } = store.report;
       this.rememberReported(id, store.report);
       if (store.report.distrustReason === '') worker.distrustReason = '';
-      return [{ id, storeId, bootCount, runId, position }];
+      return [{ id, storeId, bootCount, bootId, position }];
     });
     if (stores.length === 0) return;
     for (const { id, store } of this.workers.all()) {
@@ -311,10 +312,10 @@ export class LocalStoreRegistry {
    * is outdated. The ring configuration must list the worker's disk as hosting a replica. The disk must also
    * not have been used in a clone of this cluster, whose versions and epochs are unrelated.
    */
-  isEvidence({ id, storeId, runId, store }: WorkerRecord, record: RingRecord): boolean {
+  isEvidence({ id, storeId, bootId, store }: WorkerRecord, record: RingRecord): boolean {
     if (!hostsAnyReplica(record, { id, storeId })) return false;
     // A worker that is reachable only through a relay sends neither heartbeats nor store reports.
-    if (runId === '') return true;
+    if (bootId === '') return true;
     return store !== null && this.isOwnDeployment(store.report.home);
   }
 
@@ -344,5 +345,5 @@ export function isConfirmedByVoters(record: RingRecord, workers: WorkerDirectory
 
 function isNewer(store: WorkerDiskRecord, known: WorkerDiskRecord): boolean {
   if (store.bootCount > known.bootCount) return true;
-  return store.runId === known.runId && store.position > known.position;
+  return store.bootId === known.bootId && store.position > known.position;
 }

@@ -36,7 +36,7 @@ export interface WorkerRecord {
   /** ID of the local store, or '' until the worker has reported it. */
   storeId: string;
   bootCount: number;
-  runId: string;
+  bootId: string;
   /** The capabilities from the worker's latest handshake. */
   capabilities: readonly string[];
   lastSeenAt: number;
@@ -123,7 +123,7 @@ export interface WorkerRecord {
  */
 function initialBootState() {
   return {
-    runId: '',
+    bootId: '',
     ringVersion: 0,
     ringEpochSum: 0,
     claims: null,
@@ -256,10 +256,10 @@ export function mergeHeartbeat(
 ): boolean {
   const before = summary(worker);
   recordWorkerIdentity(worker, heartbeat.storeId, heartbeat.bootCount);
-  if (worker.runId !== heartbeat.runId) {
+  if (worker.bootId !== heartbeat.bootId) {
     worker.complete = false;
     worker.replicas = new Map();
-    worker.runId = heartbeat.runId;
+    worker.bootId = heartbeat.bootId;
   }
   if (heartbeat.full) {
     worker.replicas = new Map();
@@ -288,7 +288,7 @@ export function recordHealth(worker: WorkerRecord, health: HealthReport, now: nu
 }
 
 function summary(worker: WorkerRecord): string {
-  return [worker.runId, worker.ringVersion, worker.leaving, worker.diskFull, worker.complete].join();
+  return [worker.bootId, worker.ringVersion, worker.leaving, worker.diskFull, worker.complete].join();
 }
 
 /**

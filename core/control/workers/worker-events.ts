@@ -102,7 +102,7 @@ export class WorkerEventHandler {
       case 'writesPaused':
         reconfigurations.handleResponse(id, report, now);
         break;
-      case 'mark':
+      case 'consistentCut':
         return this.components.cuts.handleReport(id, report, now);
       case 'restore':
         initializer.fromBackup?.handleResponse(id, report);
@@ -142,7 +142,7 @@ export class WorkerEventHandler {
     const { updater, stores } = this.components;
     const { record } = updater;
     if (record === null || payload === null || worker.store?.report.storeId !== storeId) return;
-    if (worker.runId === '' || worker.distrustReason !== '' || !stores.isEvidence(worker, record)) return;
+    if (worker.bootId === '' || worker.distrustReason !== '' || !stores.isEvidence(worker, record)) return;
     try {
       const ring = decodeRing(payload);
       if (ring.version === record.version) updater.elected(ring.partitions);

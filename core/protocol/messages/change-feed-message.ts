@@ -59,3 +59,5 @@ export const changeFeedResponseCodec = struct({
 });
 export type ChangeFeedResponse = CodecValue<typeof changeFeedResponseCodec>;
 export type PartitionChanges = ChangeFeedResponse['parts'][number];
+
+export type ChangeFeedReadCallback = (outcome: ChangeFeedReadOutcome) => void;

@@ -41,9 +41,9 @@ const identityFields = { id: identifierCodec, storeId: identifierCodec };
 const identity = struct(identityFields);
 /**
  * Message fields that identify the worker process for which a controller command is intended: the ID of its
- * database files (`storeId`) and the ID of the process start (`runId`).
+ * database files (`storeId`) and the ID of the process start (`bootId`).
  */
-const addressedBoot = { storeId: identifierCodec, runId: identifierCodec };
+const addressedBoot = { storeId: identifierCodec, bootId: identifierCodec };
 /**
  * Message fields that identify the worker process that sent a report: the ID of its database files
  * (`storeId`) and the number of times it has started with them (`bootCount`).
@@ -201,7 +201,7 @@ export const controlRequestCodec = taggedUnion({
   remove,
   deleteQuarantined,
   trustBoots,
-  mark: consistentCutRequestCodec,
+  consistentCut: consistentCutRequestCodec,
   restore: restoreRequestCodec,
   backup: struct({ order: backupCommandCodec }),
   /** The access policy. */
@@ -319,7 +319,7 @@ const fenced = struct({
    * For each disk of another worker, the latest process start that the sender has seen. The controller uses
    * this list to detect disks that were rolled back.
    */
-  peerRuns: list(struct({ id: identifierCodec, ...bootIdentityFields }), 4_096),
+  peerBoots: list(struct({ id: identifierCodec, ...bootIdentityFields }), 4_096),
   items: partitionListCodec({
     /**
      * The highest epoch that the replica has promised. If it is above the requested epoch, the fence
@@ -408,7 +408,7 @@ export const workerReportCodec = taggedUnion({
   ringReply,
   relayed,
   store,
-  mark: consistentCutReportCodec,
+  consistentCut: consistentCutReportCodec,
   restore: restoreReportCodec,
   backup: struct({ report: backupReportCodec }),
   access,

@@ -82,3 +82,5 @@ export type HistoryResult =
   | { type: 'found'; changes: readonly HistoricalVersion[]; nextSeq: number }
   | { type: 'gone' }
   | NotAppliedOutcome;
+
+export type LogRangeReadCallback = (outcome: LogRangeReadOutcome) => void;

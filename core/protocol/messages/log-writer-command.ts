@@ -23,15 +23,15 @@ export interface PeerBootRecord extends ReplicaIdentity {
   bootCount: number;
   /**
    * Random ID of the process start. A disk that was rolled back repeats an earlier `bootCount` with a
-   * different `runId`, which reveals the rollback.
+   * different `bootId`, which reveals the rollback.
    */
-  runId: string;
+  bootId: string;
 }
 
 /** One boot of a worker, as recorded in its local store. */
 export interface BootRecord {
   bootCount: number;
-  runId: string;
+  bootId: string;
   /** Value of the log file's write counter (`ReplicationLogStore.position`) when the process started. */
   startPosition: number;
 }
@@ -78,7 +78,7 @@ export type LogWriterCommand =
    * replicas have acknowledged (`acks`). This data is not urgent, so it is written along with the next
    * transaction.
    */
-  | { type: 'note'; commits: { partition: number; seq: number; acks: AcknowledgedPosition[] }[] }
+  | { type: 'recordCommits'; commits: { partition: number; seq: number; acks: AcknowledgedPosition[] }[] }
   /** Compacts the log up to and including `throughSeq`. */
   | { type: 'trim'; partition: number; throughSeq: number }
   /**
@@ -94,7 +94,7 @@ export type LogWriterCommand =
   | { type: 'loseLog'; partition: number }
   /** Stores the latest ring configuration in its binary encoding. */
   | { type: 'ring'; version: number; bytes: Uint8Array }
-  | { type: 'peerRun'; run: PeerBootRecord }
+  | { type: 'peerBoot'; run: PeerBootRecord }
   /**
    * Persists the longest read lease duration that this worker has used, in milliseconds. After a restart, the
    * worker uses it to wait until the leases that it granted earlier have expired.
@@ -164,6 +164,6 @@ export interface RecoveredLocalStore {
   home: string;
   /** The most recent boots, ending with the current one. */
   runs: BootRecord[];
-  peerRuns: PeerBootRecord[];
+  peerBoots: PeerBootRecord[];
   replicas: RecoveredReplica[];
 }

@@ -253,7 +253,7 @@ const trace = struct({ id: safeIntegerCodec, traceparent: shortTextCodec });
  */
 const ownStore = struct({
   storeId: identifierCodec,
-  runId: identifierCodec,
+  bootId: identifierCodec,
   position: safeIntegerCodec,
   runs: bootHistoryCodec,
   /** Whether this boot has passed the rollback check for all of the sender's partitions. */
@@ -265,7 +265,7 @@ const ownStore = struct({
  */
 const compared = struct({
   storeId: identifierCodec,
-  runId: identifierCodec,
+  bootId: identifierCodec,
   distrustReason: shortTextCodec,
   /** The sender's promised epochs, indexed by partition. */
   promisedEpochs: list(safeIntegerCodec, maxPartitionsPerMessage),

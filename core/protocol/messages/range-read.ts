@@ -214,3 +214,5 @@ export const rangeResponseCodec = struct({
   ringVersion: safeIntegerCodec,
 });
 export type RangeResponse = CodecValue<typeof rangeResponseCodec>;
+
+export type RangeReadCallback = (outcome: RangeReadOutcome) => void;

@@ -4,11 +4,11 @@ import { isRuleEnabled } from '../../safety-rules.js';
 
 /**
  * The last observed state of a worker's disk, used to detect a rollback. It consists of the worker's latest
- * process start (`bootCount` and `runId`) and the write counter of its log file (`position`).
+ * process start (`bootCount` and `bootId`) and the write counter of its log file (`position`).
  */
 export interface LastKnownBoot {
   bootCount: number;
-  runId: string;
+  bootId: string;
   position: number;
 }
 
@@ -22,7 +22,7 @@ export interface LastKnownBoot {
 export function detectStaleDisk(lastKnown: LastKnownBoot, runs: readonly BootRecord[]): string {
   if (!isRuleEnabled('stale-disk-has-no-vote')) return '';
   if (!isBootInHistory(lastKnown, runs)) return 'its disk is stale: a known boot is missing from its history';
-  const at = runs.findIndex(({ runId }) => runId === lastKnown.runId);
+  const at = runs.findIndex(({ bootId }) => bootId === lastKnown.bootId);
   const next = at < 0 ? undefined : runs[at + 1];
   const isShort = next !== undefined && next.startPosition < lastKnown.position;
   return isShort ? 'its disk is stale: earlier writes are missing' : '';
@@ -34,11 +34,11 @@ export function detectStaleDisk(lastKnown: LastKnownBoot, runs: readonly BootRec
  * indicates that the disk was rolled back.
  */
 export function isBootInHistory(
-  run: Pick<PeerBootRecord, 'bootCount' | 'runId'>,
+  run: Pick<PeerBootRecord, 'bootCount' | 'bootId'>,
   runs: readonly BootRecord[],
 ): boolean {
-  const { bootCount, runId } = run;
-  if (runs.some((listed) => listed.runId === runId)) return true;
+  const { bootCount, bootId } = run;
+  if (runs.some((listed) => listed.bootId === bootId)) return true;
   const [first] = runs;
   return first === undefined || bootCount < first.bootCount;
 }

@@ -119,6 +119,11 @@ export interface NotAppliedOutcome {
   detail: string;
 }
 
+/** Builds the outcome of a request that was definitely not applied. */
+export function notAppliedOutcome(reason: NotAppliedReason, detail: string): NotAppliedOutcome {
+  return { type: 'notApplied', reason, detail };
+}
+
 /**
  * Reasons why a request was not applied.
  *
@@ -174,3 +179,6 @@ export type ReadOutcome =
   | { type: 'found'; row: Row; valueBytes: number; partition: number; staleMs: number | null }
   | { type: 'missing'; partition: number; staleMs: number | null }
   | NotAppliedOutcome;
+
+export type WriteCallback = (outcome: WriteOutcome) => void;
+export type ReadCallback = (outcome: ReadOutcome) => void;

@@ -109,7 +109,7 @@ export const decodeIntent = (value: Uint8Array): Intent => decode(intentCodec, v
 export const decodeCommitRecord = (value: Uint8Array): CommitRecord => decode(commitRecordCodec, value);
 
 /** Returns the token of the intent that a record commits in `partition`, or null if it commits none there. */
-export function committedToken(record: CommitRecord, partition: number): Version | null {
+export function committedIntentToken(record: CommitRecord, partition: number): Version | null {
   return record.find((participant) => participant.partition === partition)?.token ?? null;
 }
 

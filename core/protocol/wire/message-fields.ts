@@ -22,7 +22,7 @@ export const maxEntriesPerMessage = 65_536;
 export const identifierCodec = ascii(128);
 /** Codec for the most recent boots of a local store, ending with the current one. */
 export const bootHistoryCodec = list(
-  struct({ bootCount: safeIntegerCodec, runId: identifierCodec, startPosition: safeIntegerCodec }),
+  struct({ bootCount: safeIntegerCodec, bootId: identifierCodec, startPosition: safeIntegerCodec }),
   64,
 );
 export const partitionNumberCodec = u16;
@@ -38,7 +38,7 @@ export function partitionListCodec<F extends Record<string, Codec<unknown>>>(fie
 export const bootIdentityFields = {
   storeId: identifierCodec,
   bootCount: safeIntegerCodec,
-  runId: identifierCodec,
+  bootId: identifierCodec,
 };
 export const entryBytesCodec = bytes(messageBytesMax);
 export const keyCodec = bytes(1_024);

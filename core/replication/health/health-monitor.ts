@@ -35,7 +35,7 @@ class Link {
   readonly delays = new SampleWindow();
 
   constructor(
-    readonly runId: string | undefined,
+    readonly bootId: string | undefined,
     readonly measuredFrom: number,
   ) {}
 }
@@ -155,14 +155,14 @@ export class HealthMonitor {
     for (const id of this.links.keys()) if (!Object.hasOwn(members, id)) this.links.delete(id);
     for (const id of Object.keys(members)) {
       if (id === self.id) continue;
-      const runId = peers.get(id)?.run.runId;
+      const bootId = peers.get(id)?.run.bootId;
       let link = this.links.get(id) ?? new Link(undefined, now + connectGraceMs);
-      if (runId !== undefined && runId !== link.runId) link = new Link(runId, now);
+      if (bootId !== undefined && bootId !== link.bootId) link = new Link(bootId, now);
       this.links.set(id, link);
       if (now < link.measuredFrom) continue;
       link.delays.add(link.gauge.take(now));
       if (!link.gauge.isWaiting) link.gauge.begin(now);
-      if (runId !== undefined) this.context.send(id, { type: 'ping', sentAt: now, isDiskSlow, padding });
+      if (bootId !== undefined) this.context.send(id, { type: 'ping', sentAt: now, isDiskSlow, padding });
     }
   }
 }

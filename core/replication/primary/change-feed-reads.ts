@@ -6,16 +6,20 @@ import {
   emptyLogPosition,
   type ChangeFeedReadOutcome,
   type ChangeFeedReadRequest,
+  type ChangeFeedReadCallback,
 } from '../../protocol/messages/change-feed-message.js';
 import type { Entry } from '../../protocol/wire/log-entry.js';
-import type { LogRangeReadOutcome, LogRangeReadRequest } from '../../protocol/messages/history-message.js';
-import type { Version } from '../../protocol/model/operation.js';
+import type {
+  LogRangeReadOutcome,
+  LogRangeReadRequest,
+  LogRangeReadCallback,
+} from '../../protocol/messages/history-message.js';
+import { notAppliedOutcome, type Version } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { LeaderState } from '../state/leader.js';
 import { epochAtLogPosition, type PartitionLog } from '../state/partition-log.js';
 import { hasReadableLog, takeEntriesUpToBytes, type Replica } from '../state/replica.js';
-import { notAppliedOutcome } from './request-admission.js';
 import type { ReadHandler } from './reads.js';
 
 type KnownEpochs = Pick<PartitionLog, 'epochStarts' | 'durable' | 'lastSeq'>;
@@ -27,9 +31,6 @@ type KnownEpochs = Pick<PartitionLog, 'epochStarts' | 'durable' | 'lastSeq'>;
 const diskReadsMax = 32;
 
 const tooMany = notAppliedOutcome('overloaded', 'too many concurrent history reads');
-
-export type ChangeFeedReadCallback = (outcome: ChangeFeedReadOutcome) => void;
-export type LogRangeReadCallback = (outcome: LogRangeReadOutcome) => void;
 
 /** Serves reads of committed log entries. */
 export class ChangeFeedReader {
@@ -124,7 +125,7 @@ export class ChangeFeedReader {
   }
 
   private answer<T>(done: (outcome: T) => void, outcome: NoInfer<T>): void {
-    this.context.answer(() => done(outcome));
+    this.context.respond(() => done(outcome));
   }
 }
 

@@ -46,15 +46,15 @@ export class PeerClock {
 
 /** The clocks of all peers. An entry survives reconnections and is reset when the peer restarts. */
 export class PeerClocks {
-  private readonly clocks = new Map<WorkerId, { runId: string; clock: PeerClock }>();
+  private readonly clocks = new Map<WorkerId, { bootId: string; clock: PeerClock }>();
 
-  of({ id, runId }: { id: WorkerId; runId: string }): PeerClock {
+  of({ id, bootId }: { id: WorkerId; bootId: string }): PeerClock {
     const known = this.clocks.get(id);
-    if (known?.runId === runId) return known.clock;
+    if (known?.bootId === bootId) return known.clock;
     const clock = new PeerClock();
     // The offsets are only hints and are quickly relearned.
     if (this.clocks.size >= clocksMax) this.clocks.clear();
-    this.clocks.set(id, { runId, clock });
+    this.clocks.set(id, { bootId, clock });
     return clock;
   }
 }

@@ -8,15 +8,15 @@ import { keysChangedByEntry } from '../../protocol/wire/log-entry-changes.js';
 import type {
   PartitionEpoch,
   PartitionRangeRead,
-  RangeReadOutcome,
   TableRangeResult,
   RangeRow,
+  RangeReadCallback,
 } from '../../protocol/messages/range-read.js';
 import { readKeyRange } from '../../protocol/model/key-range.js';
 import type { NotAppliedOutcome } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import { type LeaderState, withRenewal, latestEntryIn } from '../state/leader.js';
+import { withRenewal, latestEntryIn, type LeaderState } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import {
   mergeRowsWithUnapplied,
@@ -26,8 +26,6 @@ import {
 import { highestReadableSeq, type ReadHandler } from './reads.js';
 import { checkCanServePartition } from './request-admission.js';
 import { toKeyString } from '../../protocol/wire/log-entry.js';
-
-export type RangeReadCallback = (outcome: RangeReadOutcome) => void;
 
 export class RangeReader {
   constructor(
@@ -84,7 +82,7 @@ export class RangeReader {
     }
     const merged = mergeRowsWithUnapplied(table, recent.entries, read);
     const found = { type: 'found', ...merged, rows: recent.withRenewals(merged.rows) } as const;
-    context.answer(settle);
+    context.respond(settle);
   }
 }
 

@@ -11,20 +11,20 @@ import {
   toKeyString,
   type Entry,
 } from '../../protocol/wire/log-entry.js';
-import type {
-  Operation,
-  ReadOperation,
-  ReadOutcome,
-  Row,
-  NotAppliedOutcome,
+import {
+  notAppliedOutcome,
+  type Operation,
+  type ReadOperation,
+  type ReadOutcome,
+  type Row,
+  type NotAppliedOutcome,
+  type ReadCallback,
 } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import type { ReadCallback } from '../state/replica-effect.js';
-import { latestUnappliedSeq, type LeaderState, type PendingRead, withRenewal } from '../state/leader.js';
+import { latestUnappliedSeq, withRenewal, type LeaderState, type PendingRead } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import type { CachedRow } from '../state/row-cache.js';
-import { notAppliedOutcome } from './request-admission.js';
 import {
   nextLeadershipCheckRound,
   primaryStalenessMs,
@@ -70,7 +70,7 @@ export class ReadHandler {
     if (seq === null) this.context.rowCache.read(leader.generation, key, row);
     const written = seq === null ? row : rowOf(replica.log.unappliedAt(seq), key);
     const outcome = buildReadOutcome(replica, written && withRenewal(leader, key, written, throughSeq), null);
-    if (this.confirmByLease(replica, leader)) this.context.answer(() => done(outcome));
+    if (this.confirmByLease(replica, leader)) this.context.respond(() => done(outcome));
     else this.confirm(replica, leader, outcome, done);
   }
 
@@ -100,7 +100,7 @@ export class ReadHandler {
     const newest = seq === null ? row : rowOf(replica.log.unappliedAt(seq), operationKeyString(operation));
     const outcome = buildReadOutcome(replica, newest, this.staleMs(replica));
     this.context.stats.readsByReplica += 1;
-    this.context.answer(() => done(outcome));
+    this.context.respond(() => done(outcome));
     return true;
   }
 
@@ -164,7 +164,7 @@ export class ReadHandler {
     const leased = hasReadLease(this.context, replica, leader);
     if (isReady(replica, leader, read, leased)) return this.answerNow(read, leased);
     if (leader.reads.length >= 10_000) {
-      return this.context.answer(() => read.refuse('too many reads are waiting for a quorum'));
+      return this.context.respond(() => read.refuse('too many reads are waiting for a quorum'));
     }
     leader.reads.push(read);
     leader.wantsRound = true;
@@ -174,7 +174,7 @@ export class ReadHandler {
   private answerNow(read: PendingRead, leased: boolean): void {
     if (leased) this.context.stats.readsByLease += 1;
     else this.context.stats.readsByRound += 1;
-    this.context.answer(read.answer);
+    this.context.respond(read.answer);
   }
 
   /**
@@ -194,7 +194,7 @@ export class ReadHandler {
   expire(leader: LeaderState): void {
     leader.reads = leader.reads.filter((read) => {
       if (this.context.now < read.giveUpAt) return true;
-      this.context.answer(() => read.refuse('too few replicas responded'));
+      this.context.respond(() => read.refuse('too few replicas responded'));
       return false;
     });
   }

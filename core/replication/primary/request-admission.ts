@@ -4,17 +4,16 @@
  */
 import { largeValueThresholdBytes } from '../../limits.js';
 import { definitionOf } from '../../operations/registry.js';
-import type { NotAppliedOutcome, NotAppliedReason, WriteOperation } from '../../protocol/model/operation.js';
+import {
+  notAppliedOutcome,
+  type NotAppliedOutcome,
+  type WriteOperation,
+} from '../../protocol/model/operation.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { LeaderState } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import type { LogEntryApplier } from '../table/log-entry-applier.js';
 import { isServingPrimary } from './read-lease.js';
-
-/** Builds the outcome of a request that was definitely not applied. */
-export function notAppliedOutcome(reason: NotAppliedReason, detail: string): NotAppliedOutcome {
-  return { type: 'notApplied', reason, detail };
-}
 
 /** Returns why this worker cannot serve the partition in `epoch`, or null if it can. */
 export function checkCanServePartition(replica: Replica | undefined, epoch: number) {

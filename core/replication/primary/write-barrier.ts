@@ -137,7 +137,7 @@ export class WriteBarrier {
   private release(): void {
     const waiting = this.context.pausedWrites ?? [];
     this.context.pausedWrites = null;
-    for (const run of waiting) this.context.answer(run);
+    for (const run of waiting) this.context.respond(run);
   }
 
   /**
@@ -155,6 +155,6 @@ export class WriteBarrier {
     { controller, requestId }: Pick<PauseRequest, 'controller' | 'requestId'>,
     report: Omit<ConsistentCutReport, 'requestId'>,
   ): void {
-    this.context.report(controller, { type: 'mark', requestId, ...report });
+    this.context.report(controller, { type: 'consistentCut', requestId, ...report });
   }
 }

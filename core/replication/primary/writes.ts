@@ -19,16 +19,17 @@ import {
   type EntryContent,
 } from '../../protocol/wire/log-entry.js';
 import { idempotencyLookupId, conflictWithRejectedWrite } from '../../protocol/model/idempotency.js';
-import type {
-  Precondition,
-  Version,
-  WriteOperation,
-  WriteOutcome,
-  NotAppliedOutcome,
+import {
+  notAppliedOutcome,
+  type Precondition,
+  type Version,
+  type WriteOperation,
+  type WriteOutcome,
+  type NotAppliedOutcome,
+  type WriteCallback,
 } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import type { WriteCallback } from '../state/replica-effect.js';
 import {
   indexUnappliedEntry,
   latestUnappliedSeq,
@@ -45,7 +46,7 @@ import { LatestState, type LoadedReadSet } from './latest-state.js';
 import { nextLogTime } from '../state/partition-clock.js';
 import type { Replica } from '../state/replica.js';
 import type { LogEntryApplier } from '../table/log-entry-applier.js';
-import { notAppliedOutcome, checkWriteAdmission } from './request-admission.js';
+import { checkWriteAdmission } from './request-admission.js';
 import { noOpToResult, resultToNoOp, type IdempotencyLookup, type NoOpOutcome } from './idempotency.js';
 import { isServingPrimary } from './read-lease.js';
 import { operationKeyString, type ReadHandler } from './reads.js';
@@ -100,7 +101,7 @@ export class WriteHandler {
     const leader = replica.leader;
     assert(leader !== null && isServingPrimary(replica), 'a write requires a serving primary');
     const refuse = checkWriteAdmission(this.context, this.applier, leader, operation);
-    if (refuse !== null) return this.context.answer(() => done(refuse));
+    if (refuse !== null) return this.context.respond(() => done(refuse));
 
     const before = isRuleEnabled('idempotency-before-precondition');
     if (before && this.answerRetry(replica, leader, operation, stored.idempotency, done)) return;
@@ -216,7 +217,7 @@ export class WriteHandler {
       const text = wasRejected
         ? conflictWithRejectedWrite
         : 'the idempotency key was used for another request';
-      this.context.answer(() => done(notAppliedOutcome('idempotencyConflict', text)));
+      this.context.respond(() => done(notAppliedOutcome('idempotencyConflict', text)));
       return true;
     }
     const pending = inFlight && noOp === null ? leader.pending.find((write) => write.seq === seq) : undefined;
@@ -301,7 +302,7 @@ export class WriteHandler {
     done: WriteCallback,
     refused: WriteOutcome | null = null,
   ): void {
-    if (!isRuleEnabled('no-op-write-is-a-read')) return this.context.answer(() => done(outcome));
+    if (!isRuleEnabled('no-op-write-is-a-read')) return this.context.respond(() => done(outcome));
     this.reads.confirm(replica, leader, outcome, done, needSeq, refused);
   }
 
@@ -326,7 +327,7 @@ export class WriteHandler {
   }
 
   private notifyWaiters(replica: Replica): void {
-    for (const waiter of replica.commitWaiters.splice(0)) this.context.answer(waiter);
+    for (const waiter of replica.commitWaiters.splice(0)) this.context.respond(waiter);
   }
 
   private answerCommitted(replica: Replica, leader: LeaderState): void {
@@ -351,12 +352,12 @@ export class WriteHandler {
         const { acceptedAt, submittedAt } = write;
         outcome.times = { acceptedAt, submittedAt, quorumAt: this.context.now };
       }
-      this.context.answer(() => write.done(outcome));
-      for (const repeat of write.retries) this.context.answer(() => repeat({ ...outcome, replayed: true }));
+      this.context.respond(() => write.done(outcome));
+      for (const repeat of write.retries) this.context.respond(() => repeat({ ...outcome, replayed: true }));
     }
     leader.pending.splice(0, count);
     if (deadline < Infinity)
-      this.context.answer(() => this.context.deadlineCommitted(replica.partition, deadline));
+      this.context.respond(() => this.context.deadlineCommitted(replica.partition, deadline));
   }
 
   private ackCount(leader: LeaderState, seq: number): number {

@@ -95,13 +95,13 @@ export class Fencing {
   }
 
   private respond({ controller, requestId, epoch, items }: Fence, refused: string): void {
-    const { storeId, bootCount, runId } = this.context.self;
+    const { storeId, bootCount, bootId } = this.context.self;
     this.context.stats.fencesPromised += items.length;
     if (refused !== '') this.context.stats.fencesRefused += 1;
     const runs = [...this.context.eligibility.runs];
-    const response = { requestId, epoch, storeId, bootCount, runId, runs, refused };
-    const peerRuns = this.context.peerBoots.all();
-    this.context.report(controller, { type: 'fenced', ...response, peerRuns, items });
+    const response = { requestId, epoch, storeId, bootCount, bootId, runs, refused };
+    const peerBoots = this.context.peerBoots.all();
+    this.context.report(controller, { type: 'fenced', ...response, peerBoots, items });
   }
 }
 

@@ -22,9 +22,8 @@ import { initializeLogTime } from '../state/partition-clock.js';
 import { indexUnappliedEntry, updateVotersAndLearners, type LeaderState } from '../state/leader.js';
 import { maxRetainedEpochStarts, type SyncLogToLeaderCommand } from '../state/partition-log.js';
 import type { Replica, UnresolvedWrite } from '../state/replica.js';
-import type { WriteOutcome } from '../../protocol/model/operation.js';
+import { notAppliedOutcome, type WriteOutcome } from '../../protocol/model/operation.js';
 import { isReplicaSuspended } from './fencing.js';
-import { notAppliedOutcome } from '../primary/request-admission.js';
 import type { TransactionProtocol } from '../transactions/transaction-protocol.js';
 
 type LeadingItem = WorkerReportOf<'leading'>['items'][number];
@@ -235,11 +234,11 @@ export class Leadership {
     for (const write of leader.pending) {
       for (const done of [write.done, ...write.retries]) {
         const { seq, created, result } = write;
-        if (seq > leader.loggedSeq) this.context.answer(() => done(notAppliedOutcome('moved', reason)));
+        if (seq > leader.loggedSeq) this.context.respond(() => done(notAppliedOutcome('moved', reason)));
         else replica.unresolved.push({ epoch: leader.epoch, seq, created, result, giveUpAt, done });
       }
     }
-    for (const read of leader.reads) this.context.answer(() => read.refuse(reason));
+    for (const read of leader.reads) this.context.respond(() => read.refuse(reason));
     this.transactions.steppedDown({ replica, leader });
     for (const progress of leader.peers.values()) this.snapshots.end(progress);
     // Discard the entries that were never submitted to the log or sent to a peer. They were not applied.
@@ -263,7 +262,7 @@ export class Leadership {
       const isSettled = write.epoch < settledEpoch;
       if (!isSettled && this.context.now < write.giveUpAt) return true;
       const outcome = isSettled ? settledOutcome(replica, write, record) : primaryChanged;
-      this.context.answer(() => write.done(outcome));
+      this.context.respond(() => write.done(outcome));
       return false;
     });
   }

@@ -111,9 +111,9 @@ export class VoteEligibility {
   }
 
   /** Returns whether a command addresses the current boot of this local store. */
-  isAddressed({ storeId, runId }: { storeId: string; runId: string }): boolean {
+  isAddressed({ storeId, bootId }: { storeId: string; bootId: string }): boolean {
     const { self } = this.context;
-    return storeId === self.storeId && runId === self.runId;
+    return storeId === self.storeId && bootId === self.bootId;
   }
 
   comparedByController(answer: ControlRequestOf<'compared'>): void {
@@ -147,10 +147,10 @@ export class VoteEligibility {
           context.logEvent('data loss confirmed; local store may vote again', { previousReason });
         this.distrustReason = '';
         this.confirm();
-      } else if (context.peerBoots.of(run.id, run.storeId)?.runId !== run.runId) {
+      } else if (context.peerBoots.of(run.id, run.storeId)?.bootId !== run.bootId) {
         context.peerBoots.recordPosition(run.id, run.storeId, { ...run, position }, true);
         context.peerBoots.remember(run);
-        context.submit({ type: 'peerRun', run });
+        context.submit({ type: 'peerBoot', run });
       }
     }
   }
@@ -263,9 +263,9 @@ export class VoteEligibility {
 
   /** Builds the report on this local store that is sent to peers. */
   ownStore(): PeerMessageOf<'ownStore'> {
-    const { storeId, runId } = this.context.self;
+    const { storeId, bootId } = this.context.self;
     const votes = this.isConfirmed || this.isApprovedEverywhere;
-    return { type: 'ownStore', storeId, runId, position: this.position(), runs: [...this.runs], votes };
+    return { type: 'ownStore', storeId, bootId, position: this.position(), runs: [...this.runs], votes };
   }
 
   private get isApprovedEverywhere(): boolean {
@@ -276,13 +276,13 @@ export class VoteEligibility {
   }
 
   report(): WorkerReportOf<'store'> {
-    const { storeId, bootCount, runId } = this.context.self;
+    const { storeId, bootCount, bootId } = this.context.self;
     const quarantined = this.context.diskPressure.quarantined.slice(0, maxReportedQuarantinedStores);
     return {
       type: 'store',
       storeId,
       bootCount,
-      runId,
+      bootId,
       home: this.home,
       position: this.position(),
       runs: this.runs.map((run) => ({ ...run })),

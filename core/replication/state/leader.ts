@@ -5,7 +5,7 @@
 import { idempotencyLookupId } from '../../protocol/model/idempotency.js';
 import { changesOfContent, type LogEntryChange } from '../../protocol/wire/log-entry-changes.js';
 import { decodeEntryContent, toKeyString, type Entry } from '../../protocol/wire/log-entry.js';
-import type { Version } from '../../protocol/model/operation.js';
+import type { Version, WriteCallback } from '../../protocol/model/operation.js';
 import {
   commitQuorumSize,
   includesReplica,
@@ -14,7 +14,6 @@ import {
   type WorkerId,
 } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import type { WriteCallback } from './replica-effect.js';
 import type { IndexOverlay } from '../../operations/index-overlay.js';
 import type { RowCache, RowCacheGeneration } from './row-cache.js';
 import type { LockTable } from '../transactions/lock-table.js';

@@ -13,7 +13,7 @@ export const maxTrackedLocalStores = 4;
 interface PeerPosition extends LastKnownBoot {
   storeId: LocalStoreId;
   /** The first boot of this local store that this process knew to have a vote, or null if there is none. */
-  firstVotingRunId: string | null;
+  firstVotingBootId: string | null;
 }
 
 export class PeerBootHistory {
@@ -31,9 +31,9 @@ export class PeerBootHistory {
   recordPosition(id: WorkerId, storeId: LocalStoreId, run: LastKnownBoot, votes: boolean): void {
     const before = this.positionOf(id, storeId);
     // Ignore a message that arrived out of order.
-    if (before?.runId === run.runId && before.position > run.position) return;
-    const firstVotingRunId = before?.firstVotingRunId ?? (votes ? run.runId : null);
-    this.positions.set(id, { storeId, ...run, firstVotingRunId });
+    if (before?.bootId === run.bootId && before.position > run.position) return;
+    const firstVotingBootId = before?.firstVotingBootId ?? (votes ? run.bootId : null);
+    this.positions.set(id, { storeId, ...run, firstVotingBootId });
   }
 
   remember(run: PeerBootRecord): void {

@@ -91,7 +91,7 @@ export interface ControllerConnectionState {
 
 /** The identity of this worker, its local store and its current boot. */
 export interface LocalIdentity extends PrimaryIdentity {
-  runId: string;
+  bootId: string;
   deploymentId: string;
 }
 
@@ -203,11 +203,11 @@ export class ReplicaContext {
   }
 
   logEvent(message: string, fields: LogFields = {}): void {
-    this.effects.push({ type: 'note', message, fields });
+    this.effects.push({ type: 'logEvent', message, fields });
   }
 
-  answer(done: () => void): void {
-    this.effects.push({ type: 'answer', done });
+  respond(done: () => void): void {
+    this.effects.push({ type: 'respond', done });
   }
 
   wantFlush(replica: Replica): void {
@@ -364,6 +364,6 @@ export class ReplicaContext {
  */
 function settingKey(command: LogWriterCommand): string {
   const { type } = command;
-  if (type === 'peerRun') return `run of ${command.run.id} ${command.run.storeId}`;
+  if (type === 'peerBoot') return `run of ${command.run.id} ${command.run.storeId}`;
   return type === 'lease' || type === 'ring' || type === 'home' ? type : '';
 }

@@ -8,7 +8,6 @@ import type { SerializedPolicy } from '../../protocol/messages/access-policy-mes
 import type { WorkerReport } from '../../protocol/messages/control-message.js';
 import type { Entry } from '../../protocol/wire/log-entry.js';
 import type { LogWriterCommand, LogWriterResult } from '../../protocol/messages/log-writer-command.js';
-import type { ReadOutcome, WriteOutcome } from '../../protocol/model/operation.js';
 import type { PeerMessage } from '../../protocol/messages/peer-message.js';
 import type { TableSettings, RingMember, WorkerId } from '../../ring/ring-record.js';
 
@@ -60,17 +59,17 @@ export type ReplicaEffect =
   | { type: 'send'; peer: WorkerId; message: PeerMessage }
   | { type: 'report'; controller: string; report: WorkerReport }
   | { type: 'connect'; members: ReadonlyMap<WorkerId, RingMember> }
-  | { type: 'answer'; done: () => void }
+  | { type: 'respond'; done: () => void }
   /** Requests a call to `flush` at the end of this event loop iteration. */
   | { type: 'flush' }
-  | { type: 'note'; message: string; fields: LogFields }
+  | { type: 'logEvent'; message: string; fields: LogFields }
   /**
    * Saves an access control policy to disk. Policies are saved in the order in which they were requested. A
    * policy whose content does not match its hash is not saved.
    */
-  | { type: 'keepAccess'; policy: SerializedPolicy; done: (isValid: boolean) => void }
+  | { type: 'persistPolicy'; policy: SerializedPolicy; done: (isValid: boolean) => void }
   /** Starts enforcing an access policy. */
-  | { type: 'adoptAccess'; policy: SerializedPolicy }
+  | { type: 'enforcePolicy'; policy: SerializedPolicy }
   /** Deletes the files of the quarantined local store with this number. */
   | { type: 'deleteQuarantined'; number: number }
   /**
@@ -78,6 +77,3 @@ export type ReplicaEffect =
    * data, and is never deleted automatically.
    */
   | { type: 'stop'; reason: string; isRetained: boolean };
-
-export type WriteCallback = (outcome: WriteOutcome) => void;
-export type ReadCallback = (outcome: ReadOutcome) => void;

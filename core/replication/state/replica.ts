@@ -13,11 +13,11 @@
  *     +---- synced (follower, learner) <-------------------------------------------+
  */
 import { assert } from '../../assert.js';
+import type { WriteCallback } from '../../protocol/model/operation.js';
 import type { Entry } from '../../protocol/wire/log-entry.js';
 import type { AcknowledgedPosition, RecoveredReplica } from '../../protocol/messages/log-writer-command.js';
 import { localStoreKey, type WorkerId } from '../../ring/ring-record.js';
 import type { ArchiveCursor } from './archive-cursors.js';
-import type { WriteCallback } from './replica-effect.js';
 import type { LeaderState } from './leader.js';
 import { PartitionLog } from './partition-log.js';
 

@@ -329,7 +329,7 @@ export class LogEntryApplier {
       const acks = isRuleEnabled('lost-acks-detected') ? acknowledgedPositions(replica) : [];
       commits.push({ partition, seq, acks });
     }
-    if (commits.length > 0) this.context.submit({ type: 'note', commits });
+    if (commits.length > 0) this.context.submit({ type: 'recordCommits', commits });
   }
 
   private get maxLogBytes(): number {

@@ -1,6 +1,6 @@
 /** The state of a cross-partition transaction in its coordinator partition. It exists only in memory. */
 import { isValidAcrossPartitions } from '../../operations/registry.js';
-import type { Version, WriteOperation } from '../../protocol/model/operation.js';
+import type { Version, WriteOperation, WriteCallback } from '../../protocol/model/operation.js';
 import { splitTransaction, type TransactionPart } from '../../protocol/model/transaction-parts.js';
 import type { AttemptId } from '../../protocol/model/transaction-records.js';
 import {
@@ -9,7 +9,6 @@ import {
   type Transaction,
 } from '../../protocol/model/transaction.js';
 import type { WorkerId } from '../../ring/ring-record.js';
-import type { WriteCallback } from '../state/replica-effect.js';
 import type { LockTicket } from './lock-table.js';
 import type { CombinedResult } from './part-results.js';
 import type { Primary } from './transaction-runtime.js';

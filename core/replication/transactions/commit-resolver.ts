@@ -10,7 +10,7 @@ import type { TransactionMessageOf } from '../../protocol/messages/transaction-m
 import type { Version } from '../../protocol/model/operation.js';
 import {
   commitRecordKey,
-  committedToken,
+  committedIntentToken,
   type AttemptId,
   type CommitRecord,
 } from '../../protocol/model/transaction-records.js';
@@ -78,7 +78,7 @@ export class CommitResolver {
 
   /** Returns the token of the intent that an unfinished commit applies in a partition, or null if there is none. */
   tokenOf(attempt: AttemptId, partition: number): Version | null {
-    return committedToken(this.resolutions.get(attempt)?.record ?? [], partition);
+    return committedIntentToken(this.resolutions.get(attempt)?.record ?? [], partition);
   }
 
   acknowledged({ attempt, partition, version }: TransactionMessageOf<'txnResolved'>): void {
@@ -145,7 +145,7 @@ export class CommitResolver {
     const { attempt, record, open } = resolution;
     resolution.resendAt = runtime.context.now + resendIntervalMs;
     for (const partition of open) {
-      const token = committedToken(record, partition);
+      const token = committedIntentToken(record, partition);
       runtime.send(runtime.workerOf(partition), {
         type: 'txnResolve',
         attempt,

@@ -9,8 +9,7 @@
  * unavailable. Otherwise one waiter would extend that outage to all of its keys.
  */
 import { lockWaitMs } from '../../limits.js';
-import type { NotAppliedOutcome } from '../../protocol/model/operation.js';
-import { notAppliedOutcome } from '../primary/request-admission.js';
+import { notAppliedOutcome, type NotAppliedOutcome } from '../../protocol/model/operation.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import { LockIndex, type LockSet } from './lock-set.js';
 

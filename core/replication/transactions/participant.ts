@@ -13,6 +13,7 @@ import type { PartResult, TransactionMessageOf } from '../../protocol/messages/t
 import { isInternalKey } from '../../protocol/model/internal-keys.js';
 import {
   isSameVersion,
+  notAppliedOutcome,
   type NotAppliedOutcome,
   type Version,
   type WriteOperation,
@@ -36,7 +37,6 @@ import { toKeyString, keyStringToBytes } from '../../protocol/wire/log-entry.js'
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import { LatestState } from '../primary/latest-state.js';
-import { notAppliedOutcome } from '../primary/request-admission.js';
 import type { LeaderState } from '../state/leader.js';
 import { nextLogTime } from '../state/partition-clock.js';
 import { locksOfTransaction, type LockSet } from './lock-set.js';
@@ -58,7 +58,7 @@ export const smallVoteBytesMax = 64 * 1024;
 
 /** Fraction of the disk reserve that the intents of a worker may use. Their resolves must fit on a full disk. */
 const reserveShare = 1 / 8;
-/** Fraction of that space that large intents may use, so that room remains for small ones. */
+/** Fraction of `reserveShare` that large intents may use, so that room remains for small ones. */
 const largeShare = 3 / 4;
 
 const tooManyIntents = notAppliedOutcome('unavailable', 'too many transactions are being prepared');

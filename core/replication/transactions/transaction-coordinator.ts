@@ -7,11 +7,13 @@
  */
 import { lockWaitMs } from '../../limits.js';
 import type { TransactionMessageOf } from '../../protocol/messages/transaction-message.js';
-import type {
-  NotAppliedOutcome,
-  NotAppliedReason,
-  WriteOperation,
-  WriteOutcome,
+import {
+  notAppliedOutcome,
+  type NotAppliedOutcome,
+  type NotAppliedReason,
+  type WriteOperation,
+  type WriteOutcome,
+  type WriteCallback,
 } from '../../protocol/model/operation.js';
 import type { TransactionPart } from '../../protocol/model/transaction-parts.js';
 import {
@@ -33,9 +35,7 @@ import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { IdempotencyLookup } from '../primary/idempotency.js';
 import { LatestState } from '../primary/latest-state.js';
-import { notAppliedOutcome } from '../primary/request-admission.js';
 import type { LeaderState } from '../state/leader.js';
-import type { WriteCallback } from '../state/replica-effect.js';
 import { abortTimeOf, planTransaction, type Attempt, type TransactionRequest } from './attempt.js';
 import type { CommitResolver } from './commit-resolver.js';
 import { locksOfTransaction } from './lock-set.js';
@@ -426,7 +426,7 @@ export class TransactionCoordinator {
   }
 
   private respond({ done }: Pick<TransactionRequest, 'done'>, outcome: WriteOutcome): void {
-    this.runtime.context.answer(() => done(outcome));
+    this.runtime.context.respond(() => done(outcome));
   }
 }
 

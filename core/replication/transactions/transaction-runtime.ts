@@ -5,13 +5,18 @@
 import type { RangeRow } from '../../protocol/messages/range-read.js';
 import type { TransactionMessage } from '../../protocol/messages/transaction-message.js';
 import type { KeyRange } from '../../protocol/model/key-range.js';
-import type { NotAppliedOutcome, WriteOperation, WriteOutcome } from '../../protocol/model/operation.js';
+import {
+  notAppliedOutcome,
+  type NotAppliedOutcome,
+  type WriteOperation,
+  type WriteOutcome,
+} from '../../protocol/model/operation.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { IdempotencyRecord } from '../primary/idempotency.js';
 import type { LoadedReadSet } from '../primary/latest-state.js';
 import type { ReadHandler } from '../primary/reads.js';
-import { checkCanServePartition, notAppliedOutcome } from '../primary/request-admission.js';
+import { checkCanServePartition } from '../primary/request-admission.js';
 import type { WriteBarrier } from '../primary/write-barrier.js';
 import type { ChangesEntry, StoredWriteState, WriteHandler } from '../primary/writes.js';
 import type { LeaderState } from '../state/leader.js';
@@ -123,7 +128,7 @@ export class TransactionRuntime {
 
   /** Runs `run` in a new step, after the effects that have been emitted so far. */
   later(run: () => void): void {
-    this.context.answer(() => this.dependencies.host.resume(run));
+    this.context.respond(() => this.dependencies.host.resume(run));
   }
 
   /** Wraps `run` for use as a callback that the state machine calls from an effect. */
@@ -133,7 +138,7 @@ export class TransactionRuntime {
 
   /** Reads from the table, and passes the result to `done` before any other step can run. */
   read<T>(lookUp: (host: TransactionHost) => T, done: (found: T) => void): void {
-    this.context.answer(() => this.inStep(done)(lookUp(this.dependencies.host)));
+    this.context.respond(() => this.inStep(done)(lookUp(this.dependencies.host)));
   }
 
   /**

@@ -13,13 +13,13 @@ export type LogArchiverCommand =
   | { type: 'entries'; packed: Uint8Array }
   /** The child must close the current file and upload it. */
   | { type: 'seal' }
-  | { type: 'mark'; command: LogArchiveCommandOf<'checkedMark'> }
+  | { type: 'writeRestorePoint'; command: LogArchiveCommandOf<'writeRestorePoint'> }
   | { type: 'findLatest' }
   /**
    * Instructs the child process to upload all log entries that it has received, and then to reply with
-   * `gathered`. Sent when a new controller takes over log archiving.
+   * `handedOver`. Sent when a new controller takes over log archiving.
    */
-  | { type: 'gather' };
+  | { type: 'handOver' };
 
 export type LogArchiverReport =
   /** Acknowledges that `bytes` of entries have been processed. */

@@ -49,16 +49,16 @@ export class LogArchiveSession {
     });
   }
 
-  handleCommand(command: Exclude<LogArchiveCommand, { type: 'end' | 'gather' }>): void {
+  handleCommand(command: Exclude<LogArchiveCommand, { type: 'end' | 'handOver' }>): void {
     switch (command.type) {
       case 'follow':
         return this.follow(command.items);
       case 'seal':
         this.pendingSeal = command.items;
         return this.feed();
-      case 'checkedMark':
+      case 'writeRestorePoint':
         this.pendingRestorePoint = command.number;
-        return this.child.send({ type: 'mark', command });
+        return this.child.send({ type: 'writeRestorePoint', command });
       case 'findLatest':
         this.isLookupPending = true;
         return this.child.send({ type: 'findLatest' });
@@ -76,14 +76,14 @@ export class LogArchiveSession {
    * @param run - The session ID to use in reports to the new controller.
    * @param report - Sends a report to the new controller.
    */
-  gather(run: string, report: (report: LogArchiveReport) => void): void {
+  handOver(run: string, report: (report: LogArchiveReport) => void): void {
     this.run = run;
     this.report = report;
     this.committedFeed.unfollowAll();
     this.pendingSeal = null;
     this.pendingRestorePoint = null;
     this.resendStoredReports();
-    this.child.send({ type: 'gather' });
+    this.child.send({ type: 'handOver' });
   }
 
   /** Resends the reports of stored files, which the controller may not have received. */
@@ -107,7 +107,7 @@ export class LogArchiveSession {
       }
     }
     if (started.length > 0) this.report({ type: 'following', run: this.run, items: started });
-    if (compacted.length > 0) this.report({ type: 'short', run: this.run, partitions: compacted });
+    if (compacted.length > 0) this.report({ type: 'entriesCompacted', run: this.run, partitions: compacted });
     this.reportLost(missing, 'this worker has no replica of the partition');
   }
 
@@ -125,7 +125,7 @@ export class LogArchiveSession {
         if (this.committedFeed.acknowledge(message.bytes) || this.pendingSeal !== null) this.feed();
         return;
       case 'report':
-        if (message.report.type === 'marked' || message.report.type === 'broken') {
+        if (message.report.type === 'restorePointResult' || message.report.type === 'previousPointMissing') {
           // The restore point was requested by another controller.
           if (message.report.number !== this.pendingRestorePoint) return;
           this.pendingRestorePoint = null;
@@ -155,7 +155,7 @@ export class LogArchiveSession {
     const removed = this.committedFeed.partitions.filter((partition) => !hosted.has(partition));
     for (const partition of removed) this.committedFeed.unfollow(partition);
     // A move is not a failure, so the controller can assign the partition to another replica at once.
-    if (removed.length > 0) this.report({ type: 'short', run: this.run, partitions: removed });
+    if (removed.length > 0) this.report({ type: 'entriesCompacted', run: this.run, partitions: removed });
     this.committedFeed.poll();
     this.seal();
   }
@@ -189,7 +189,7 @@ export class LogArchiveSession {
     this.reportLost(this.committedFeed.partitions, text);
     this.end();
     if (pendingRestorePoint !== null)
-      this.report({ type: 'marked', run, number: pendingRestorePoint, reason: text });
+      this.report({ type: 'restorePointResult', run, number: pendingRestorePoint, reason: text });
     if (isLookupPending) this.report({ type: 'latest', run, reason: text, number: 0, newest: null });
   }
 

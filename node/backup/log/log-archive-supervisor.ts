@@ -67,7 +67,7 @@ export class LogArchiveSupervisor {
   handleCommand(controller: string, command: LogArchiveCommand): void {
     const entry = this.sessions.find(({ location }) => location.run === command.run);
     if (command.type === 'end') return this.end(entry);
-    if (command.type === 'gather') return this.gather(controller, command, entry);
+    if (command.type === 'handOver') return this.handOver(controller, command, entry);
     if (entry !== undefined) {
       // The controller has reconnected.
       if (isOrphaned(entry)) entry.session.resendStoredReports();
@@ -84,18 +84,18 @@ export class LogArchiveSupervisor {
     this.startSession(controller, command).handleCommand(command);
   }
 
-  private gather(controller: string, command: LogArchiveCommandOf<'gather'>, own?: SessionEntry): void {
+  private handOver(controller: string, command: LogArchiveCommandOf<'handOver'>, own?: SessionEntry): void {
     const { target, directory, branch, run } = command;
     const isSame = ({ location }: SessionEntry) =>
       location.target === target && location.directory === directory && location.branch === branch;
     const orphaned = this.sessions.find((entry) => isOrphaned(entry) && isSame(entry));
     const report = (sessionReport: LogArchiveReport) => this.options.report(controller, sessionReport);
-    if (orphaned === undefined) return report({ type: 'gathered', run });
+    if (orphaned === undefined) return report({ type: 'handedOver', run });
     // The new controller takes over the disconnected session. Its own session has archived nothing yet, so
     // end it.
     if (own !== orphaned) this.end(own);
     Object.assign(orphaned, { controller, location: { run, target, directory, branch } });
-    orphaned.session.gather(run, report);
+    orphaned.session.handOver(run, report);
   }
 
   private startSession(controller: string, command: LogArchiveLocation): LogArchiveSession {

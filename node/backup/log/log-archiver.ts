@@ -105,12 +105,12 @@ export class LogArchiver {
         return this.add(message.packed);
       case 'seal':
         return this.flushFile();
-      case 'mark':
+      case 'writeRestorePoint':
         return this.writeRestorePoint(message.command);
       case 'findLatest':
         return this.reportLatestRestorePoint();
-      case 'gather':
-        return this.gather();
+      case 'handOver':
+        return this.handOver();
     }
   }
 
@@ -160,7 +160,7 @@ export class LogArchiver {
     }
   }
 
-  private async writeRestorePoint(command: LogArchiveCommandOf<'checkedMark'>): Promise<void> {
+  private async writeRestorePoint(command: LogArchiveCommandOf<'writeRestorePoint'>): Promise<void> {
     const { target, location, attempt } = this.options;
     const { run, directory } = location;
     const { number, wallMs, content } = command;
@@ -173,7 +173,11 @@ export class LogArchiver {
       this.lastRestorePoint = name;
       await writeLatestPointer(target, directory, 'mark', path.posix.basename(name));
     });
-    this.report(log.isIntact ? { type: 'marked', run, number, reason } : { type: 'broken', run, number });
+    this.report(
+      log.isIntact
+        ? { type: 'restorePointResult', run, number, reason }
+        : { type: 'previousPointMissing', run, number },
+    );
   }
 
   /**
@@ -182,7 +186,7 @@ export class LogArchiver {
    *
    * @returns False if the previous restore point is required but missing.
    */
-  private async checkDependencies(command: LogArchiveCommandOf<'checkedMark'>): Promise<boolean> {
+  private async checkDependencies(command: LogArchiveCommandOf<'writeRestorePoint'>): Promise<boolean> {
     const { number, continues, base } = command;
     const { target, location } = this.options;
     const problem = base === '' ? null : await checkBaseBackup(target, location.directory, base);
@@ -190,10 +194,10 @@ export class LogArchiver {
     return !continues || hasRestorePoint(target, location.directory, number - 1, this.lastRestorePoint);
   }
 
-  private async gather(): Promise<void> {
+  private async handOver(): Promise<void> {
     await this.flushFile();
     await this.upload;
-    this.report({ type: 'gathered', run: this.options.location.run });
+    this.report({ type: 'handedOver', run: this.options.location.run });
   }
 
   private async reportLatestRestorePoint(): Promise<void> {

@@ -23,7 +23,7 @@ export type BackupWriterCommand =
    */
   | { type: 'finish'; round: number; items: { partition: number; epoch: number; seq: number }[] }
   | { type: 'publish'; manifest: Uint8Array }
-  | { type: 'survey'; command: BackupCommandOf<'survey'> };
+  | { type: 'pruneAndList'; command: BackupCommandOf<'pruneAndList'> };
 
 export type BackupWriterReport =
   /**

@@ -35,10 +35,10 @@ export class BackupSession {
   private pendingFinish: BackupCommandOf<'finish'> | null = null;
   /**
    * Type of the response that is still expected from the backup child process, or null if none is expected.
-   * It is `published` after a command to write the backup's manifest, and `surveyed` after a command to list
+   * It is `published` after a command to write the backup's manifest, and `listed` after a command to list
    * or prune backups.
    */
-  private owedReport: 'published' | 'surveyed' | null = null;
+  private owedReport: 'published' | 'listed' | null = null;
   private isEnded = false;
 
   constructor(
@@ -72,9 +72,9 @@ export class BackupSession {
       case 'publish':
         this.owedReport = 'published';
         return this.child.send({ type: 'publish', manifest: command.manifest });
-      case 'survey':
-        this.owedReport = 'surveyed';
-        return this.child.send({ type: 'survey', command });
+      case 'pruneAndList':
+        this.owedReport = 'listed';
+        return this.child.send({ type: 'pruneAndList', command });
     }
   }
 
@@ -197,8 +197,7 @@ export class BackupSession {
     const { run, owedReport } = this;
     if (partitions.length > 0) this.report({ type: 'lost', run, partitions, reason: text });
     if (owedReport === 'published') this.report({ type: 'published', run, reason: text });
-    if (owedReport === 'surveyed')
-      this.report({ type: 'surveyed', run, reason: text, backups: [], expired: [] });
+    if (owedReport === 'listed') this.report({ type: 'listed', run, reason: text, backups: [], expired: [] });
   }
 
   end(): void {

@@ -63,7 +63,7 @@ export function createMessageHandler(send: (message: BackupWriterReport) => void
         (target) => new BackupWriter({ location, worker, tablePath, target, attempt, send }),
       );
       await writer;
-    } else if (message.type === 'survey') {
+    } else if (message.type === 'pruneAndList') {
       const { command } = message;
       const report = await pruneBackups(await openSerializedTarget(command.target), command);
       send({ type: 'report', readId: 0, report });
@@ -96,7 +96,7 @@ export class BackupWriter {
     this.tail = new LogTailFileBuilder(this.fileBytes);
   }
 
-  handle(message: Exclude<BackupWriterCommand, { type: 'begin' | 'survey' }>): void {
+  handle(message: Exclude<BackupWriterCommand, { type: 'begin' | 'pruneAndList' }>): void {
     switch (message.type) {
       case 'archive':
         this.queue.push(...message.partitions);

@@ -15,12 +15,15 @@
 import { assert } from '../../../core/assert.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { largeValueThresholdBytes, lockWaitMs } from '../../../core/limits.js';
-import type {
-  ReadOperation,
-  ReadOutcome,
-  WriteOperation,
-  WriteOutcome,
-  NotAppliedReason,
+import {
+  notAppliedOutcome,
+  type ReadOperation,
+  type ReadOutcome,
+  type WriteOperation,
+  type WriteOutcome,
+  type NotAppliedReason,
+  type ReadCallback,
+  type WriteCallback,
 } from '../../../core/protocol/model/operation.js';
 import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
@@ -47,8 +50,6 @@ import { inFlightByteLimit, LargeWriteLimiter } from './large-write-limiter.js';
 import { StallDetector } from './stall-detector.js';
 import { routeToPrimary, routeToVoter } from './route.js';
 import { RetryQueue } from './retry-queue.js';
-import type { ReadCallback, WriteCallback } from '../../../core/replication/state/replica-effect.js';
-import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 
 const defaultMaxRequests = 8_192;
 const defaultMaxRequestBytes = 32 * 1024 * 1024;

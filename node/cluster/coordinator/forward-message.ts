@@ -1,12 +1,12 @@
 /** Converts operations and outcomes to peer messages and back. */
-import type {
-  ReadOperation,
-  ReadOutcome,
-  WriteOperation,
-  WriteOutcome,
+import {
+  notAppliedOutcome,
+  type ReadOperation,
+  type ReadOutcome,
+  type WriteOperation,
+  type WriteOutcome,
 } from '../../../core/protocol/model/operation.js';
 import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
-import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 
 /** The routing fields of a forwarded request. */
 export interface ForwardedRequestHeader {

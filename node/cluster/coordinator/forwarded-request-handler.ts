@@ -11,7 +11,12 @@
  */
 import { partitionOf } from '../../../core/ring/hash.js';
 import { keyBytesUpperBound, largeValueThresholdBytes } from '../../../core/limits.js';
-import type { NotAppliedOutcome, ReadOutcome, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import {
+  notAppliedOutcome,
+  type NotAppliedOutcome,
+  type ReadOutcome,
+  type WriteOutcome,
+} from '../../../core/protocol/model/operation.js';
 import { maxRequestOverheadBytes } from '../../../core/protocol/model/transaction.js';
 import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
@@ -23,7 +28,6 @@ import {
   toTransactionReply,
   toWriteReply,
 } from './forward-message.js';
-import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 import type { CoordinatorOptions } from './coordinator-options.js';
 
 /**

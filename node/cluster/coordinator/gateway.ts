@@ -4,7 +4,12 @@
  */
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
-import type { ReadOperation, WriteOperation } from '../../../core/protocol/model/operation.js';
+import type {
+  ReadOperation,
+  WriteOperation,
+  ReadCallback,
+  WriteCallback,
+} from '../../../core/protocol/model/operation.js';
 import type { ChecksumFunction } from '../../../core/protocol/wire/log-entry.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
@@ -19,7 +24,6 @@ import { PeerRpc } from './peer-rpc.js';
 import { RangeScanService } from './ranges/range-scan.js';
 import { ChangeFeedServer } from '../watch/change-feed-server.js';
 import { WatchHub, type WatchHubOptions } from '../watch/watch-hub.js';
-import type { ReadCallback, WriteCallback } from '../../../core/replication/state/replica-effect.js';
 
 export interface GatewayOptions extends CoordinatorOptions, Pick<WatchHubOptions, 'nextSlice'> {
   /** Runs a function once, at the end of the current event loop iteration. */

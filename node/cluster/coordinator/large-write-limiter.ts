@@ -4,11 +4,14 @@
  * enough time to commit is rejected as definitely not applied. Small writes bypass this queue.
  */
 import { largeValueThresholdBytes, type Limits } from '../../../core/limits.js';
-import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import {
+  notAppliedOutcome,
+  type WriteOperation,
+  type WriteOutcome,
+  type WriteCallback,
+} from '../../../core/protocol/model/operation.js';
 import { WriteCongestionWindow } from '../../../core/replication/primary/write-congestion-window.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
-import type { WriteCallback } from '../../../core/replication/state/replica-effect.js';
-import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 
 /**
  * Target commit latency of large writes, as a fraction of the request timeout. When commits are slower, fewer

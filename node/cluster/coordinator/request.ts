@@ -5,9 +5,10 @@ import type {
   ReadOutcome,
   WriteOperation,
   WriteOutcome,
+  ReadCallback,
+  WriteCallback,
 } from '../../../core/protocol/model/operation.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import type { ReadCallback, WriteCallback } from '../../../core/replication/state/replica-effect.js';
 
 /**
  * The stages of a request:

@@ -10,12 +10,12 @@ import {
   type HistoryQuery,
   type HistoryResult,
 } from '../../../core/protocol/messages/history-message.js';
+import { notAppliedOutcome } from '../../../core/protocol/model/operation.js';
 import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { decodeRpcResponse, type RpcServiceOptions } from '../coordinator/peer-rpc.js';
 import { scanHistory } from './history-scan.js';
-import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 
 const historyKind = 'history';
 /** Maximum number of concurrent history reads from this worker's clients. */

@@ -47,7 +47,7 @@ export class TcpControllerConnections implements ControllerConnections {
 
   accept(stream: FramedStream, hello: HandshakeHello, onClose: (end: StreamCloseInfo) => void): void {
     const { id } = hello;
-    this.streams.get(id)?.close('replaced', `by boot ${hello.runId}`);
+    this.streams.get(id)?.close('replaced', `by boot ${hello.bootId}`);
     this.streams.set(id, stream);
     stream.idleTimeoutMs *= idleTimeoutFactor;
     stream.handler = {

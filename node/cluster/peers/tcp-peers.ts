@@ -118,9 +118,9 @@ export class TcpPeerConnections implements WorkerPeerConnections {
 
   /** Registers an incoming or outgoing connection after its handshake. */
   accept(stream: FramedStream, hello: HandshakeHello, onClose: (end: StreamCloseInfo) => void): void {
-    const { id, storeId, bootCount, runId } = hello;
-    this.streams.get(id)?.stream.close('replaced', `by boot ${runId}`);
-    const peer: PeerStream = { stream, boot: { id, storeId, bootCount, runId }, pid: hello.pid };
+    const { id, storeId, bootCount, bootId } = hello;
+    this.streams.get(id)?.stream.close('replaced', `by boot ${bootId}`);
+    const peer: PeerStream = { stream, boot: { id, storeId, bootCount, bootId }, pid: hello.pid };
     this.streams.set(id, peer);
     stream.keepaliveFrame = aliveFrame;
     stream.handler = {

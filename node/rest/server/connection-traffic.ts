@@ -9,8 +9,8 @@ export class ConnectionTraffic {
   /** One bit for each recent response, which is set if the response was large. */
   private largeResponses = 0;
   /**
-   * Predicted cost of the next response: that of the last one, if another recent response was also large. An
-   * occasional large read therefore does not delay the small request that follows it.
+   * Predicted cost of the next response. It equals the cost of the last response only after several large
+   * responses, so that an occasional large read does not delay the small request that follows it.
    */
   private expectedResponseCost = 0;
   private done: (() => void) | null = null;

@@ -1,4 +1,5 @@
 /** Executes up to 1,000 single-key commands independently. Commands on the same key run in order. */
+import { notAppliedOutcome } from '../../../core/protocol/model/operation.js';
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { KeyOrderedBatchExecutor, readConcurrencyWeight } from '../../cluster/coordinator/batch.js';
 import type { Caller, Operation, OperationContext, TypeTaggedValue } from '../operation.js';
@@ -7,7 +8,6 @@ import { deleteKeyOperation, type DeleteCommand } from './delete.js';
 import { getKeyOperation, type GetCommand, type GetResult } from './get.js';
 import { putKeyOperation, type PutCommand, type PutResult } from './put.js';
 import { renewTtlOperation, type RenewCommand } from './renew.js';
-import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 
 export const batchItemsMax = 1_000;
 /** Maximum size in bytes of a batch's request body, and also of all the values in its response. */

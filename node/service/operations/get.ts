@@ -1,10 +1,11 @@
 /** Reads one key, optionally with its remaining TTL, or after waiting for a change. */
-import type {
-  Consistency,
-  NotAppliedOutcome,
-  Row,
-  Version,
-  WriteOutcome,
+import {
+  notAppliedOutcome,
+  type Consistency,
+  type NotAppliedOutcome,
+  type Row,
+  type Version,
+  type WriteOutcome,
 } from '../../../core/protocol/model/operation.js';
 import { resultsOfType } from '../../../core/protocol/model/transaction-operations.js';
 import { KeyChangeWaiter, type WaitResult } from '../key-change-waiter.js';
@@ -16,7 +17,6 @@ import {
 } from '../store-operations.js';
 import { matchesVersionList, type VersionList } from '../key-versions.js';
 import { malformedQueryError } from '../write.js';
-import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 
 export interface ReadConditions {
   /** The read fails unless the key has one of these versions. */

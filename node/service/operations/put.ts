@@ -2,13 +2,13 @@
  * Writes one key. Locks are built on this operation: a put acquires a lock if it has an expiry and requires
  * the key to be absent.
  */
+import type { WriteCallback } from '../../../core/protocol/model/operation.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { KeyChangeWaiter, type WaitResult } from '../key-change-waiter.js';
 import type { Caller, Operation, OperationContext, IdempotentCommand } from '../operation.js';
 import { toStoreOperation, toWriteResult, type AppliedWrite, type WriteResult } from '../store-operations.js';
 import { checkPut, requiresAbsentKey, malformedQueryError, permissionsOfWrite, type Put } from '../write.js';
 import { renewTtlOperation, type RenewResult } from './renew.js';
-import type { WriteCallback } from '../../../core/replication/state/replica-effect.js';
 
 export interface PutCommand extends Put, IdempotentCommand {
   /** How long to wait for a lock that another client holds; null if the put does not wait. */

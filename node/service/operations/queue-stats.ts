@@ -1,8 +1,7 @@
 /** Counts the jobs of a queue by state. */
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
-import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
+import { notAppliedOutcome, type NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
 import { resultsOfType, type ResultOf } from '../../../core/protocol/model/transaction-operations.js';
-import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
 import type { Operation } from '../operation.js';
 import { runTransaction } from '../store-operations.js';
 import { checkQueueName } from '../write.js';

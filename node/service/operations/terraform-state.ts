@@ -5,8 +5,11 @@
 import { Buffer } from 'node:buffer';
 import { gunzip, gzip } from 'node:zlib';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
-import type { NotAppliedOutcome, Row } from '../../../core/protocol/model/operation.js';
-import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
+import {
+  notAppliedOutcome,
+  type NotAppliedOutcome,
+  type Row,
+} from '../../../core/protocol/model/operation.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import { noWriteCondition, permissionsOfWrite, type Write } from '../write.js';
 import { createGetCommand, getKeyOperation } from './get.js';

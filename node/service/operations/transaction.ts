@@ -39,8 +39,7 @@ import {
 } from '../store-operations.js';
 import { permissionsOfEnqueue, type EnqueueFields } from './enqueue.js';
 import type { IncrementFields } from './increment.js';
-import type { Version } from '../../../core/protocol/model/operation.js';
-import { notAppliedOutcome } from '../../../core/replication/primary/request-admission.js';
+import { notAppliedOutcome, type Version } from '../../../core/protocol/model/operation.js';
 
 export type TransactionWrite = Write | IncrementFields | EnqueueFields;
 

@@ -63,8 +63,8 @@ export function executeLogCommand(command: LogWriterCommand, log: LogTransaction
       return promise(command, log);
     case 'sync':
       return sync(command, log);
-    case 'note':
-      return note(command, log);
+    case 'recordCommits':
+      return recordCommits(command, log);
     case 'trim':
       return trim(command, log);
     case 'delete':
@@ -74,7 +74,7 @@ export function executeLogCommand(command: LogWriterCommand, log: LogTransaction
     case 'ring':
       log.saveRing(command.version, command.bytes);
       return done;
-    case 'peerRun':
+    case 'peerBoot':
       log.savePeerBoot(command.run);
       return done;
     case 'lease':
@@ -159,7 +159,7 @@ function sync(command: CommandOf<'sync'>, log: LogTransaction): LogWriterResult 
   return done;
 }
 
-function note({ commits }: CommandOf<'note'>, log: LogTransaction): LogWriterResult {
+function recordCommits({ commits }: CommandOf<'recordCommits'>, log: LogTransaction): LogWriterResult {
   for (const { partition, seq, acks } of commits) {
     const replica = log.replica(partition);
     if (replica === undefined) continue;

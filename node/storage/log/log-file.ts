@@ -32,7 +32,7 @@ import {
   type ReplicaRow,
 } from './metadata-row-codecs.js';
 import { emptyLogTransactionRows, type LogTransactionRows } from './log-rows.js';
-import type { CommitOutcome } from './log-messages.js';
+import type { CommitOutcome } from './log-thread-messages.js';
 import { LogTables } from './log-tables.js';
 import { migrateSchema, recreateViewIfChanged, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
@@ -247,18 +247,18 @@ export class LogFile {
   }
 
   /**
-   * Durably records that the worker process has started: increments the boot count, and stores the run ID and
+   * Durably records that the worker process has started: increments the boot count, and stores the boot ID and
    * the worker that owns the file.
    *
    * @throws StorageError, even for a full disk, because a worker must not serve requests until its start is
    *   recorded.
    */
-  recordBoot({ worker, runId } = { worker: '', runId: '' }): void {
+  recordBoot({ worker, bootId } = { worker: '', bootId: '' }): void {
     const bootCount = this.store.bootCount + 1;
     this.change((state) => {
       state.changeStore({ bootCount, endedCleanly: false });
       if (state.ownership.worker !== worker) state.changeOwner({ worker });
-      state.saveBoot({ bootCount, runId, startPosition: state.position });
+      state.saveBoot({ bootCount, bootId, startPosition: state.position });
     });
   }
 
@@ -334,7 +334,7 @@ export class LogFile {
     });
     const home = this.state.ownership.deploymentId;
     const runs = this.tables.boots();
-    return { storeId, bootCount, leaseMs, ring, home, runs, peerRuns: this.tables.peerBoots(), replicas };
+    return { storeId, bootCount, leaseMs, ring, home, runs, peerBoots: this.tables.peerBoots(), replicas };
   }
 
   private readRange(partition: number, fromSeq: number, lastSeq: number): Entry[] {

@@ -8,7 +8,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import Database from 'better-sqlite3';
 import { packEntries } from '../entry-batch.js';
-import type { LogReaderReply, LogReaderRequest, LogThreadData } from './log-messages.js';
+import type { LogReaderReply, LogReaderRequest, LogThreadData } from './log-thread-messages.js';
 import { LogRecordReader } from './log-record-reader.js';
 import { serveThreadRequests } from '../storage-thread.js';
 import { tryCheckpoint } from '../wal.js';

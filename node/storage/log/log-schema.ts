@@ -135,7 +135,7 @@ CREATE TABLE peer_runs (
   id TEXT NOT NULL,
   store_id TEXT NOT NULL,
   boot_count INTEGER NOT NULL,
-  run_id TEXT NOT NULL,
+  boot_id TEXT NOT NULL,
   checksum INTEGER NOT NULL,
   PRIMARY KEY (id, store_id)
 ) STRICT;
@@ -148,7 +148,7 @@ CREATE TABLE owner (
 ) STRICT;
 CREATE TABLE runs (
   boot_count INTEGER PRIMARY KEY,
-  run_id TEXT NOT NULL,
+  boot_id TEXT NOT NULL,
   -- Position of the local store when the boot started.
   begun_at INTEGER NOT NULL,
   checksum INTEGER NOT NULL

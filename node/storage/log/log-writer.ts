@@ -10,7 +10,12 @@ import { parentPort, workerData } from 'node:worker_threads';
 import Database from 'better-sqlite3';
 import { ThreadClock } from '../../../platform/time/thread-clock.js';
 import { configureLogDatabase } from './log-file.js';
-import type { CommitOutcome, LogThreadData, LogWriterReply, LogWriterRequest } from './log-messages.js';
+import type {
+  CommitOutcome,
+  LogThreadData,
+  LogWriterReply,
+  LogWriterRequest,
+} from './log-thread-messages.js';
 import { LogTables } from './log-tables.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import { FileLockedError, withStorageError } from '../storage-error.js';

@@ -54,15 +54,16 @@ type ReplicaFields = [number, number, number, string, number, number, number, nu
 
 export type StoreMetadataColumns = [...StoreFields, number];
 export type ReplicaColumns = [...ReplicaFields, number];
+/** The row that records the latest known process start of another worker. */
 export type PeerBootColumns = [
   id: string,
   storeId: string,
   bootCount: number,
-  runId: string,
+  bootId: string,
   checksum: number,
 ];
 export type StoreOwnershipColumns = [worker: string, home: string, changes: number, checksum: number];
-export type BootRecordColumns = [bootCount: number, runId: string, startPosition: number, checksum: number];
+export type BootRecordColumns = [bootCount: number, bootId: string, startPosition: number, checksum: number];
 
 /** SQL that selects the {@link StoreMetadataColumns}. */
 export const storeMetadataQuerySql = `SELECT store_id, cluster_id, boot_count, lease_ms, ended_cleanly, ring_version,
@@ -132,8 +133,8 @@ export function decodeReplicaRow(columns: ReplicaColumns, name: string): Replica
   };
 }
 
-export function encodePeerBootRow({ id, storeId, bootCount, runId }: PeerBootRecord): PeerBootColumns {
-  return [id, storeId, bootCount, runId, checksumOfFields([id, storeId, bootCount, runId])];
+export function encodePeerBootRow({ id, storeId, bootCount, bootId }: PeerBootRecord): PeerBootColumns {
+  return [id, storeId, bootCount, bootId, checksumOfFields([id, storeId, bootCount, bootId])];
 }
 
 /**
@@ -143,9 +144,9 @@ export function encodePeerBootRow({ id, storeId, bootCount, runId }: PeerBootRec
  * @throws DataLossError if the row is corrupt.
  */
 export function decodePeerBootRow(columns: PeerBootColumns, name: string): PeerBootRecord {
-  const [id, storeId, bootCount, runId, storedChecksum] = columns;
-  assertIntact(storedChecksum === checksumOfFields([id, storeId, bootCount, runId]), name, `worker ${id}`);
-  return { id, storeId, bootCount, runId };
+  const [id, storeId, bootCount, bootId, storedChecksum] = columns;
+  assertIntact(storedChecksum === checksumOfFields([id, storeId, bootCount, bootId]), name, `worker ${id}`);
+  return { id, storeId, bootCount, bootId };
 }
 
 export function encodeStoreOwnershipRow(row: LocalStoreOwnerRow): StoreOwnershipColumns {
@@ -165,13 +166,13 @@ export function decodeStoreOwnershipRow(columns: StoreOwnershipColumns, name: st
   return { worker, deploymentId, changes };
 }
 
-export function encodeBootRecordRow({ bootCount, runId, startPosition }: BootRecord): BootRecordColumns {
-  return [bootCount, runId, startPosition, checksumOfFields([bootCount, runId, startPosition])];
+export function encodeBootRecordRow({ bootCount, bootId, startPosition }: BootRecord): BootRecordColumns {
+  return [bootCount, bootId, startPosition, checksumOfFields([bootCount, bootId, startPosition])];
 }
 
 /** Decodes a row that records one start of this worker's process. Returns null if the row is corrupt. */
 export function decodeBootRecordRow(columns: BootRecordColumns): BootRecord | null {
-  const [bootCount, runId, startPosition, checksum] = columns;
-  const isIntact = checksum === checksumOfFields([bootCount, runId, startPosition]);
-  return isIntact ? { bootCount, runId, startPosition } : null;
+  const [bootCount, bootId, startPosition, checksum] = columns;
+  const isIntact = checksum === checksumOfFields([bootCount, bootId, startPosition]);
+  return isIntact ? { bootCount, bootId, startPosition } : null;
 }

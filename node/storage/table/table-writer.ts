@@ -19,7 +19,7 @@ import { toThreadFailure } from '../storage-thread.js';
 import { isWalOversized } from '../wal.js';
 import type { PartitionSnapshotReader } from './partition-snapshot.js';
 import { TableFile, type ApplyOutcome, type EntryBatchToApply } from './table-file.js';
-import type { TableResult, TableReply, TableRequest, TableWriterData } from './table-messages.js';
+import type { TableResult, TableReply, TableRequest, TableWriterData } from './table-thread-messages.js';
 import { TableVacuum, type DiskCapacity } from './table-vacuum.js';
 import { TableScrubber } from './table-scrub.js';
 

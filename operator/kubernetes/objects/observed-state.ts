@@ -27,7 +27,7 @@ import {
 import type { KvorumCluster } from './cluster-spec.js';
 import type { DesiredObject } from './desired-objects.js';
 import { locateNode } from './nodes.js';
-import { creationKey, podFailureReason, type Findings } from './pod-failure-reason.js';
+import { podCreationFindingKey, podFailureReason, type Findings } from './pod-failure-reason.js';
 import {
   clusterObjectNames,
   parsePodOrdinal,
@@ -183,7 +183,8 @@ export function observeCluster(observation: ObservedState): ObservedCluster {
     const id = workerName(names, ordinal);
     const pod = podOf.get(id) ?? null;
     const terminating = pod !== null && isTerminating(pod);
-    const finding = findings.get(pod === null ? creationKey(statefulSet ?? {}, id) : uidOf(pod)) ?? '';
+    const finding =
+      findings.get(pod === null ? podCreationFindingKey(statefulSet ?? {}, id) : uidOf(pod)) ?? '';
     const claim = claimOf.get(workerPvcName(names, ordinal)) ?? null;
     const volumeName = claim?.spec?.volumeName ?? '';
     return {

@@ -11,13 +11,13 @@ import {
 
 /**
  * Causes of failures that no object's status contains, such as the reason why a pod cannot be created. The
- * keys are pod UIDs, or come from {@link creationKey} and {@link secretKey}. `workload-inspector.ts` collects
+ * keys are pod UIDs, or come from {@link podCreationFindingKey} and {@link secretKey}. `workload-inspector.ts` collects
  * the values.
  */
 export type Findings = ReadonlyMap<string, string>;
 
-/** Returns the key of the finding about a pod that the current spec of `owner` cannot create. */
-export function creationKey(owner: ApiObject, pod: string): string {
+/** Returns the key in {@link Findings} for the reason why the current spec of `owner` cannot create a pod. */
+export function podCreationFindingKey(owner: ApiObject, pod: string): string {
   return `${uidOf(owner)}/${owner.metadata?.generation ?? 0}/${pod}`;
 }
 

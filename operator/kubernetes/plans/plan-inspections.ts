@@ -1,7 +1,7 @@
 /** Selects the pods and Secrets that `workload-inspector.ts` examines, because they may block the cluster. */
 import { isTerminating, nameOf, uidOf, type Pod, type StatefulSet } from '../api/api-objects.js';
 import type { ObservedCluster, ObservedState } from '../objects/observed-state.js';
-import { creationKey, secretKey } from '../objects/pod-failure-reason.js';
+import { podCreationFindingKey, secretKey } from '../objects/pod-failure-reason.js';
 
 /** One object to examine. The result is stored in `Findings` under `key`. */
 export type Inspection = { key: string } & (
@@ -32,7 +32,7 @@ function inspectPod(set: StatefulSet, name: string, pod: Pod | null, needsClaim 
   if (isTerminating(set)) return [];
   if (pod !== null && (pod.status?.phase !== 'Pending' || isTerminating(pod))) return [];
   if (pod !== null && !needsClaim) return [{ key: uidOf(pod), type: 'pendingPod', pod }];
-  const key = pod === null ? creationKey(set, name) : uidOf(pod);
+  const key = pod === null ? podCreationFindingKey(set, name) : uidOf(pod);
   return [{ key, type: 'creation', set, name, needsPod: pod === null, needsClaim }];
 }
 

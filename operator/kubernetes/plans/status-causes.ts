@@ -3,7 +3,7 @@ import { nameOf } from '../api/api-objects.js';
 import type { DesiredObject } from '../objects/desired-objects.js';
 import { digestOf } from '../objects/object-digest.js';
 import { findObserved, type ObservedCluster, type ObservedState } from '../objects/observed-state.js';
-import { creationKey, podFailureReason, secretKey } from '../objects/pod-failure-reason.js';
+import { podCreationFindingKey, podFailureReason, secretKey } from '../objects/pod-failure-reason.js';
 import { observePvcServers, requiredSecrets } from './plan-inspections.js';
 
 const maxListed = 3;
@@ -23,7 +23,7 @@ export function workerFailures({ workers }: ObservedCluster): string[] {
 export function backupDependencyFailures(observation: ObservedState): string[] {
   const { findings, wallMs } = observation;
   const servers = observePvcServers(observation).map(({ set, name, pod }) => {
-    const finding = findings.get(pod?.metadata?.uid ?? creationKey(set, name)) ?? '';
+    const finding = findings.get(pod?.metadata?.uid ?? podCreationFindingKey(set, name)) ?? '';
     return [name, pod === null ? finding : podFailureReason(pod, wallMs, finding)];
   });
   const secrets = requiredSecrets(observation).map(({ field, name }) => [

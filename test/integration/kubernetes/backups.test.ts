@@ -22,9 +22,9 @@ const place: TargetSpec = { s3: { bucket: 'acme', prefix: '', region: '', endpoi
 class BackupsAtHand {
   current: BackupProgress | null = null;
   readonly requests: BackupRequest[] = [];
-  readonly surveys: (RetentionCounts | null)[] = [];
+  readonly listings: (RetentionCounts | null)[] = [];
   expired: string[] = [];
-  surveyFailure = '';
+  listingFailure = '';
   private readonly known = new Map<string, BackupProgress>();
 
   start(request: BackupRequest): { id: string } {
@@ -54,9 +54,9 @@ class BackupsAtHand {
     return this.known.get(id) ?? null;
   }
 
-  list(_target: TargetSpec, keep: RetentionCounts | null, done: (survey: BackupListing) => void): void {
-    this.surveys.push(keep);
-    done({ type: 'surveyed', run: '', reason: this.surveyFailure, backups: [], expired: this.expired });
+  list(_target: TargetSpec, keep: RetentionCounts | null, done: (listing: BackupListing) => void): void {
+    this.listings.push(keep);
+    done({ type: 'listed', run: '', reason: this.listingFailure, backups: [], expired: this.expired });
   }
 }
 
@@ -158,12 +158,12 @@ describe('KvorumBackup', () => {
   });
 
   it('lists a corrected target immediately, although the listing of the wrong one has just failed', async () => {
-    backups.surveyFailure = 'NoSuchBucket';
+    backups.listingFailure = 'NoSuchBucket';
     startReconciler();
-    await reached(() => backups.surveys.length === 1);
+    await reached(() => backups.listings.length === 1);
     target = { folder: '/corrected' };
-    await reached(() => backups.surveys.length === 2, 3_000);
-    expect(backups.surveys).toHaveLength(2);
+    await reached(() => backups.listings.length === 2, 3_000);
+    expect(backups.listings).toHaveLength(2);
   });
 
   it('waits for the previous backup, and starts even if that one fails', async () => {
@@ -202,7 +202,7 @@ describe('KvorumBackup', () => {
       expect(statusOf('old')?.phase).toBe(final);
       expect(backups.requests).toEqual([]);
       // Retention is applied only if there is a successful backup.
-      expect(backups.surveys).toMatchObject([phase === 'Completed' ? { daily: 2 } : null]);
+      expect(backups.listings).toMatchObject([phase === 'Completed' ? { daily: 2 } : null]);
     },
   );
 
@@ -247,8 +247,8 @@ describe('KvorumBackupSchedule', () => {
     await reached(() => statusOf('hourly-202601010017')?.phase === 'Running');
     backups.end('Completed');
     backups.expired = ['2026-1'];
-    await reached(() => backups.surveys.length === 2);
-    expect(backups.surveys.at(-1)).toMatchObject({ hourly: 2, daily: 0 });
+    await reached(() => backups.listings.length === 2);
+    expect(backups.listings.at(-1)).toMatchObject({ hourly: 2, daily: 0 });
     await reached(() => names().length === 0);
     await reached(() => names().length === 1, 2 * hourMs);
     expect(names()).toEqual(['hourly-202601010117']);
@@ -266,7 +266,7 @@ describe('KvorumBackupSchedule', () => {
     await reached(() => statusOf('hourly-202601010001')?.phase === 'Running', hourMs);
     backups.end('Completed');
     await time.run(60_000);
-    expect(backups.surveys).toMatchObject([null, { hourly: 24, weekly: 3, monthly: 12 }]);
+    expect(backups.listings).toMatchObject([null, { hourly: 24, weekly: 3, monthly: 12 }]);
     expect(measured.dueMs()).toBe(startOfTime + 1.1 * hourMs);
   });
 
@@ -277,15 +277,15 @@ describe('KvorumBackupSchedule', () => {
     const reconciler = startReconciler(backups, { forbidden: ({ method }) => method === 'GET' && !canList });
     await reached(() => statusOf('first')?.phase === 'Running');
     backups.end('Completed');
-    await reached(() => backups.surveys.length === 2);
+    await reached(() => backups.listings.length === 2);
     reconciler.stop();
     create('KvorumBackupSchedule', 'monthly', { schedule: '0 3 1 * *', retention: { monthly: 12 } });
     canList = false;
     reconciler.start();
     await time.run(10_000);
     canList = true;
-    await reached(() => backups.surveys.length > 2);
-    expect(backups.surveys.slice(2)).toMatchObject([{ daily: 2, monthly: 12 }]);
+    await reached(() => backups.listings.length > 2);
+    expect(backups.listings.slice(2)).toMatchObject([{ daily: 2, monthly: 12 }]);
   });
 
   it('keeps the five latest failed backups of each schedule', async () => {
@@ -339,12 +339,12 @@ describe('KvorumBackupSchedule', () => {
 
   it('retries a failed retention pass', async () => {
     create('KvorumBackupSchedule', 'nightly', { schedule: '0 3 * * *', retention: { daily: 2 } });
-    backups.surveyFailure = 'AccessDenied';
+    backups.listingFailure = 'AccessDenied';
     startReconciler();
-    await reached(() => backups.surveys.length === 1);
-    backups.surveyFailure = '';
+    await reached(() => backups.listings.length === 1);
+    backups.listingFailure = '';
     await time.run(600_000);
-    expect(backups.surveys).toHaveLength(2);
+    expect(backups.listings).toHaveLength(2);
   });
 
   it.each(['0 3 30 2 *', '0 0 3 * * * 2025'])('reports that the schedule %s never runs', async (schedule) => {

@@ -51,7 +51,7 @@ class Operator {
 
   constructor() {
     const workers = ['w1', 'w2'].map((id) => {
-      return { id, connected: true, liveness: 'alive', runId: 'run' };
+      return { id, connected: true, liveness: 'alive', bootId: 'run' };
     });
     this.restores = new KeyRestoreRunner({
       clock: timers(),

@@ -322,10 +322,10 @@ export class ModelCluster implements WorkerDependencies {
     const worker = this.workers.get(pod);
     if (worker === undefined) return done();
     worker.leaving = true;
-    const { runId } = worker;
+    const { bootId } = worker;
     const deadline = this.now + 8_000;
     const wait = () => {
-      if (worker.runId !== runId || !worker.alive) {
+      if (worker.bootId !== bootId || !worker.alive) {
         done();
         return;
       }

@@ -41,7 +41,7 @@ describe('connections between the controller and workers', () => {
         id,
         storeId: '',
         bootCount: 0,
-        runId: 'r',
+        bootId: 'r',
         pid: 1,
       },
       keys: testKeys,

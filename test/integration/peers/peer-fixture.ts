@@ -69,7 +69,7 @@ interface WorkerSettings {
   clusterId?: string;
   storeId?: string;
   bootCount?: number;
-  runId?: string;
+  bootId?: string;
   port?: number;
   queueBytesMax?: number;
   silentMs?: number;
@@ -89,7 +89,7 @@ export async function startWorker(id: string, settings: WorkerSettings = {}) {
       id,
       storeId: settings.storeId ?? `store-${id}`,
       bootCount: settings.bootCount ?? 1,
-      runId: settings.runId ?? 'run-1',
+      bootId: settings.bootId ?? 'run-1',
       pid: 4_321,
     },
     keys: settings.keys ?? testKeys,
@@ -145,7 +145,7 @@ export function helloOf(changes: Partial<HandshakeHello> = {}): HandshakeHello {
     deploymentId: 'here',
     id: 'a',
     bootCount: 1,
-    runId: 'r',
+    bootId: 'r',
     pid: 0,
     ...changes,
   };

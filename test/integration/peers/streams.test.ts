@@ -35,7 +35,7 @@ describe('peer connections', () => {
     const [a, b, c] = [await startWorker('a'), await startWorker('b'), await startWorker('c')];
     join(a, b, c);
     await until('all pairs', () => [a, b, c].every((worker) => worker.inbox.connected.length === 2));
-    expect(a.inbox.connected).toContainEqual({ id: 'b', storeId: 'store-b', bootCount: 1, runId: 'run-1' });
+    expect(a.inbox.connected).toContainEqual({ id: 'b', storeId: 'store-b', bootCount: 1, bootId: 'run-1' });
     expect([a.peers.pidOf('b'), b.peers.pidOf('a'), a.peers.pidOf('z')]).toEqual([4_321, 4_321, null]);
     for (let version = 0; version < 500; version += 1) {
       a.peers.send('b', ringVersion(version));
@@ -107,7 +107,7 @@ describe('peer connections', () => {
   });
 
   it('tell a connecting worker how many times it had started when its peer last saw it', async () => {
-    const remembered = { storeId: 'store-b', bootCount: 7, runId: 'run-7' };
+    const remembered = { storeId: 'store-b', bootCount: 7, bootId: 'run-7' };
     const [a, b] = [await startWorker('a', { seen: remembered }), await startWorker('b')];
     join(a, b);
     await until('a memory', () => b.inbox.messages.length > 0);
@@ -125,10 +125,10 @@ describe('peer connections', () => {
       await until('the pair', () => stayed.inbox.connected.length === 1);
       first.stop();
       await until('the loss', () => stayed.inbox.disconnected.length === 1);
-      const second = await startWorker(returns, { port: first.port, bootCount: 2, runId: 'run-2' });
+      const second = await startWorker(returns, { port: first.port, bootCount: 2, bootId: 'run-2' });
       join(second, stayed);
       await until('the return', () => stayed.inbox.connected.length === 2);
-      expect(stayed.inbox.connected[1]).toMatchObject({ id: returns, bootCount: 2, runId: 'run-2' });
+      expect(stayed.inbox.connected[1]).toMatchObject({ id: returns, bootCount: 2, bootId: 'run-2' });
       stayed.peers.send(returns, ringVersion(9));
       await until('a message', () => versionsFrom(second).includes(9));
     }
@@ -213,14 +213,14 @@ describe('peer handshakes', () => {
     const worker = await startWorker('m');
     const greet = (changes: Partial<HandshakeHello>) =>
       dial(worker.port, preamble('stream'), framed(encode(helloCodec, helloOf(changes))));
-    greet({ bootCount: 5, runId: 'five' });
+    greet({ bootCount: 5, bootId: 'five' });
     await until('the first', () => worker.inbox.connected.length === 1);
-    await refusedAs(worker, helloOf({ bootCount: 4, runId: 'four' }), 'stale_boot');
+    await refusedAs(worker, helloOf({ bootCount: 4, bootId: 'four' }), 'stale_boot');
     expect(worker.inbox.disconnected).toEqual([]);
-    greet({ bootCount: 6, runId: 'six' });
+    greet({ bootCount: 6, bootId: 'six' });
     await until('the newer', () => worker.inbox.connected.length === 2);
     expect(worker.inbox.disconnected).toEqual(['a']);
-    greet({ bootCount: 1, runId: 'other', storeId: 'new store' });
+    greet({ bootCount: 1, bootId: 'other', storeId: 'new store' });
     await until('another store', () => worker.inbox.connected.length === 3);
     expect(await worker.count('peer_connections_closed_total{reason="replaced"}')).toBe(2);
   });
@@ -234,7 +234,7 @@ describe('peer handshakes', () => {
         if (message.type === 'ringVersion') received.push({ store, claimed: `store ${message.version}` });
     };
     for (let store = 1; store <= 10; store += 1) {
-      const hello = helloOf({ storeId: `store ${store}`, runId: `run ${store}` });
+      const hello = helloOf({ storeId: `store ${store}`, bootId: `run ${store}` });
       const socket = dial(worker.port, preamble('stream'), framed(encode(helloCodec, hello)));
       // Sends continuously until disconnected, so that data is always in flight when the next connection is
       // accepted.

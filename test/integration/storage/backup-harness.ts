@@ -56,7 +56,8 @@ export class BackupHarness implements BackupReplicaSource {
     });
     const child = {
       send(message: BackupWriterCommand) {
-        if (message.type !== 'begin' && message.type !== 'survey') later(() => archiver.handle(message));
+        if (message.type !== 'begin' && message.type !== 'pruneAndList')
+          later(() => archiver.handle(message));
       },
       end: () => undefined,
     };

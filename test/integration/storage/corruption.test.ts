@@ -66,7 +66,7 @@ function makeImage(image: string, where: 'main' | 'wal'): void {
     log.commit(partitions.map((partition) => append(partition, 5, [written(partition, seq)])));
   }
   const commits = partitions.map((partition) => ({ partition, seq: committedSeq, acks: [] }));
-  log.commit([{ type: 'note', commits }]);
+  log.commit([{ type: 'recordCommits', commits }]);
   for (const partition of partitions) {
     table.apply([{ partition, entries: writtenAll(partition, appliedSeq / 2 + 1, appliedSeq) }]);
   }

@@ -11,7 +11,7 @@ import type { LogWriterCommand } from '../../../core/protocol/messages/log-write
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
 
-const runOf = (worker: string) => ({ boot: { worker, runId: `run of ${worker}` } });
+const runOf = (worker: string) => ({ boot: { worker, bootId: `run of ${worker}` } });
 
 describe('data directory of another worker', () => {
   let directory: string;
@@ -64,7 +64,7 @@ describe('the metadata that detects a disk rolled back to an earlier state', () 
   }
 
   it('includes a persistent write counter that increases with every epoch change and log entry', async () => {
-    const first = await open(directory, { boot: { worker: 'w', runId: 'run-1' } });
+    const first = await open(directory, { boot: { worker: 'w', bootId: 'run-1' } });
     const found = await positions(
       first,
       [promise(0, 5)],
@@ -76,11 +76,11 @@ describe('the metadata that detects a disk rolled back to an earlier state', () 
     expect(found).toEqual([...new Set(found)].sort((a, b) => a - b));
     const reached = found.at(-1);
     await first.close();
-    const second = await open(directory, { boot: { worker: 'w', runId: 'run-2' } });
+    const second = await open(directory, { boot: { worker: 'w', bootId: 'run-2' } });
     expect(second.log.position).toBe(reached);
     expect(second.recovered.runs).toEqual([
-      { bootCount: 1, runId: 'run-1', startPosition: found[0] },
-      { bootCount: 2, runId: 'run-2', startPosition: reached },
+      { bootCount: 1, bootId: 'run-1', startPosition: found[0] },
+      { bootCount: 2, bootId: 'run-2', startPosition: reached },
     ]);
     await second.close();
   });
@@ -89,7 +89,7 @@ describe('the metadata that detects a disk rolled back to an earlier state', () 
     const options = { clusterId: 'c', newStoreId: 'a1' };
     const file = path.join(directory, 'log.db');
     const log = new LogFile(file, options);
-    for (let count = 1; count <= 66; count += 1) log.recordBoot({ worker: 'w', runId: `run-${count}` });
+    for (let count = 1; count <= 66; count += 1) log.recordBoot({ worker: 'w', bootId: `run-${count}` });
     log.commit([{ type: 'home', home: 'here' }]);
     log.close();
     const again = new LogFile(file, options);

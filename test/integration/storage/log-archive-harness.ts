@@ -102,7 +102,7 @@ export class LogArchiveHarness {
     this.restorePoints.push(restorePoint);
     const content = encodeRestorePoint(restorePoint);
     this.run.handleCommand({
-      type: 'checkedMark',
+      type: 'writeRestorePoint',
       ...place,
       number,
       wallMs,
@@ -110,7 +110,7 @@ export class LogArchiveHarness {
       continues: false,
       base: '',
     });
-    const [response] = (await this.waitForReports('marked', number)).slice(-1);
+    const [response] = (await this.waitForReports('restorePointResult', number)).slice(-1);
     expect(response).toMatchObject({ number, reason: '' });
     return wallMs;
   }

@@ -208,7 +208,7 @@ describe('LogFile', () => {
   it('recovers the read lease, ring configuration, peer metadata and commit positions after it is reopened', () => {
     const database = new Database(':memory:');
     const log = open(database);
-    const run = { id: 'w2', storeId: 'b', bootCount: 3, runId: 'r' };
+    const run = { id: 'w2', storeId: 'b', bootCount: 3, bootId: 'r' };
     const ack = { id: 'w2', storeId: 'b', epoch: 5, seq: 3 };
     log.commit([
       ...started,
@@ -216,13 +216,13 @@ describe('LogFile', () => {
       { type: 'lease', leaseMs: 300 },
       { type: 'ring', version: 4, bytes: bytesOf('\0\x02four') },
       { type: 'ring', version: 3, bytes: bytesOf('\0\x02three') },
-      { type: 'peerRun', run },
-      { type: 'note', commits: [{ partition: 1, seq: 2, acks: [ack] }] },
-      { type: 'note', commits: [{ partition: 1, seq: 1, acks: [] }] },
+      { type: 'peerBoot', run },
+      { type: 'recordCommits', commits: [{ partition: 1, seq: 2, acks: [ack] }] },
+      { type: 'recordCommits', commits: [{ partition: 1, seq: 1, acks: [] }] },
     ]);
     log.recordBoot();
     const recovered = open(database).recovered(() => 2);
-    expect(recovered).toMatchObject({ storeId: 'a1', bootCount: 1, leaseMs: 800, peerRuns: [run] });
+    expect(recovered).toMatchObject({ storeId: 'a1', bootCount: 1, leaseMs: 800, peerBoots: [run] });
     expect(Buffer.from(recovered.ring ?? []).toString()).toBe('\0\x02four');
     expect(recovered.replicas).toMatchObject([
       {
@@ -245,29 +245,29 @@ describe('LogFile', () => {
       id: 'w2',
       storeId,
       bootCount,
-      runId: `r${bootCount}`,
+      bootId: `r${bootCount}`,
     });
-    const other = { id: 'w3', storeId: 'x', bootCount: 7, runId: 'r' };
+    const other = { id: 'w3', storeId: 'x', bootCount: 7, bootId: 'r' };
     const ack = (storeId: string, seq: number) => ({ id: 'w2', storeId, epoch: 5, seq });
     const runs = [other, run('a'), run('b'), run('c'), run('d'), run('a', 2), run('e')];
     log.commit([
       ...started,
-      ...runs.map((each): LogWriterCommand => ({ type: 'peerRun', run: each })),
-      { type: 'note', commits: [{ partition: 1, seq: 2, acks: [ack('a', 3)] }] },
-      { type: 'note', commits: [{ partition: 1, seq: 2, acks: [ack('b', 1)] }] },
+      ...runs.map((each): LogWriterCommand => ({ type: 'peerBoot', run: each })),
+      { type: 'recordCommits', commits: [{ partition: 1, seq: 2, acks: [ack('a', 3)] }] },
+      { type: 'recordCommits', commits: [{ partition: 1, seq: 2, acks: [ack('b', 1)] }] },
     ]);
-    const { peerRuns, replicas } = open(database).recovered(() => 2);
-    expect(peerRuns).toEqual([other, run('c'), run('d'), run('a', 2), run('e')]);
+    const { peerBoots, replicas } = open(database).recovered(() => 2);
+    expect(peerBoots).toEqual([other, run('c'), run('d'), run('a', 2), run('e')]);
     expect(replicas[0]?.acks).toEqual([ack('a', 3), ack('b', 1)]);
   });
 
   it('preserves the recorded boot counts of peers when migrating from an older schema', () => {
     const database = new Database(':memory:');
     migrateSchema(database, sqliteApplicationIds.log, logMigrations.slice(0, 1));
-    const run = { id: 'w2', storeId: 'b', bootCount: 3, runId: 'r' };
-    const sum = checksumOfFields([run.id, run.storeId, run.bootCount, run.runId]);
+    const run = { id: 'w2', storeId: 'b', bootCount: 3, bootId: 'r' };
+    const sum = checksumOfFields([run.id, run.storeId, run.bootCount, run.bootId]);
     database.exec(`INSERT INTO peer_runs VALUES ('w2', 'b', 3, 'r', ${sum})`);
-    expect(open(database).recovered(() => 0).peerRuns).toEqual([run]);
+    expect(open(database).recovered(() => 0).peerBoots).toEqual([run]);
   });
 
   it('computes the log size of each partition at startup', () => {

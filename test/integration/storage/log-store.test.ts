@@ -44,7 +44,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     };
     store.log.submit([promise(1, 5), sync(1, 5)], note('a'));
     store.log.submit([append(1, 5, entries(5, 2, 2)), append(1, 5, entries(5, 1, 1))], note('b'));
-    store.log.submit([{ type: 'note', commits: [] }], note('c'));
+    store.log.submit([{ type: 'recordCommits', commits: [] }], note('c'));
     const last = await submit(store, [append(1, 4, [])]);
     expect(last).toMatchObject([{ status: 'refused' }]);
     expect(order).toEqual(['a done done', 'b refused done', 'c done']);
@@ -54,7 +54,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
   it('the log store writes a new commit position to disk without waiting for another write', async () => {
     const store = await openHere();
     await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 1))]);
-    await submitDone(store, [{ type: 'note', commits: [{ partition: 1, seq: 1, acks: [] }] }]);
+    await submitDone(store, [{ type: 'recordCommits', commits: [{ partition: 1, seq: 1, acks: [] }] }]);
     const image = imageOf(directory);
     await store.close();
     const again = await open(image);

@@ -46,7 +46,10 @@ describe('openStore', () => {
     await submitDone(store, [promise(1, 5), sync(1, 5), append(1, 5, entries(5, 1, 5))]);
     await apply(store, 1, entries(5, 1, 2));
     await checkpoint(store);
-    await submitDone(store, [{ type: 'note', commits: [{ partition: 1, seq: 3, acks: [] }] }, promise(2, 1)]);
+    await submitDone(store, [
+      { type: 'recordCommits', commits: [{ partition: 1, seq: 3, acks: [] }] },
+      promise(2, 1),
+    ]);
   }
 
   it('creates a local store, and increments its boot count when it is reopened', async () => {

@@ -22,7 +22,7 @@ afterEach(() => removeTempDirectory(directory));
 async function fill(...storeIds: string[]): Promise<void> {
   for (const [index, newStoreId] of storeIds.entries()) {
     if (index > 0) quarantineLocalStore(directory, 'c', 'w');
-    await (await open(directory, { newStoreId, boot: { worker: 'w', runId: `run-${newStoreId}` } })).close();
+    await (await open(directory, { newStoreId, boot: { worker: 'w', bootId: `run-${newStoreId}` } })).close();
   }
 }
 
@@ -155,9 +155,9 @@ describe('restoring a local store from quarantine', () => {
     ['worker', 'c', 'other'],
     ['cluster', 'other', 'w'],
   ])('rejects the files of another %s without changing anything', async (_title, clusterId, worker) => {
-    await (await open(directory, { clusterId, boot: { worker, runId: 'r' } })).close();
+    await (await open(directory, { clusterId, boot: { worker, bootId: 'r' } })).close();
     quarantineLocalStore(directory, clusterId, worker);
-    await (await open(directory, { newStoreId: 'b2', boot: { worker: 'w', runId: 'r' } })).close();
+    await (await open(directory, { newStoreId: 'b2', boot: { worker: 'w', bootId: 'r' } })).close();
     const before = readdirSync(directory);
     expect(() => unquarantine(directory, null)).toThrow(/other/);
     expect(readdirSync(directory)).toEqual(before);

@@ -44,7 +44,7 @@ export function targetCases(open: () => Promise<BackupTarget>, workDirectory: ()
       await target.put(`${at(id)}/p000-1-x.sqlite.gz`, Buffer.from('rows'));
       if (index < 2) await target.put(`${at(id)}/manifest.json`, Buffer.from(manifestOf(id, index)));
     }
-    const survey = (wallMs: number, busy = '') =>
+    const pruneAndList = (wallMs: number, busy = '') =>
       pruneBackups(target, {
         run: 'r',
         directory: 'c/life',
@@ -54,22 +54,22 @@ export function targetCases(open: () => Promise<BackupTarget>, workDirectory: ()
         logMs: null,
       });
     const now = Date.now();
-    const first = await survey(now);
+    const first = await pruneAndList(now);
     expect(first).toMatchObject({ reason: '', expired: [ids[0]], backups: [{ id: ids[1] }] });
     expect(await namesIn(target, `${at(ids[0] ?? '')}/`)).toHaveLength(2);
     // A restore that was killed must still be able to restart from the expired backup.
     const reader = await BackupReader.open(target, at(ids[0] ?? ''), workDirectory());
     expect(reader.manifest.id).toBe(ids[0]);
     expect(await listBackups(target)).toMatchObject([{ manifest: { id: ids[1] } }]);
-    expect(await survey(now)).toMatchObject({ expired: [], backups: [{ id: ids[1] }] });
+    expect(await pruneAndList(now)).toMatchObject({ expired: [], backups: [{ id: ids[1] }] });
     // The third backup has no manifest, and may still be in progress.
-    await survey(now + deletionGracePeriodMs + 60_000, ids[2]);
+    await pruneAndList(now + deletionGracePeriodMs + 60_000, ids[2]);
     expect(await namesIn(target, 'c/')).toEqual([
       `${at(ids[1] ?? '')}/manifest.json`,
       `${at(ids[1] ?? '')}/p000-1-x.sqlite.gz`,
       `${at(ids[2] ?? '')}/p000-1-x.sqlite.gz`,
     ]);
-    await survey(now + deletionGracePeriodMs + 60_000);
+    await pruneAndList(now + deletionGracePeriodMs + 60_000);
     expect(await namesIn(target, `${at(ids[2] ?? '')}/`)).toEqual([]);
   });
 }

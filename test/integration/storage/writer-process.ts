@@ -40,7 +40,7 @@ async function writePartition(
     seq += count;
     await submitDone(store, [append(partition, epoch, added)]);
     print(`ack ${partition} ${seq}`);
-    store.log.submit([{ type: 'note', commits: [{ partition, seq, acks: [] }] }], () => undefined);
+    store.log.submit([{ type: 'recordCommits', commits: [{ partition, seq, acks: [] }] }], () => undefined);
     waiting.push(...added);
     if (waiting.length < 40) continue;
     await apply(store, partition, waiting.splice(0));

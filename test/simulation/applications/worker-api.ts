@@ -20,7 +20,7 @@ export class WorkerApi {
     private readonly run: WorkerRun,
   ) {
     const { process, name, worker } = run;
-    const random = world.random.derive(`API of ${run.identity.runId}`);
+    const random = world.random.derive(`API of ${run.identity.bootId}`);
     const runtime = new VirtualRuntime(world.scheduler, process.machine, random, (callback) =>
       process.enter(callback),
     );

@@ -1,7 +1,7 @@
 /** Checks the intents and commit records of cross-partition transactions in the committed logs of all partitions. */
 import {
   attemptIdOfKey,
-  committedToken,
+  committedIntentToken,
   decodeCommitRecord,
   decodeIntent,
   hasToken,
@@ -55,7 +55,7 @@ export function committedBy(rows: readonly LoggedChange[]): (span: IntentSpan) =
       .map(({ key, value }) => [attemptIdOfKey(key), decodeCommitRecord(value)]),
   );
   return ({ attempt, partition, intent }) =>
-    hasToken(intent, committedToken(records.get(attempt) ?? [], partition));
+    hasToken(intent, committedIntentToken(records.get(attempt) ?? [], partition));
 }
 
 /** Checks that no locked key changes, and that exactly the intents that a commit record lists are applied. */

@@ -32,7 +32,7 @@ export interface RunIdentity {
   id: string;
   storeId: string;
   bootCount: number;
-  runId: string;
+  bootId: string;
 }
 
 interface PartitionTruth {
@@ -331,7 +331,7 @@ export class ProtocolInvariants {
   private serves(run: RunIdentity, state: ReplicaMemoryState, canonicalLog: PartitionTruth): void {
     const { partition, servingEpoch } = state;
     const owner = canonicalLog.serving.get(servingEpoch);
-    if (owner === run.runId) {
+    if (owner === run.bootId) {
       if (state.promisedEpoch > servingEpoch)
         fail(`partition ${partition} of ${run.id}: serves below its promise`);
       return;
@@ -348,7 +348,7 @@ export class ProtocolInvariants {
     }
     if (state.promisedEpoch > servingEpoch)
       fail(`partition ${partition} of ${run.id}: serves below its promise`);
-    canonicalLog.serving.set(servingEpoch, run.runId);
+    canonicalLog.serving.set(servingEpoch, run.bootId);
   }
 
   /** Records log corruption: the replica may lose entries, but must keep its promise. */

@@ -271,7 +271,7 @@ export class ModelEngine implements StorageEngine {
       ring: log.ring?.slice() ?? null,
       home: log.deploymentId,
       runs: log.runs.map((run) => ({ ...run })),
-      peerRuns: log.peerBoots.all().map((run) => ({ ...run })),
+      peerBoots: log.peerBoots.all().map((run) => ({ ...run })),
       replicas: log.partitions().map((partition) => this.recoveredReplica(present(log.replica(partition)))),
     };
   }

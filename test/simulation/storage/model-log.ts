@@ -47,10 +47,10 @@ export class ModelLog implements LogTransaction {
     return commands.map((command) => executeLogCommand(command, this));
   }
 
-  startRun({ worker, runId }: WorkerBootIdentity): void {
+  startRun({ worker, bootId }: WorkerBootIdentity): void {
     this.worker = worker;
     this.bootCount += 1;
-    this.runs = [...this.runs, { bootCount: this.bootCount, runId, startPosition: this.position }].slice(
+    this.runs = [...this.runs, { bootCount: this.bootCount, bootId, startPosition: this.position }].slice(
       -maxBootHistoryEntries,
     );
   }

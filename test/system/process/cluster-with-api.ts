@@ -91,7 +91,7 @@ export class ClusterWithApi {
         const self = { id, clusterId: clusterIdOf(cluster), storeId: '', bootCount: 0, pid: 0 };
         return new TcpWorkerConnections(
           {
-            self: { role: 'controller', ...self, deploymentId: home, runId: id },
+            self: { role: 'controller', ...self, deploymentId: home, bootId: id },
             keys: testKeys,
             settings: createStreamSettings(limits, timers, new EndOfTickScheduler()),
             connectTimeoutMs: limits.peerConnectTimeoutMs,

@@ -149,7 +149,7 @@ describe('backup source selection', () => {
     for (const follower of report?.followers ?? []) follower.caughtUp = false;
     expect(listBackupSourceWorkers(input, 0, false)).toEqual([[], ['a']]);
     const primary = input.workers.get('a');
-    if (primary !== undefined) primary.runId = '';
+    if (primary !== undefined) primary.bootId = '';
     expect(listBackupSourceWorkers(input, 0, false).flat()).toEqual([]);
   });
 });

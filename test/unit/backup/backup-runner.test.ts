@@ -36,7 +36,7 @@ it('the controller sends the whole retention policy to the worker that lists the
   const { backups, sent } = start(1_000);
   const keep = { ...parseRetentionCounts('last=1'), groups: [{ ids: ['2026-01-01T00-00-00Z'], keep: null }] };
   backups.list(target, keep, () => undefined);
-  expect(sent).toMatchObject([{ worker: 'a', type: 'survey', keep, logMs: 1_000 }]);
+  expect(sent).toMatchObject([{ worker: 'a', type: 'pruneAndList', keep, logMs: 1_000 }]);
 });
 
 it.each([
@@ -56,5 +56,5 @@ it('the controller lists the backup target periodically if log archiving is disa
   clock.advance(600_000);
   backups.tick();
   backups.tick();
-  expect(sent.filter(({ type }) => type === 'survey')).toHaveLength(2);
+  expect(sent.filter(({ type }) => type === 'pruneAndList')).toHaveLength(2);
 });

@@ -14,7 +14,7 @@ const madeAt = (startedAtMs: number) => ({ outcome: 'good', startedAtMs }) as Ba
 it('the backup scheduler starts backups on schedule, and deletes old backups only after a new one succeeds', () => {
   const timers = new ManualTimers(startMs);
   const startedAt: number[] = [];
-  const surveys: (RetentionCounts | null)[] = [];
+  const listings: (RetentionCounts | null)[] = [];
   let phase: BackupPhase = 'Running';
   const backups = {
     isIdle: true,
@@ -24,10 +24,10 @@ it('the backup scheduler starts backups on schedule, and deletes old backups onl
       return { id: String(startedAt.length) };
     },
     progress: () => ({ phase, endedAtMs: phase === 'Running' ? 0 : 1 }) as BackupProgress,
-    list(_target: unknown, keep: RetentionCounts | null, done: (survey: never) => void) {
-      surveys.push(keep);
+    list(_target: unknown, keep: RetentionCounts | null, done: (listing: never) => void) {
+      listings.push(keep);
       const before = [madeAt(startMs - 43 * minuteMs)];
-      done({ type: 'surveyed', run: '', reason: '', backups: before, expired: [] } as never);
+      done({ type: 'listed', run: '', reason: '', backups: before, expired: [] } as never);
     },
   };
   const measured = new BackupStats();
@@ -36,18 +36,18 @@ it('the backup scheduler starts backups on schedule, and deletes old backups onl
   new BackupScheduler(schedule, backups, timers, measured).start();
   timers.advance(16 * minuteMs);
   expect(startedAt).toEqual([]);
-  expect(surveys).toEqual([null]);
+  expect(listings).toEqual([null]);
   timers.advance(2 * minuteMs);
   expect(startedAt).toEqual([17]);
   phase = 'Failed';
   timers.advance(minuteMs);
-  expect(surveys).toEqual([null, null]);
+  expect(listings).toEqual([null, null]);
   timers.advance(60 * minuteMs);
   expect(startedAt).toEqual([17, 77]);
   expect(measured.lateMs(timers.wall())).toBeGreaterThan(0);
   phase = 'Completed';
   timers.advance(minuteMs);
-  expect(surveys).toEqual([null, null, keep]);
+  expect(listings).toEqual([null, null, keep]);
   measured.recordBackup({ phase, markMs: timers.wall(), bytes: 1 } as BackupProgress);
   expect(measured.lateMs(timers.wall() + minuteMs)).toBe(0);
 });
@@ -65,8 +65,8 @@ it.each([
       isIdle: true,
       start: () => ({ id: String((started += 1)) }),
       progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
-      list: (_target: unknown, _keep: RetentionCounts | null, done: (survey: never) => void) =>
-        done({ type: 'surveyed', run: '', reason: '', backups, expired: [] } as never),
+      list: (_target: unknown, _keep: RetentionCounts | null, done: (listing: never) => void) =>
+        done({ type: 'listed', run: '', reason: '', backups, expired: [] } as never),
     };
     const schedule = { target: { folder: '/x' }, cron: '0 2 * * *', keep: parseRetentionCounts('last=2') };
     new BackupScheduler(schedule, created, timers, new BackupStats()).start();
@@ -82,24 +82,24 @@ it.each([
   'the backup scheduler applies retention after a successful backup when %s',
   (_title, delaysMs, failures, attempts) => {
     const timers = new ManualTimers(startMs);
-    const surveys: (RetentionCounts | null)[] = [];
+    const listings: (RetentionCounts | null)[] = [];
     const backups = {
       isIdle: true,
       start: () => ({ id: '1' }),
       progress: () => ({ phase: 'Completed', endedAtMs: 1 }) as BackupProgress,
-      list(_target: unknown, keep: RetentionCounts | null, done: (survey: never) => void) {
-        const index = surveys.push(keep) - 1;
-        const survey = {
+      list(_target: unknown, keep: RetentionCounts | null, done: (listing: never) => void) {
+        const index = listings.push(keep) - 1;
+        const listing = {
           reason: failures[index] ?? '',
           backups: [madeAt(timers.wall() + (delaysMs[index] ?? 0))],
         };
-        timers.after(delaysMs[index] ?? 0, () => done(survey as never));
+        timers.after(delaysMs[index] ?? 0, () => done(listing as never));
       },
     };
     const keep = parseRetentionCounts('last=2');
     const schedule = { target: { folder: '/x' }, cron: '17 * * * *', keep };
     new BackupScheduler(schedule, backups, timers, new BackupStats()).start();
     timers.advance(30 * minuteMs);
-    expect(surveys).toEqual([null, ...Array<RetentionCounts>(attempts).fill(keep)]);
+    expect(listings).toEqual([null, ...Array<RetentionCounts>(attempts).fill(keep)]);
   },
 );

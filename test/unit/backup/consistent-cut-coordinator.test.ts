@@ -28,7 +28,7 @@ class PlannerFixture {
     record: ringOfTwo,
     hasSentHeartbeat: () => this.hasSentHeartbeat,
     send: (to, request) => {
-      if (request.type === 'mark')
+      if (request.type === 'consistentCut')
         this.sent.push({ to, requestId: request.requestId, step: request.step, holdMs: request.holdMs });
     },
   });
@@ -126,7 +126,7 @@ function takeOverSlowLinks(roundTripMs: number, silent = '') {
   coordinator.begin(now);
   for (; coordinator.tick(now) === 'waiting'; now += 10) {
     for (const { to, request } of inFlight.splice(0, inFlight.filter(({ at }) => at <= now).length)) {
-      if (to === silent || request.type !== 'mark') continue;
+      if (to === silent || request.type !== 'consistentCut') continue;
       const { requestId } = request;
       const isHold = request.step === 'hold';
       if (isHold) pauses.set(requestId, { from: now, limitMs: request.holdMs });

@@ -34,7 +34,7 @@ export function buildSelectionInput(
   for (const id of workers) {
     const worker = directory.ensure(id, 0);
     if (worker === undefined) continue;
-    Object.assign(worker, { ...storeOf(id), bootCount: 1, connected: true, runId: 'x' });
+    Object.assign(worker, { ...storeOf(id), bootCount: 1, connected: true, bootId: 'x' });
     recordWorkerContact(worker, null, 0);
   }
   record.partitions.forEach(({ voters, primary }, partition) => {

@@ -130,21 +130,21 @@ export class FakeLogArchiveWorker {
       case 'follow':
         return command.items.map(({ partition, seq, takesGap }) => {
           if (this.logs.of(partition).baseSeq > seq && !takesGap)
-            return { type: 'short', run: command.run, partitions: [partition] };
+            return { type: 'entriesCompacted', run: command.run, partitions: [partition] };
           const sentSeq = Math.max(seq, this.logs.of(partition).baseSeq);
           this.followed.set(partition, sentSeq);
           return { type: 'following', run: command.run, items: [{ partition, seq: sentSeq }] };
         });
       case 'seal':
         return this.seal();
-      case 'checkedMark':
+      case 'writeRestorePoint':
         if (command.continues && this.logs.restorePoints.at(-1)?.number !== command.number - 1)
-          return [{ type: 'broken', run: command.run, number: command.number }];
+          return [{ type: 'previousPointMissing', run: command.run, number: command.number }];
         return [this.write(command)];
       case 'findLatest':
         return [this.poll(command.run)];
-      case 'gather':
-        return this.gather(command.run);
+      case 'handOver':
+        return this.handOver(command.run);
       case 'end':
         return [];
     }
@@ -175,15 +175,15 @@ export class FakeLogArchiveWorker {
     return [report];
   }
 
-  private gather(run: string): LogArchiveReport[] {
+  private handOver(run: string): LogArchiveReport[] {
     this.followed.clear();
     this.seal();
-    return [...this.stored.map((report) => ({ ...report, run })), { type: 'gathered', run }];
+    return [...this.stored.map((report) => ({ ...report, run })), { type: 'handedOver', run }];
   }
 
-  private write({ run, number, content }: LogArchiveCommandOf<'checkedMark'>): LogArchiveReport {
+  private write({ run, number, content }: LogArchiveCommandOf<'writeRestorePoint'>): LogArchiveReport {
     this.logs.restorePoints.push(parseRestorePoint(Buffer.from(content).toString()));
-    return { type: 'marked', run, number, reason: '' };
+    return { type: 'restorePointResult', run, number, reason: '' };
   }
 
   private poll(run: string): LogArchiveReport {

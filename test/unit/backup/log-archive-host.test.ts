@@ -41,8 +41,8 @@ class PlannerFixture {
     this.host.handleCommand(controller, { type: 'follow', ...placeOf(run), items });
   }
 
-  gather(controller: string, run: string, branch = 0): void {
-    this.host.handleCommand(controller, { type: 'gather', ...placeOf(run), branch });
+  handOver(controller: string, run: string, branch = 0): void {
+    this.host.handleCommand(controller, { type: 'handOver', ...placeOf(run), branch });
   }
 
   last(): [controller: string, report: LogArchiveReport] | undefined {
@@ -61,11 +61,11 @@ it('a worker continues log archiving across a controller failover, and reports i
   child?.report({ type: 'report', report: stored });
   fixture.host.controllerDisconnected('first');
   expect(child?.isOver).toBe(false);
-  fixture.gather('second', 'two');
+  fixture.handOver('second', 'two');
   expect(fixture.last()).toEqual(['second', { ...stored, run: 'two' }]);
-  expect(child?.sent.at(-1)).toBe('gather');
-  child?.report({ type: 'report', report: { type: 'gathered', run: 'one' } });
-  expect(fixture.last()).toEqual(['second', { type: 'gathered', run: 'two' }]);
+  expect(child?.sent.at(-1)).toBe('handOver');
+  child?.report({ type: 'report', report: { type: 'handedOver', run: 'one' } });
+  expect(fixture.last()).toEqual(['second', { type: 'handedOver', run: 'two' }]);
   fixture.follow('second', 'two');
   expect(fixture.children).toHaveLength(1);
   fixture.host.handleCommand('second', { type: 'end', run: 'two' });
@@ -76,8 +76,8 @@ it('a worker restarts its log archiver process after an administrator has confir
   const fixture = new PlannerFixture();
   fixture.follow('first', 'one');
   fixture.host.controllerDisconnected('first');
-  fixture.gather('second', 'two', 7);
-  expect(fixture.last()).toEqual(['second', { type: 'gathered', run: 'two' }]);
+  fixture.handOver('second', 'two', 7);
+  expect(fixture.last()).toEqual(['second', { type: 'handedOver', run: 'two' }]);
   fixture.follow('second', 'two');
   expect(fixture.children.map(({ isOver }) => isOver)).toEqual([true, false]);
   fixture.host.handleCommand('second', { type: 'end', run: 'two' });
@@ -86,7 +86,7 @@ it('a worker restarts its log archiver process after an administrator has confir
 it('a worker declines to archive a partition whose log no longer has the required entries, so that another replica is tried', () => {
   const fixture = new PlannerFixture();
   fixture.follow('first', 'one', false);
-  expect(fixture.last()).toEqual(['first', { type: 'short', run: 'one', partitions: [0] }]);
+  expect(fixture.last()).toEqual(['first', { type: 'entriesCompacted', run: 'one', partitions: [0] }]);
   fixture.host.handleCommand('first', { type: 'end', run: 'one' });
 });
 
@@ -106,7 +106,7 @@ it('a worker gives up a partition whose replica was deleted, instead of waiting 
   const emptyLog = { syncedEpoch: 0, durableCommitSeq: 0, durable: { baseSeq: 0 } };
   fixture.replicas = [{ partition: 0, log: emptyLog } as unknown as Replica];
   fixture.host.handleCommand('first', { type: 'seal', run: 'one', items: [{ partition: 0, seq: 9 }] });
-  expect(fixture.reports.slice(1)).toMatchObject([['first', { type: 'short', partitions: [0] }]]);
+  expect(fixture.reports.slice(1)).toMatchObject([['first', { type: 'entriesCompacted', partitions: [0] }]]);
   expect(fixture.children[0]?.sent.at(-1)).toBe('seal');
   fixture.follow('first', 'one');
   expect(fixture.reports.slice(2)).toMatchObject([['first', { type: 'lost', partitions: [0] }]]);

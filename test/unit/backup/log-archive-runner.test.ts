@@ -58,8 +58,8 @@ class Scenario {
         if (this.keepsRunning) this.running = { id: 'one' } as BackupProgress;
         return { id: 'one' };
       },
-      list: (_target: unknown, _keep: unknown, done: (survey: BackupListing) => void) =>
-        done({ type: 'surveyed', run: '', reason: '', backups: this.stored, expired: [] } as never),
+      list: (_target: unknown, _keep: unknown, done: (listing: BackupListing) => void) =>
+        done({ type: 'listed', run: '', reason: '', backups: this.stored, expired: [] } as never),
     };
     this.log = new LogArchiveRunner({
       ...{

@@ -38,7 +38,7 @@ class Beginning {
   constructor() {
     for (const worker of this.fixture.workers.all()) {
       worker.replicas.clear();
-      worker.runId = `run of ${worker.id}`;
+      worker.bootId = `run of ${worker.id}`;
     }
   }
 

@@ -67,7 +67,7 @@ function committedTwo(mayRepeat?: (idempotencyKey: string) => boolean): Protocol
   return checker;
 }
 
-const run = { id: 'w1', storeId: 'store-w1', bootCount: 1, runId: 'run-1' };
+const run = { id: 'w1', storeId: 'store-w1', bootCount: 1, bootId: 'run-1' };
 const state: ReplicaMemoryState = {
   partition: 0,
   servingEpoch: 1,
@@ -173,7 +173,7 @@ describe('the protocol invariant checker', () => {
       /two primaries/,
       (checker) => {
         checker.observeMemoryState(run, state);
-        checker.observeMemoryState({ ...run, runId: 'run-2' }, state);
+        checker.observeMemoryState({ ...run, bootId: 'run-2' }, state);
       },
     ],
     [

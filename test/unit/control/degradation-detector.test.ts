@@ -21,7 +21,7 @@ class Cluster {
   });
 
   constructor(ids = 'abcd') {
-    for (const id of ids) Object.assign(this.worker(id), { liveness: 'alive', runId: 'first' });
+    for (const id of ids) Object.assign(this.worker(id), { liveness: 'alive', bootId: 'first' });
   }
 
   worker(id: string) {
@@ -126,7 +126,7 @@ describe('the degradation detector', () => {
   it('ends the degraded state when a worker restarts after a power loss', () => {
     const cluster = new Cluster();
     expect(cluster.run({ ba: 500, ca: 500, da: 500 })).toEqual(['a network']);
-    Object.assign(cluster.worker('a'), { lostBy: 'silence', runId: 'second' });
+    Object.assign(cluster.worker('a'), { lostBy: 'silence', bootId: 'second' });
     expect(cluster.run({})).toEqual([]);
   });
 
@@ -163,7 +163,7 @@ describe('the degradation detector', () => {
   it('does not compare a connection with those of a worker that has just started', () => {
     const cluster = new Cluster('abc');
     cluster.run({});
-    cluster.worker('b').runId = 'second';
+    cluster.worker('b').bootId = 'second';
     expect(cluster.run({ ac: 2_000 }, 3_000)).toEqual([]);
     expect(cluster.run({ ac: 2_000, ab: 2_000 }, 2_000)).toEqual(['a network']);
   });
@@ -171,7 +171,7 @@ describe('the degradation detector', () => {
   it('gives a restarted worker time to connect', () => {
     const cluster = new Cluster();
     cluster.run({});
-    cluster.worker('a').runId = 'second';
+    cluster.worker('a').bootId = 'second';
     const disconnected = { ba: 2_000, ca: 2_000, da: 2_000 };
     expect(cluster.run(disconnected, 3_000)).toEqual([]);
     expect(cluster.run(disconnected, 2_000)).toEqual(['a network']);

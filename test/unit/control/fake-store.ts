@@ -10,12 +10,12 @@ export class FakeStore {
   private distrustReason = '';
   private hasReportedVote = false;
 
-  constructor(private readonly owner: { id: string; storeId: string; bootCount: number; runId: string }) {}
+  constructor(private readonly owner: { id: string; storeId: string; bootCount: number; bootId: string }) {}
 
   /** Starts a new boot, which cannot vote until a controller has confirmed it. */
   open(): void {
-    const { bootCount, runId } = this.owner;
-    this.runs.push({ bootCount, runId, startPosition: 0 });
+    const { bootCount, bootId } = this.owner;
+    this.runs.push({ bootCount, bootId, startPosition: 0 });
     this.isConfirmed = false;
     this.distrustReason = '';
   }
@@ -26,8 +26,8 @@ export class FakeStore {
   }
 
   /** Returns whether a command is addressed to the current boot. */
-  isTarget({ storeId, runId }: { storeId: string; runId: string }): boolean {
-    return storeId === this.owner.storeId && runId === this.owner.runId;
+  isTarget({ storeId, bootId }: { storeId: string; bootId: string }): boolean {
+    return storeId === this.owner.storeId && bootId === this.owner.bootId;
   }
 
   receive(request: ControlRequestOf<'compared' | 'trustBoots'>): void {
@@ -45,7 +45,7 @@ export class FakeStore {
   takeReport(isFullyReplicated: boolean): WorkerReportOf<'store'> | null {
     if (!isFullyReplicated && this.mayVote() && this.hasReportedVote) return null;
     this.hasReportedVote = this.mayVote();
-    const { storeId, bootCount, runId } = this.owner;
+    const { storeId, bootCount, bootId } = this.owner;
     const state = {
       home: '',
       position: 0,
@@ -58,7 +58,7 @@ export class FakeStore {
       retirement: '',
       storeId,
       bootCount,
-      runId,
+      bootId,
       ...state,
       hasDiskPressure: false,
       quarantined: [],

@@ -28,7 +28,7 @@ import { epochSum, mergeElections } from '../../../core/ring/elections.js';
 export class FakeWorker {
   storeId: string;
   bootCount = 1;
-  runId = '';
+  bootId = '';
   alive = true;
   leaving = false;
   /** Time to sync the voters of a partition that this worker leads, in milliseconds. */
@@ -59,7 +59,7 @@ export class FakeWorker {
   }
 
   private beginRun(): void {
-    this.runId = this.cluster.freshId();
+    this.bootId = this.cluster.freshId();
     this.store.open();
   }
 
@@ -165,7 +165,7 @@ export class FakeWorker {
       // Not modeled: quarantined files, the access policy and backups.
       case 'deleteQuarantined':
       case 'access':
-      case 'mark':
+      case 'consistentCut':
       case 'backup':
       case 'log':
       case 'degraded':
@@ -240,9 +240,9 @@ export class FakeWorker {
       requestId,
       epoch,
       ...this.identity(),
-      runId: this.runId,
+      bootId: this.bootId,
       runs: [...this.store.runs],
-      peerRuns: [],
+      peerBoots: [],
     };
     if (this.ring !== null && request.ringVersion < this.ring.version) {
       this.report(controller, { ...head, refused: 'older ring', items: [] });
@@ -252,10 +252,10 @@ export class FakeWorker {
       const replica = this.replica(partition);
       replica.promisedEpoch = Math.max(replica.promisedEpoch, epoch);
     }
-    const { runId } = this;
+    const { bootId } = this;
     const grants = request.partitions.map((partition) => this.replica(partition).grantUntil);
     const response = (): void => {
-      if (!this.alive || this.runId !== runId) return;
+      if (!this.alive || this.bootId !== bootId) return;
       if (!request.partitions.every((one) => this.mayVote(one))) return this.cluster.after(50, response);
       const items = request.partitions.map((partition) => {
         const { promisedEpoch, syncedEpoch, log, commitSeq } = this.replica(partition);
@@ -384,13 +384,13 @@ export class FakeWorker {
     const peers = [...this.cluster.workers.keys()]
       .filter((id) => id !== this.id)
       .map((id) => ({ id, connected: this.cluster.joined(this.id, id) }));
-    const { leaving, diskFull, runId } = this;
+    const { leaving, diskFull, bootId } = this;
     const ringVersion = this.ring?.version ?? 0;
     const report: WorkerReport = {
       type: 'heartbeat',
       health: healthyReport,
       ...this.identity(),
-      runId,
+      bootId,
       ringVersion,
       ringEpochSum: epochSum(this.ring),
       claims: [...this.claims.values()],

@@ -32,13 +32,13 @@ function response(
     id,
     storeId: `s${id}`,
     bootCount: 1,
-    runId: `r${id}`,
+    bootId: `r${id}`,
     promisedEpoch: epoch,
     syncedEpoch,
     lastSeq,
     commitSeq: 0,
     acks: [],
-    peerRuns: [],
+    peerBoots: [],
     ...more,
   };
 }
@@ -151,24 +151,24 @@ const table: {
     name: 'ignores a replica whose boot count is below the one a peer recorded',
     input: input([
       response('a', 5, 10, { bootCount: 3 }),
-      response('b', 5, 8, { peerRuns: [{ id: 'a', storeId: 'sa', bootCount: 4, runId: 'x' }] }),
+      response('b', 5, 8, { peerBoots: [{ id: 'a', storeId: 'sa', bootCount: 4, bootId: 'x' }] }),
     ]),
     expected: 'noQuorum',
     brokenRule: ['boot-count-not-reused', 'a'],
   },
   {
-    name: 'ignores a replica with a different run ID for the recorded boot count',
+    name: 'ignores a replica with a different boot ID for the recorded boot count',
     input: input([
       response('a', 5, 10, { bootCount: 4 }),
-      response('b', 5, 8, { peerRuns: [{ id: 'a', storeId: 'sa', bootCount: 4, runId: 'x' }] }),
+      response('b', 5, 8, { peerBoots: [{ id: 'a', storeId: 'sa', bootCount: 4, bootId: 'x' }] }),
     ]),
     expected: 'noQuorum',
   },
   {
     name: 'trusts a replica whose boot matches the one a peer recorded',
     input: input([
-      response('a', 5, 10, { bootCount: 4, runId: 'x' }),
-      response('b', 5, 8, { peerRuns: [{ id: 'a', storeId: 'sa', bootCount: 4, runId: 'x' }] }),
+      response('a', 5, 10, { bootCount: 4, bootId: 'x' }),
+      response('b', 5, 8, { peerBoots: [{ id: 'a', storeId: 'sa', bootCount: 4, bootId: 'x' }] }),
     ]),
     expected: 'a',
   },

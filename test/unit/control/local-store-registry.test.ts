@@ -24,7 +24,7 @@ function answerTo(
   const register = new LocalStoreRegistry('controller', 'here', fixture.workers, (effect) =>
     reported.push(effect),
   );
-  const identity = { storeId: 'new-c', bootCount: 1, runId: 'run-c', home: 'here', position: 1, runs: [] };
+  const identity = { storeId: 'new-c', bootCount: 1, bootId: 'run-c', home: 'here', position: 1, runs: [] };
   const store: WorkerReportOf<'store'> = {
     type: 'store',
     retirement: '',

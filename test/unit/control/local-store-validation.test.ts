@@ -26,7 +26,7 @@ const storeId = 'sc';
 /** Three boots, which started at positions 0, 10 and 20. */
 const runs = [1, 2, 3].map((bootCount) => ({
   bootCount,
-  runId: `run-${bootCount}`,
+  bootId: `run-${bootCount}`,
   startPosition: 10 * (bootCount - 1),
 }));
 
@@ -45,7 +45,7 @@ beforeEach(() => {
 /** Builds the report that the local store sends in boot `bootCount`, listing all boots up to that one. */
 function reportOf(bootCount: number, change: Partial<StoreReport> = {}): StoreReport {
   const listed = runs.slice(0, bootCount);
-  const run = { bootCount, runId: `run-${bootCount}` };
+  const run = { bootCount, bootId: `run-${bootCount}` };
   const state = {
     home: '',
     position: 25,
@@ -66,7 +66,7 @@ function receiveReport(report: StoreReport, at: number): WorkerRecord {
 }
 
 function notesOf(...stores: Partial<WorkerDiskRecord>[]): RingMetadata {
-  const defaults = { id: 'c', storeId, bootCount: 3, runId: 'run-3', position: 25 };
+  const defaults = { id: 'c', storeId, bootCount: 3, bootId: 'run-3', position: 25 };
   return {
     life: 'life',
     epochsAbove: 0,
@@ -86,7 +86,7 @@ function responses(readAt: number): string[] {
 
 describe('the controller’s check of a restarted worker for a rolled-back disk', () => {
   it('waits until the controller has reloaded the ring configuration', () => {
-    register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }));
+    register.inherit(notesOf({ bootCount: 1, bootId: 'run-1', position: 5 }));
     receiveReport(reportOf(2), 100);
     expect(responses(99)).toEqual([]);
     register.inherit(notesOf({}));
@@ -106,14 +106,14 @@ describe('the controller’s check of a restarted worker for a rolled-back disk'
     ['at the last known position (valid)', 20, ''],
     ['below the last known position (stale)', 21, 'earlier writes are missing'],
   ])('evaluates a boot that starts %s', (_title, position, distrustReason) => {
-    register.inherit(notesOf({ bootCount: 2, runId: 'run-2', position }));
+    register.inherit(notesOf({ bootCount: 2, bootId: 'run-2', position }));
     receiveReport(reportOf(3), 100);
     expect(responses(100)).toEqual([distrustReason === '' ? '' : expect.stringContaining(distrustReason)]);
   });
 
   it('compares the disk with its most recent known state, even if an older record is loaded later', () => {
     register.inherit(notesOf({}));
-    register.inherit(notesOf({ bootCount: 1, runId: 'run-1', position: 5 }, { position: 24 }));
+    register.inherit(notesOf({ bootCount: 1, bootId: 'run-1', position: 5 }, { position: 24 }));
     expect(register.buildMetadata(record).stores).toEqual(notesOf({}).stores);
     receiveReport(reportOf(2), 100);
     expect(responses(100)).toEqual([expect.stringContaining('known boot is missing')]);

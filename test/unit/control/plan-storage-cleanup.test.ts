@@ -11,7 +11,7 @@ import { PlannerFixture } from './planner-fixture.js';
 const oldest = { number: 3, bytes: 1_000, isRetained: false };
 
 function storeReport(change: Partial<WorkerReportOf<'store'>>): WorkerReportOf<'store'> {
-  const identity = { storeId: 'sc', bootCount: 1, runId: 'run-c', home: '', position: 1, runs: [] };
+  const identity = { storeId: 'sc', bootCount: 1, bootId: 'run-c', home: '', position: 1, runs: [] };
   return {
     type: 'store',
     retirement: '',
@@ -27,11 +27,11 @@ function storeReport(change: Partial<WorkerReportOf<'store'>>): WorkerReportOf<'
 /** Returns the planned commands when worker `c` is low on disk space and has two quarantined local stores. */
 function ordersFor(change: (fixture: PlannerFixture) => void = () => undefined, report = storeReport({})) {
   const fixture = new PlannerFixture(change);
-  Object.assign(fixture.worker('c'), { runId: 'run-c', store: { report, lastSeenAt: 0 } });
+  Object.assign(fixture.worker('c'), { bootId: 'run-c', store: { report, lastSeenAt: 0 } });
   return planStorageCleanup(fixture.view());
 }
 
-const deletion = { type: 'deleteQuarantined', storeId: 'sc', runId: 'run-c', number: 3 };
+const deletion = { type: 'deleteQuarantined', storeId: 'sc', bootId: 'run-c', number: 3 };
 
 describe('quarantined local stores', () => {
   it('are deleted one at a time, oldest first, while other replicas have all the data', () => {
@@ -123,7 +123,7 @@ describe('a local store that the controller distrusts because its disk was rolle
   };
 
   it('is quarantined only if other replicas have all of its data', () => {
-    const order = { type: 'quarantine', storeId: 'sc', runId: 'run-c', reason: 'stale disk' };
+    const order = { type: 'quarantine', storeId: 'sc', bootId: 'run-c', reason: 'stale disk' };
     expect(ordersFor(distrusted, report)).toEqual([{ worker: 'c', request: order }]);
     expect(ordersFor(apart, report)).toEqual([]);
     disableRule('discard-needs-quorum');

@@ -147,10 +147,10 @@ export class PlannerFixture {
   }
 }
 
-function confirmedStore({ storeId, bootCount, runId }: WorkerRecord): WorkerRecord['store'] {
+function confirmedStore({ storeId, bootCount, bootId }: WorkerRecord): WorkerRecord['store'] {
   const state = { home: '', position: 0, runs: [], votes: true, distrustReason: '', hasDiskPressure: false };
   return {
-    report: { type: 'store', retirement: '', storeId, bootCount, runId, ...state, quarantined: [] },
+    report: { type: 'store', retirement: '', storeId, bootCount, bootId, ...state, quarantined: [] },
     lastSeenAt: now,
   };
 }

@@ -80,11 +80,11 @@ it('an implausibly high epoch from a single worker does not make the controller 
 
 it('the controller ignores an unexpectedly high epoch from a worker that has not identified itself yet', () => {
   const { document, record, worker } = setUp();
-  const runId = worker.runId;
-  worker.runId = '';
+  const bootId = worker.bootId;
+  worker.bootId = '';
   document.observeHighestPromise(worker, record.epochCounter + 1, 4);
   expect(document.trusted).toBe(true);
-  worker.runId = runId === '' ? 'a run' : runId;
+  worker.bootId = bootId === '' ? 'a run' : bootId;
   document.observeHighestPromise(worker, record.epochCounter + 1, 4);
   expect(document.trusted).toBe(false);
 });

@@ -10,7 +10,7 @@ function startRolledBack(worker: FakeWorker): void {
   replica.log.pop();
   replica.commitSeq = Math.min(replica.commitSeq, replica.log.length);
   worker.store = new FakeStore(worker);
-  worker.runId = 'unknown to the controller';
+  worker.bootId = 'unknown to the controller';
   worker.store.open();
   worker.start();
 }

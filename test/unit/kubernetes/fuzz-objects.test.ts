@@ -93,7 +93,7 @@ it('a fuzzed ring ConfigMap is either accepted or rejected with a reason', async
 });
 
 it('fuzzed ring metadata is either discarded or parsed into a form that can be written back', async () => {
-  const stores = [{ id: 'a', storeId: 'b', bootCount: 1, runId: 'c', position: 1 }];
+  const stores = [{ id: 'a', storeId: 'b', bootCount: 1, bootId: 'c', position: 1 }];
   const notes = {
     life: 'a',
     epochsAbove: 0,

@@ -12,7 +12,7 @@ import {
   validateHandshakeHello,
 } from '../../../platform/stream/handshake.js';
 
-const boot = { storeId: 's', bootCount: 1, runId: 'r', pid: 0 };
+const boot = { storeId: 's', bootCount: 1, bootId: 'r', pid: 0 };
 const self = { role: 'worker', clusterId: 'c', deploymentId: 'here', id: 'a', ...boot } as const;
 const peer = parseHandshakeHello(encodeHandshakeHello({ ...self, id: 'b' }, null));
 const { max } = localProtocolVersions;

@@ -15,7 +15,7 @@ afterEach(enableAllRules);
 describe('a replica that is removed from the ring configuration', () => {
   function leftOut(commitSeq = 3): ScriptedWorker {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq });
-    a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 1, runId: 'run-b' });
+    a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 1, bootId: 'run-b' });
     a.settle();
     const others = [...voters.slice(1), { id: 'd', storeId: 'store-d' }];
     a.publish({ epoch: 2, primary, voters: others });
@@ -27,12 +27,12 @@ describe('a replica that is removed from the ring configuration', () => {
     const a = leftOut();
     expect(a.dropped).toEqual([]);
     const order = { type: 'remove' as const, storeId: 'store-a', items: [{ partition: 0, epoch: 2 }] };
-    a.worker.controllerRequest('c', { ...order, runId: 'another' });
+    a.worker.controllerRequest('c', { ...order, bootId: 'another' });
     a.settle();
     expect(a.dropped).toEqual([]);
     expect(a.take('b', 'leftOut')).toEqual([]);
     for (const dropped of [[], [0]]) {
-      a.worker.controllerRequest('c', { ...order, runId: 'run' });
+      a.worker.controllerRequest('c', { ...order, bootId: 'run' });
       a.settle();
       expect(a.dropped).toEqual(dropped);
       for (const { epoch } of a.take('b', 'leftOut'))
@@ -42,7 +42,7 @@ describe('a replica that is removed from the ring configuration', () => {
 
   it('is not deleted if it has committed entries that the primary lacks', () => {
     const a = leftOut();
-    const order = { type: 'remove', storeId: 'store-a', runId: 'run', items: [{ partition: 0, epoch: 2 }] };
+    const order = { type: 'remove', storeId: 'store-a', bootId: 'run', items: [{ partition: 0, epoch: 2 }] };
     a.worker.controllerRequest('c', order as ControlRequestOf<'remove'>);
     a.from('c', { type: 'shared', partition: 0, epoch: 2, lastSeq: 3, throughSeq: 3 });
     a.from('b', { type: 'shared', partition: 0, epoch: 1, lastSeq: 3, throughSeq: 3 });
@@ -51,7 +51,7 @@ describe('a replica that is removed from the ring configuration', () => {
     a.settle();
     expect(a.dropped).toEqual([]);
     const reason = 'it holds entries';
-    a.worker.controllerRequest('c', { type: 'quarantine', storeId: 'store-a', runId: 'run', reason });
+    a.worker.controllerRequest('c', { type: 'quarantine', storeId: 'store-a', bootId: 'run', reason });
     expect(a.stops).toEqual([expect.stringContaining('(kept)')]);
   });
 
@@ -63,7 +63,7 @@ describe('a replica that is removed from the ring configuration', () => {
     a.compared('', [{ partition: 0, epoch }]);
     a.from('b', { type: 'shared', partition: 0, epoch: 2, lastSeq: 3, throughSeq: 2 });
     const item = { type: 'remove', storeId: 'store-a', items: [{ partition: 0, epoch: 2 }] } as const;
-    a.worker.controllerRequest('c', { ...item, items: [...item.items], runId: 'run' });
+    a.worker.controllerRequest('c', { ...item, items: [...item.items], bootId: 'run' });
     a.settle();
     expect(a.dropped).toEqual(dropped);
   });
@@ -71,7 +71,7 @@ describe('a replica that is removed from the ring configuration', () => {
   it('can ask the primary for the last position at which their logs match', () => {
     const a = new ScriptedWorker({ lastSeq: 3, tail: [...log], commitSeq: 3 });
     a.serve(2);
-    a.worker.peerConnected({ id: 'd', storeId: 'store-d', bootCount: 1, runId: 'run-d' });
+    a.worker.peerConnected({ id: 'd', storeId: 'store-d', bootCount: 1, bootId: 'run-d' });
     const request = (epoch: number, lastSeq: number, epochs: number[]) => {
       const epochStarts = epochs.map((started) => ({ epoch: started, firstSeq: 1 }));
       a.from('d', { type: 'leftOut', partition: 0, epoch, epochStarts, lastSeq });

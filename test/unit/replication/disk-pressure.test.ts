@@ -229,7 +229,7 @@ describe('a primary whose followers have full disks', () => {
   it('assumes that a reconnected peer has free space until it reports otherwise', () => {
     const a = serving();
     for (const peer of ['b', 'c']) a.from(peer, { type: 'disk', full: true });
-    a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 2, runId: 'second' });
+    a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 2, bootId: 'second' });
     expect(outcomeOf(a, 'key')).toBeUndefined();
   });
 });
@@ -407,7 +407,7 @@ describe('a follower with a full disk', () => {
     const a = new ScriptedWorker();
     measure(a, 0);
     a.sent.length = 0;
-    a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 2, runId: 'second' });
+    a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 2, bootId: 'second' });
     expect(a.take('b', 'disk')).toEqual([{ type: 'disk', full: true }]);
   });
 

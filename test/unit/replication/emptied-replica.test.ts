@@ -44,7 +44,7 @@ it('a replica whose corrupt log was cleared is deleted only on a command from th
   a.settle();
   expect(a.dropped).toEqual([]);
   expect(a.heartbeats.flatMap(({ report }) => report.replicas)[0]).toMatchObject({ corrupt: true });
-  const own = { storeId: 'store-a', runId: 'run' };
+  const own = { storeId: 'store-a', bootId: 'run' };
   a.from('b', { type: 'shared', partition: 0, epoch: 2, lastSeq: 0, throughSeq: 0 });
   a.worker.controllerRequest('controller', { type: 'remove', ...own, items: [{ partition: 0, epoch: 2 }] });
   a.settle();

@@ -87,7 +87,7 @@ export class ScriptedWorker {
   readonly reportedPolicyVersions: number[] = [];
   readonly rejectedConfiguration: ConfigurationKind[] = [];
   readonly configurationReports: ConfigurationKind[][] = [];
-  readonly marks: WorkerReportOf<'mark'>[] = [];
+  readonly marks: WorkerReportOf<'consistentCut'>[] = [];
   readonly restores: WorkerReportOf<'restore'>[] = [];
   restoreRequests = 0;
   readonly heartbeats: { at: number; report: WorkerReportOf<'heartbeat'> }[] = [];
@@ -110,7 +110,7 @@ export class ScriptedWorker {
       id: 'a',
       clusterId: 'test',
       deploymentId: '',
-      runId: 'run',
+      bootId: 'run',
       limits: { ...testLimits, ...limits },
       checksum,
       recovered: {
@@ -119,8 +119,8 @@ export class ScriptedWorker {
         leaseMs: defaultLimits.readLeaseDurationMs,
         ring: null,
         home: '',
-        runs: [{ bootCount: 1, runId: 'run', startPosition: 0 }],
-        peerRuns: [],
+        runs: [{ bootCount: 1, bootId: 'run', startPosition: 0 }],
+        peerBoots: [],
         replicas: [{ ...emptyReplica(), ...recovered }],
       },
       clock: { now: () => this.now, wall: () => 1_700_000_000_000 + this.now + this.suspendedMs },
@@ -139,7 +139,7 @@ export class ScriptedWorker {
           if (report.type === 'fenced') this.fenced.push(report);
           if (report.type === 'access') this.reportedPolicyVersions.push(report.version);
           if (report.type === 'configuration') this.configurationReports.push(report.rejected);
-          if (report.type === 'mark') this.marks.push(report);
+          if (report.type === 'consistentCut') this.marks.push(report);
           if (report.type === 'restore') this.restores.push(report);
         },
       },
@@ -157,14 +157,14 @@ export class ScriptedWorker {
     this.worker.start();
     if (isCompared) this.compared('');
     for (const { id, storeId } of voters.slice(1)) {
-      this.worker.peerConnected({ id, storeId, bootCount: 1, runId: 'run' });
+      this.worker.peerConnected({ id, storeId, bootCount: 1, bootId: 'run' });
     }
     this.settle();
   }
 
   /** Delivers the controller's `compared` message. `distrustReason` is the reason to suspect a stale disk, if any. */
   compared(distrustReason: string, losses: ControlRequestOf<'compared'>['losses'] = []): void {
-    const run = { storeId: 'store-a', runId: 'run' };
+    const run = { storeId: 'store-a', bootId: 'run' };
     this.worker.controllerRequest('c', {
       type: 'compared',
       ...run,

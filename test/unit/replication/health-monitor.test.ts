@@ -8,7 +8,7 @@ function measure(
   syncMs: (index: number) => number,
   usage: (now: number) => Partial<ResourceUsage> = () => ({}),
 ) {
-  const self = { id: 'a', storeId: 'store', bootCount: 1, runId: 'run', deploymentId: '' };
+  const self = { id: 'a', storeId: 'store', bootCount: 1, bootId: 'run', deploymentId: '' };
   const context = new ReplicaContext(self, 'cluster', defaultLimits, () => 0);
   context.resourceUsage = () => ({ cpuMs: 0, peerBytes: 0, lagMs: 0, ...usage(context.now) });
   const monitor = new HealthMonitor(context);

@@ -70,7 +70,7 @@ describe('heartbeats of an idle worker', () => {
     a.pass(4 * heartbeatIntervalMs);
     for (const change of [
       () => a.worker.peerDisconnected('b'),
-      () => a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 1, runId: 'run' }),
+      () => a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 1, bootId: 'run' }),
       () => a.diskMeasured({ freeBytes: 0 }),
       () => a.diskMeasured({ freeBytes: 1e12 }),
     ]) {

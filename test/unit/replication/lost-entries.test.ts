@@ -111,7 +111,7 @@ describe('a primary’s heartbeats to the controller', () => {
 
   it('report a follower as in sync again after a very brief disconnect', () => {
     const a = reporting();
-    const b = { id: 'b', storeId: 'store-b', bootCount: 1, runId: 'run' };
+    const b = { id: 'b', storeId: 'store-b', bootCount: 1, bootId: 'run' };
     a.worker.peerDisconnected('b');
     a.worker.controllerConnected('another');
     a.worker.peerConnected(b);

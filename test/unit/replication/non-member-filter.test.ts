@@ -7,8 +7,8 @@ import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { ScriptedWorker } from './harness.js';
 
-const runId = 'run-9';
-const nonMember = { id: 'x', storeId: 'store-x', bootCount: 1, runId };
+const bootId = 'run-9';
+const nonMember = { id: 'x', storeId: 'store-x', bootCount: 1, bootId };
 
 function settled(): { a: ScriptedWorker; ring: RingRecord } {
   const a = new ScriptedWorker();
@@ -30,14 +30,14 @@ describe('a worker that is not a member of the ring configuration', () => {
     ['a newer ring', (_a, ring) => changed(ring)],
     [
       'a newer boot of the local store',
-      () => ({ type: 'remembered', storeId: 'store-a', bootCount: 9, runId }),
+      () => ({ type: 'remembered', storeId: 'store-a', bootCount: 9, bootId }),
     ],
     [
       'a suspected stale disk',
       () => ({
         type: 'compared',
         storeId: 'store-a',
-        runId: 'run',
+        bootId: 'run',
         distrustReason: 'older',
         promisedEpochs: [],
       }),
@@ -104,10 +104,10 @@ describe('a worker that receives an implausibly high epoch or boot count', () =>
 
   it('ignores messages from a peer with that boot count', () => {
     const { a } = settled();
-    a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: impossible, runId: 'run' });
+    a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: impossible, bootId: 'run' });
     a.from('b', a.appendMessage({ epoch: 3, previousSeq: 0, commitSeq: 0 }));
     expect(a.replica.promisedEpoch).toBe(2);
-    a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 2, runId: 'run 2' });
+    a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 2, bootId: 'run 2' });
     a.from('b', a.appendMessage({ epoch: 3, previousSeq: 0, commitSeq: 0 }));
     expect(a.replica.promisedEpoch).toBe(3);
   });

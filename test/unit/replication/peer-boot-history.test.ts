@@ -4,7 +4,7 @@ import { PeerBootHistory, maxTrackedLocalStores } from '../../../core/replicatio
 import { ScriptedWorker, voters } from './harness.js';
 
 function run(storeId: string, bootCount: number) {
-  return { id: 'b', storeId, bootCount, runId: `${storeId} ${bootCount}` };
+  return { id: 'b', storeId, bootCount, bootId: `${storeId} ${bootCount}` };
 }
 
 describe('a worker that reconnects to a peer after switching back to its previous disk', () => {
@@ -16,7 +16,7 @@ describe('a worker that reconnects to a peer after switching back to its previou
     a.worker.peerConnected(run('fresh', 1));
     a.sent.length = 0;
     a.worker.peerConnected(run('store-b', 4));
-    const remembered = { type: 'remembered', storeId: 'store-b', bootCount: 5, runId: 'store-b 5' };
+    const remembered = { type: 'remembered', storeId: 'store-b', bootCount: 5, bootId: 'store-b 5' };
     expect(a.take('b', 'remembered')).toEqual([remembered]);
   });
 

@@ -74,7 +74,7 @@ describe('a worker that receives an access policy', () => {
   it('ignores a policy from a worker that is not a ring member', () => {
     const { a, adopted, fromPeer } = started(null);
     a.publish({ epoch: 1 });
-    a.worker.peerConnected({ id: 'x', storeId: 's', bootCount: 1, runId: 'run' });
+    a.worker.peerConnected({ id: 'x', storeId: 's', bootCount: 1, bootId: 'run' });
     a.from('x', { type: 'access', ...copy(9) });
     fromPeer(2);
     expect(adopted).toEqual([2]);

@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { ScriptedWorker } from './harness.js';
 
-const self = { storeId: 'store-a', runId: 'run' };
+const self = { storeId: 'store-a', bootId: 'run' };
 const quarantined = [
   { number: 1, bytes: 10_000, isRetained: true },
   { number: 2, bytes: 20_000, isRetained: false },
@@ -28,7 +28,7 @@ describe('a worker with quarantined local stores', () => {
       a.worker.controllerRequest('c', { type: 'deleteQuarantined', ...self, number, ...change });
     order(1);
     order(3);
-    order(2, { runId: 'an earlier run' });
+    order(2, { bootId: 'an earlier run' });
     order(2, { storeId: 'store-b' });
     expect(a.deletedQuarantined).toEqual([]);
     order(2);
@@ -68,7 +68,7 @@ describe('quarantining a local store', () => {
 });
 
 describe('a local store whose disk was rolled back to an earlier state', () => {
-  const own = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run', position: 0 };
+  const own = { id: 'a', storeId: 'store-a', bootCount: 1, bootId: 'run', position: 0 };
   const distrusted = () => {
     const a = new ScriptedWorker();
     a.worker.controllerConnected('c');
@@ -95,7 +95,7 @@ describe('a local store whose disk was rolled back to an earlier state', () => {
   it('is still reported as stale if the controller approves only another worker or an earlier run of this worker', () => {
     const a = distrusted();
     const others = [
-      { ...own, runId: 'an earlier run' },
+      { ...own, bootId: 'an earlier run' },
       { ...own, id: 'b', storeId: 'store-b' },
     ];
     a.worker.controllerRequest('c', { type: 'trustBoots', stores: others });

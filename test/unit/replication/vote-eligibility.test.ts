@@ -9,12 +9,12 @@ import { ReplicaContext } from '../../../core/replication/state/replica-context.
 import { checksum } from '../../../platform/checksum.js';
 import { ScriptedWorker, voters } from './harness.js';
 
-const runId = 'run-1';
+const bootId = 'run-1';
 const peers = voters.slice(1);
 
 /** Reconnects both peers, which take part in validating local stores. */
 function connect(a: ScriptedWorker): void {
-  for (const peer of peers) a.worker.peerConnected({ ...peer, bootCount: 1, runId });
+  for (const peer of peers) a.worker.peerConnected({ ...peer, bootCount: 1, bootId });
   a.sent.length = 0;
 }
 
@@ -37,7 +37,7 @@ describe('when no controller is available to check a restarted worker for a roll
     a.from(from, {
       type: 'compared',
       storeId: 'store-a',
-      runId: 'run',
+      bootId: 'run',
       distrustReason: '',
       promisedEpochs: [],
       ...change,
@@ -48,7 +48,7 @@ describe('when no controller is available to check a restarted worker for a roll
     const a = opened('b', 'c');
     expect(votes(a)).toBe(false);
     send(a, 'b');
-    send(a, 'c', { runId: 'the run before' });
+    send(a, 'c', { bootId: 'the run before' });
     expect(votes(a)).toBe(false);
     send(a, 'c');
     expect(votes(a)).toBe(true);
@@ -85,7 +85,7 @@ describe('a local store that is eligible to vote', () => {
   it('stops voting when a peer’s record of a later boot shows that the disk was rolled back', () => {
     const a = new ScriptedWorker();
     expect(votes(a)).toBe(true);
-    const run = { storeId: 'store-a', bootCount: 9, runId: 'a later run' };
+    const run = { storeId: 'store-a', bootCount: 9, bootId: 'a later run' };
     a.from('b', { type: 'remembered', ...run, storeId: 'another' });
     expect(votes(a)).toBe(true);
     a.from('b', { type: 'remembered', ...run });
@@ -94,9 +94,9 @@ describe('a local store that is eligible to vote', () => {
 });
 
 describe('a worker that checks a peer for a rolled-back disk', () => {
-  const runs = [{ bootCount: 1, runId, startPosition: 0 }];
-  const own = { type: 'ownStore', storeId: 'store-b', runId, position: 5, runs, votes: true } as const;
-  const next = { bootCount: 2, runId: 'run-2', startPosition: 5 };
+  const runs = [{ bootCount: 1, bootId, startPosition: 0 }];
+  const own = { type: 'ownStore', storeId: 'store-b', bootId, position: 5, runs, votes: true } as const;
+  const next = { bootCount: 2, bootId: 'run-2', startPosition: 5 };
 
   function answersTo(a: ScriptedWorker, message: PeerMessageOf<'ownStore'>): string[] {
     connect(a);
@@ -107,7 +107,7 @@ describe('a worker that checks a peer for a rolled-back disk', () => {
   it('gives a verdict only if it has seen that peer’s local store before', () => {
     const a = new ScriptedWorker();
     expect(answersTo(a, own)).toEqual([]);
-    expect(answersTo(a, { ...own, runId: next.runId, runs: [...runs, next] })).toEqual(['']);
+    expect(answersTo(a, { ...own, bootId: next.bootId, runs: [...runs, next] })).toEqual(['']);
     expect(answersTo(a, own)).toEqual([expect.stringContaining('known boot is missing')]);
   });
 
@@ -116,10 +116,10 @@ describe('a worker that checks a peer for a rolled-back disk', () => {
     a.serve(2);
     connect(a);
     a.endTick();
-    expect(a.waiting()).not.toContain('peerRun');
+    expect(a.waiting()).not.toContain('peerBoot');
     a.from('b', a.ackMessage(2, 0));
     a.endTick();
-    expect(a.waiting()).toContain('peerRun');
+    expect(a.waiting()).toContain('peerBoot');
   });
 
   it('reports a rollback if the peer’s write counter is lower after a restart than before it', () => {
@@ -127,19 +127,19 @@ describe('a worker that checks a peer for a rolled-back disk', () => {
     answersTo(a, { ...own, position: 6 });
     // An older report that arrives out of order.
     a.from('b', own);
-    const message = { ...own, runId: next.runId, runs: [...runs, next] };
+    const message = { ...own, bootId: next.bootId, runs: [...runs, next] };
     expect(answersTo(a, message)).toEqual([expect.stringContaining('earlier writes are missing')]);
   });
 });
 
 it('a worker persists its deployment ID once the controller has verified its disk, so that a cloned disk can be detected', () => {
-  const self = { id: 'a', storeId: 'store-a', bootCount: 1, runId: 'run', deploymentId: 'here' };
+  const self = { id: 'a', storeId: 'store-a', bootCount: 1, bootId: 'run', deploymentId: 'here' };
   const context = new ReplicaContext(self, 'c', defaultLimits, checksum);
-  const { storeId, runId } = self;
+  const { storeId, bootId } = self;
   const response = {
     type: 'compared',
     storeId,
-    runId,
+    bootId,
     isOfAnotherCluster: false,
     distrustReason: '',
   } as const;

@@ -9,7 +9,7 @@ afterEach(enableAllRules);
 const { readLeaseDurationMs: leaseMs } = defaultLimits;
 
 function request(a: ScriptedWorker, step: 'hold' | 'resume', requestId = 1): void {
-  a.worker.controllerRequest('controller', { type: 'mark', requestId, step, holdMs: writePauseMs });
+  a.worker.controllerRequest('controller', { type: 'consistentCut', requestId, step, holdMs: writePauseMs });
   if (step === 'resume') a.pass(defaultLimits.tickIntervalMs);
 }
 
@@ -30,7 +30,7 @@ describe('a primary that pauses writes to give a backup a consistent log positio
   it('holds new writes until the controller ends the pause, and then confirms that position', () => {
     const a = pausedPrimary();
     expect(a.marks).toEqual([
-      { type: 'mark', requestId: 1, step: 'held', refused: '', positions: [position] },
+      { type: 'consistentCut', requestId: 1, step: 'held', refused: '', positions: [position] },
     ]);
     const outcomes = a.write('meanwhile');
     a.settle();
@@ -59,7 +59,12 @@ describe('a primary that pauses writes to give a backup a consistent log positio
   it('pauses writes for longer on request, up to a maximum', () => {
     const a = new ScriptedWorker();
     a.serve(2);
-    a.worker.controllerRequest('controller', { type: 'mark', step: 'hold', requestId: 1, holdMs: 60_000 });
+    a.worker.controllerRequest('controller', {
+      type: 'consistentCut',
+      step: 'hold',
+      requestId: 1,
+      holdMs: 60_000,
+    });
     a.write('meanwhile');
     a.pass(maxWritePauseMs / 2);
     expect(a.replica.log.lastSeq).toBe(0);

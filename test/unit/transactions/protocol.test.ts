@@ -348,7 +348,12 @@ scenario(
     const { process, worker } = cluster.primary(cluster.low);
     const lastSeq = cluster.lastSeq(cluster.low);
     process.enter(() =>
-      worker.controllerRequest('test', { type: 'mark', requestId: 1, step: 'hold', holdMs: writePauseMs }),
+      worker.controllerRequest('test', {
+        type: 'consistentCut',
+        requestId: 1,
+        step: 'hold',
+        holdMs: writePauseMs,
+      }),
     );
     resolves.release();
     cluster.pass(10);

@@ -5,7 +5,7 @@
  */
 import { decode, encode } from '../../../../core/protocol/wire/wire.js';
 import { unreadKeyRange } from '../../../../core/protocol/model/key-range.js';
-import type { NotAppliedOutcome } from '../../../../core/protocol/model/operation.js';
+import { notAppliedOutcome, type NotAppliedOutcome } from '../../../../core/protocol/model/operation.js';
 import {
   rangeRequestCodec,
   rangeResponseCodec,
@@ -25,7 +25,6 @@ import type { RangeQuery, RangeResult } from '../../../../core/protocol/model/ra
 import { thresholds } from '../../../../core/performance-thresholds.js';
 import { nextBackoffMs } from '../retry-queue.js';
 import type { Limits } from '../../../../core/limits.js';
-import { notAppliedOutcome } from '../../../../core/replication/primary/request-admission.js';
 
 export interface RangeScanOptions extends RpcServiceOptions {
   budget: EventLoopBudget;
