@@ -3,7 +3,7 @@
  * worker for archiving, and periodically writes a restore point to which a backup can be rolled forward. It
  * performs no I/O: the caller sends its commands and delivers the reports.
  *
- *   find the latest restore point ─▶ takingOver (files written for the previous controller) ─▶ resting
+ *   find the latest restore point ─▶ taking over (files written for the previous controller) ─▶ resting
  *
  *   resting ──every interval──▶ taking ──▶ reaching ──▶ writing ──▶ resting
  *      ▲                          │            │ the cut falls into a gap

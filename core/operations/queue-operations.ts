@@ -31,11 +31,11 @@ import { keyBytesUpperBound } from '../limits.js';
 import { hasHashTag } from '../ring/hash.js';
 import { isRuleEnabled } from '../safety-rules.js';
 import {
-  KeyView,
   lockKey,
   readValue,
   readMetadataOf,
   type KeyRead,
+  type KeyView,
   type OperationDefinition,
   type OperationLocks,
 } from './definition.js';

@@ -31,7 +31,7 @@ export const transactionItemsMax = 1_000;
 export const transactionPartitionsMax = 128;
 /**
  * Number of bytes by which a transaction request may exceed the maximum value size. It leaves room for the
- * key and for operations such as setting a TTL.
+ * key, its conditions and the other fields of the operation.
  */
 export const maxRequestOverheadBytes = 8 * 1024;
 /** Maximum total size of the values in a result, which must fit in one message. */

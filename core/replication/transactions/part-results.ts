@@ -21,7 +21,7 @@ import {
   type TransactionRow,
 } from '../../protocol/model/transaction.js';
 import type { Change } from '../../protocol/wire/log-entry-changes.js';
-import { LatestState } from '../primary/latest-state.js';
+import type { LatestState } from '../primary/latest-state.js';
 
 export interface EvaluatedPart {
   result: PartResult;
