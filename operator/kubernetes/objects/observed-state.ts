@@ -26,8 +26,8 @@ import {
 } from '../api/api-objects.js';
 import type { KvorumCluster } from './cluster-spec.js';
 import type { DesiredObject } from './desired-objects.js';
-import { locateNode } from './nodes.js';
-import { podCreationFindingKey, podFailureReason, type Findings } from './pod-failure-reason.js';
+import { isEligible, locateNode } from './nodes.js';
+import { podCreationFindingKey, podFailureReason, unreadyMs, type Findings } from './pod-failure-reason.js';
 import {
   clusterObjectNames,
   parsePodOrdinal,
@@ -129,6 +129,8 @@ export interface ObservedWorker {
   location: WorkerLocation;
   /** Time for which the pod has been waiting for a node, in milliseconds; 0 if it is not waiting. */
   unscheduledMs: number;
+  /** Whether the pod has been unready for the replacement delay, on a node that accepts no new pods. */
+  isOnFailedNode: boolean;
   /** Why the pod is broken or cannot be created; '' if it is ready or may still become ready. */
   failure: string;
   /** Whether the pod exists, is ready and is not terminating. */
@@ -187,6 +189,9 @@ export function observeCluster(observation: ObservedState): ObservedCluster {
       findings.get(pod === null ? podCreationFindingKey(statefulSet ?? {}, id) : uidOf(pod)) ?? '';
     const claim = claimOf.get(workerPvcName(names, ordinal)) ?? null;
     const volumeName = claim?.spec?.volumeName ?? '';
+    const node = observation.nodes?.get(pod?.spec?.nodeName ?? '');
+    const isDown =
+      pod !== null && !isPodReady(pod) && unreadyMs(pod, wallMs) > cluster.spec.replacementDelayMs;
     return {
       ordinal,
       id,
@@ -196,6 +201,7 @@ export function observeCluster(observation: ObservedState): ObservedCluster {
       volume: volumeName === '' ? null : observation.volumes.get(volumeName),
       location: locateWorker(observation, id, pod),
       unscheduledMs: unscheduledMs(pod, wallMs),
+      isOnFailedNode: isDown && node !== undefined && !isEligible(node, pod.spec),
       failure: pod === null ? finding : podFailureReason(pod, wallMs, finding),
       podReady: pod !== null && !terminating && isPodReady(pod),
       markedNotReady: pod !== null && findPodCondition(pod, 'Ready')?.reason === markedNotReadyReason,

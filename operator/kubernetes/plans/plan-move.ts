@@ -10,7 +10,7 @@ import { canAttach, isEligible, locateNode } from '../objects/nodes.js';
 import { mayHaveOnlyCopy, type ObservedState, type ObservedWorker } from '../objects/observed-state.js';
 import { unreadyMs } from '../objects/pod-failure-reason.js';
 
-/** Annotation on the StatefulSet: `<worker>/<pod UID>/<goal>/<digest of the targets>/<first>/<last attempt>`. */
+/** Annotation on the StatefulSet: `<worker>/<pod UID>/<goal>/<digest of the nodes>/<first>/<last attempt>`. */
 export const moveAnnotation = 'kvorum.dev/last-move';
 /** Initial time between unsuccessful moves, in milliseconds. It doubles if an autoscaler keeps adding nodes. */
 const retryMs = 600_000;
@@ -24,13 +24,13 @@ export interface MovePlan {
 }
 
 /** Returns whether a worker occupies a node. A brief outage does not change the result. */
-export function isPlaced({ podReady, hasReplicas, pod }: ObservedWorker): boolean {
-  return podReady || (hasReplicas && (pod?.spec?.nodeName ?? '') !== '');
+export function isPlaced({ podReady, hasReplicas, pod, isOnFailedNode }: ObservedWorker): boolean {
+  return podReady || (hasReplicas && !isOnFailedNode && (pod?.spec?.nodeName ?? '') !== '');
 }
 
 /** Returns whether a worker occupies no node, but is expected to do so soon. */
 export function isStarting({ cluster, wallMs }: ObservedState, worker: ObservedWorker): boolean {
-  if (isPlaced(worker)) return false;
+  if (isPlaced(worker) || worker.isOnFailedNode) return false;
   const { pod, failure } = worker;
   if (pod === null) return failure === '';
   const deletedAt = pod.metadata?.deletionTimestamp;
@@ -63,7 +63,7 @@ export function toleranceOf(workers: readonly ObservedWorker[], factor: number) 
 export function planMove(observation: ObservedState, workers: ObservedWorker[], factor: number): MovePlan {
   const { statefulSet, cluster, wallMs } = observation;
   const last = statefulSet?.metadata?.annotations?.[moveAnnotation] ?? null;
-  const [lastWorker, lastPod, goal, lastTargets, firstAt = wallMs, lastAt] = last?.split('/') ?? [];
+  const [lastWorker, lastPod, goal, lastDigest, firstAt = wallMs, lastAt] = last?.split('/') ?? [];
   if (goal === 'zone' || goal === 'node') {
     const placed = workers.filter(isPlaced);
     const moved = placed.find(({ id, uid }) => id === lastWorker && uid !== lastPod);
@@ -73,13 +73,13 @@ export function planMove(observation: ObservedState, workers: ObservedWorker[], 
   const move = findMove(observation, workers, factor);
   if (move === null || move.worker.uid === lastPod) return { move, record: last };
   const { id, uid } = move.worker;
-  const situation = [cluster.generation, ...move.targets.map(nameOf).sort()].join();
-  const targets = createHash('sha256').update(situation).digest('hex').slice(0, 16);
+  const situation = [cluster.generation, ...move.eligible.map(nameOf).sort()].join();
+  const digest = createHash('sha256').update(situation).digest('hex').slice(0, 16);
   const retryAt = Number(lastAt) + retryMs + (Number(lastAt) - Number(firstAt));
-  // A move creates a new PVC, so it cannot have stranded a pod on an older one.
-  const isExempt = !isPlaced(move.worker) && !hasNewClaim(move.worker);
-  if (!isExempt && (targets === lastTargets || wallMs < retryAt)) return { move: null, record: last };
-  return { move, record: [id, uid, move.goal, targets, firstAt, wallMs].join('/') };
+  // A move creates a new PVC, so it cannot have stranded a pod on an older one, or on a node that failed.
+  const isExempt = move.worker.isOnFailedNode || (!isPlaced(move.worker) && !hasNewClaim(move.worker));
+  if (!isExempt && (digest === lastDigest || wallMs < retryAt)) return { move: null, record: last };
+  return { move, record: [id, uid, move.goal, digest, firstAt, wallMs].join('/') };
 }
 
 /** Returns the number of a partition's replicas that can fail together. */
@@ -94,7 +94,10 @@ function countAt(workers: readonly ObservedWorker[], at: WorkerLocation, level: 
 function findMove(observation: ObservedState, workers: ObservedWorker[], factor: number) {
   const { nodes, cluster } = observation;
   const isMovable = (worker: ObservedWorker) => !mayHaveOnlyCopy(observation, worker);
-  const stranded = workers.find((worker) => isStranded(observation, worker) && isMovable(worker));
+  // A pod on a failed node cannot be deleted, so its move ends when its replicas are rebuilt, and keeps the volume.
+  const stranded = workers
+    .filter(isMovable)
+    .find((worker) => isStranded(observation, worker) || (worker.isOnFailedNode && worker.hasReplicas));
   // A running worker keeps its volume while another worker cannot get one.
   if (!stranded && workers.some(({ unscheduledMs, volume }) => unscheduledMs > 0 && volume === null))
     return null;
@@ -125,6 +128,6 @@ function findMove(observation: ObservedState, workers: ObservedWorker[], factor:
   const worker = stranded ?? crowded.find(isMovable);
   const volume = worker?.volume;
   if (worker === undefined || !volume || targets.length === 0) return null;
-  const keepsVolume = targets.some((node) => canAttach(node, volume));
-  return { worker, keepsVolume, targets, goal, reason: `the cluster cannot tolerate the loss of a ${goal}` };
+  const keepsVolume = !worker.isOnFailedNode && targets.some((node) => canAttach(node, volume));
+  return { worker, keepsVolume, eligible, goal, reason: `the cluster cannot tolerate the loss of a ${goal}` };
 }

@@ -21,6 +21,7 @@ import {
   type ObservedWorker,
 } from '../objects/observed-state.js';
 import {
+  hasNewClaim,
   isPlaced,
   isStarting,
   isStranded,
@@ -135,15 +136,19 @@ function planCapacity(
     workers.length >= factor && !isLessTolerant(toleranceOf(workers, factor), tolerance);
   if (suffice(others)) return { extra: 0, hasCapacity: true };
   if (replaced === null) return { extra: inUse.length > 0 ? surplus.length : 0, hasCapacity: true };
+  const ready = surplus.filter(({ podReady }) => podReady);
+  if (suffice([...others, ...ready])) return { extra: surplus.length, hasCapacity: true };
   const starting = staying.filter((worker) => worker !== replaced && isStarting(observation, worker)).length;
   const needed = Math.max(1, factor - others.length - starting);
-  // A PVC that a scale-down has retained can tie a temporary worker to a cordoned node.
-  const unusable = Math.min(factor, surplus.filter((worker) => isStranded(observation, worker)).length);
-  const ready = surplus.filter(({ podReady }) => podReady);
+  // A PVC that a scale-down has retained can tie a temporary worker to a node that is cordoned, full or shared.
+  const isTied = (worker: ObservedWorker) =>
+    isStranded(observation, worker) ||
+    (worker.pod !== null && !!worker.volume && !hasNewClaim(worker) && !isStarting(observation, worker));
+  const tied = surplus.filter(isTied).slice(0, factor);
   return {
-    extra: Math.max(surplus.length, needed + unusable),
-    // The scheduler may have had no better node for a temporary worker. Waiting longer would not change that.
-    hasCapacity: suffice([...others, ...ready]) || (starting === 0 && ready.length >= needed),
+    extra: Math.max(surplus.length, needed + tied.length),
+    // The scheduler had no better node for the workers that it was free to place. Waiting would not change that.
+    hasCapacity: starting === 0 && ready.filter((worker) => !tied.includes(worker)).length >= needed,
   };
 }
 

@@ -58,9 +58,13 @@ const countEvents = (reason: string) =>
   cluster.api.all('apis/events.k8s.io/v1/events').filter((event) => event.reason === reason).length;
 const drained = (node: string, withinMs?: number) => reach(() => !layout().includes(node), withinMs);
 
-function setCordon(name: string, unschedulable: boolean): void {
+function updateNode(name: string, change: Parameters<ModelCluster['api']['update']>[1]): void {
   const node = cluster.api.find('api/v1/nodes', name);
-  if (node) cluster.api.update(node, (copy) => (copy.spec = { unschedulable }));
+  if (node) cluster.api.update(node, change);
+}
+
+function setCordon(name: string, unschedulable: boolean): void {
+  updateNode(name, (node) => (node.spec = { unschedulable }));
 }
 
 /** Cordons a node and keeps evicting its pods, as `kubectl drain` does. */
@@ -191,6 +195,24 @@ describe.each([3, 4])('with %i workers on local volumes', (workers) => {
     expect([deletedInUse, claimUids().length, countEvents('VolumeReplaced')]).toEqual([[], workers, 1]);
   });
 
+  it('a temporary worker restores the tolerance until a failed node is deleted', async () => {
+    await start(['a', 'b', 'c'], { workers });
+    const before = claimUids();
+    cluster.workloads.addNode('x');
+    cluster.workloads.killNode('a');
+    const taints = [{ key: 'node.kubernetes.io/unreachable', effect: 'NoSchedule' }];
+    updateNode('a', (node) => (node.spec = { taints }));
+    await reach(() => cluster.status.faultTolerance === 'none');
+    await reach(() => cluster.status.faultTolerance === 'node');
+    await cluster.time.run(20_000);
+    expect(cluster.status.faultTolerance).toBe('node');
+    expect(claimUids()).toEqual(expect.arrayContaining(before));
+    expect(countEvents('VolumeReplaced')).toBe(0);
+    cluster.workloads.deleteNode('a');
+    await settle();
+    expect(claimUids()).toHaveLength(workers);
+  });
+
   it('a move is not repeated if the scheduler rejects the new node', async () => {
     await start(['a', 'b'], { workers });
     cluster.workloads.deadNodes.add('c');
@@ -236,6 +258,45 @@ it('a move skips a temporary worker whose retained volume is on a drained node',
   drain('a');
   await settle();
   expect([layout(), deletedInUse, claimUids().length]).toEqual(['bcx', [], 4]);
+});
+
+it('a move skips a temporary worker whose retained volume is on a node that rejects pods', async () => {
+  await start(['a', 'b', 'c', 'd']);
+  cluster.patchSpec({ workers: 3 });
+  await settle();
+  cluster.workloads.deadNodes.add('d');
+  cluster.workloads.addNode('x');
+  drain('a');
+  await settle();
+  expect([layout(), deletedInUse]).toEqual(['bcx', []]);
+});
+
+it('a replacement keeps the tolerance if a retained volume ties a temporary worker to a shared node', async () => {
+  await start(['a', 'b', 'c']);
+  cluster.patchSpec({ workers: 3 });
+  await settle();
+  const tolerances = new Set();
+  cluster.api.listen(() => tolerances.add(cluster.status.faultTolerance));
+  requestReplacement(1);
+  await settle();
+  expect([countEvents('VolumeReplaced'), [...tolerances]]).toEqual([1, ['node']]);
+});
+
+it('a new node restores the node tolerance although the third zone rejects pods', async () => {
+  await start(['a', 'b']);
+  const setZone = (name: string, zone: string) =>
+    updateNode(name, ({ metadata }) => {
+      metadata.labels = { ...metadata.labels, 'topology.kubernetes.io/zone': zone };
+    });
+  cluster.workloads.deadNodes.add('c');
+  cluster.workloads.addNode('c');
+  for (const name of 'abc') setZone(name, name);
+  await reach(() => countEvents('VolumeReplaced') === 1);
+  await settle('worker');
+  cluster.workloads.addNode('d');
+  setZone('d', 'a');
+  await reach(() => cluster.status.faultTolerance === 'node', 700_000);
+  expect(deletedInUse).toEqual([]);
 });
 
 it('two workers on drained nodes move to a new pool, although one replacement was slow', async () => {
