@@ -133,12 +133,14 @@ export class LogReconciler {
     const complete = job.sentSeq >= job.throughSeq;
     const waiting = complete ? [] : replica.log.slice(job.sentSeq, job.throughSeq);
     if (waiting !== null) return this.send(job, takeEntriesUpToBytes(waiting, bytesMax));
+    progress.reading = true;
     this.context.emit({
       type: 'readLog',
       partition: replica.partition,
       fromSeq: job.sentSeq + 1,
       bytesMax,
       done: (entries) => {
+        progress.reading = false;
         if (replica.leader !== leader || progress.syncNumber !== job.number) return;
         const wanted = entries.filter((entry) => entry.seq <= job.throughSeq);
         if (wanted.length === 0) this.snapshots.offer(replica, leader, progress);

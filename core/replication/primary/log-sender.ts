@@ -91,6 +91,9 @@ export class LogSender {
    * applied.
    */
   private sendNext(replica: Replica, leader: LeaderState, progress: FollowerProgress, empty: boolean): void {
+    // A heartbeat makes a follower restart a sync that appears to be stalled. While the leader is still preparing
+    // the next segment, each restart would discard that work and queue another log read.
+    if (progress.state === 'syncing' && (progress.reading || progress.nextPart !== null)) return;
     const isInSync = progress.state === 'inSync';
     const isPaused =
       this.context.now < progress.retryAt || !this.context.diskPressure.mayFill(leader, progress.id);

@@ -93,6 +93,8 @@ export class ScriptedWorker {
   readonly heartbeats: { at: number; report: WorkerReportOf<'heartbeat'> }[] = [];
   readonly dropped: number[] = [];
   copiesOpened = 0;
+  /** The pending reads of the log file. */
+  readonly logReads: { fromSeq: number; done: (entries: Entry[]) => void }[] = [];
   readonly checkpoints: ((synced: { partition: number; seq: number }[]) => void)[] = [];
   private readonly log: { commands: LogWriterCommand[]; done: (results: LogWriterResult[]) => void }[] = [];
   private deferred: (() => void)[] = [];
@@ -126,7 +128,7 @@ export class ScriptedWorker {
       clock: { now: () => this.now, wall: () => 1_700_000_000_000 + this.now + this.suspendedMs },
       log: {
         submit: (commands, done) => this.log.push({ commands, done }),
-        read: () => undefined,
+        read: (_partition, fromSeq, _maxBytes, done) => this.logReads.push({ fromSeq, done }),
         position: 0,
       },
       table: this.table(),

@@ -41,3 +41,50 @@ describe('a follower that is too far behind to catch up with one message', () =>
     expect(a.take('b', 'snapshotOffer').map(({ atSeq }) => atSeq)).toEqual([10]);
   });
 });
+
+describe('a sync that waits for longer than the timeout of the follower', () => {
+  /** Connects a leader with ten entries on disk to an empty follower. */
+  function connect() {
+    const leader = new ScriptedWorker({ lastSeq: 10, commitSeq: 10, appliedSeq: 10, baseSeq: 0 });
+    const follower = new ScriptedWorker();
+    leader.serve(2);
+    follower.publish({ epoch: 2, primary: { id: 'b', storeId: 'store-b', bootCount: 1 } });
+    const exchange = (ms: number) => {
+      for (let passed = 0; passed < ms; passed += defaultLimits.tickIntervalMs) {
+        for (const worker of [leader, follower]) worker.pass(defaultLimits.tickIntervalMs);
+        follower.from('b', ...leader.take('b', 'sync'), ...leader.take('b', 'append'));
+        follower.settle();
+        leader.from('b', ...follower.take('b', 'report'), ...follower.take('b', 'ack'));
+      }
+    };
+    const completeRead = () => {
+      const read = leader.logReads.shift();
+      read?.done(Array.from({ length: 5 }, (_, index) => entry(1, read.fromSeq + index)));
+    };
+    return { leader, follower, exchange, completeRead };
+  }
+
+  it('completes with one log read at a time if the reads are slow', () => {
+    const { leader, follower, exchange, completeRead } = connect();
+    exchange(3_000);
+    for (const fromSeq of [1, 6]) {
+      expect(leader.logReads.map((read) => read.fromSeq)).toEqual([fromSeq]);
+      completeRead();
+      exchange(3_000);
+    }
+    expect(follower.replica.log.durable).toMatchObject({ syncedEpoch: 2, lastSeq: 10 });
+  });
+
+  it('continues where it stopped if the send queue was full', () => {
+    const { leader, follower, exchange, completeRead } = connect();
+    exchange(3_000);
+    leader.queued.b = 1e9;
+    completeRead();
+    exchange(3_000);
+    leader.queued.b = 0;
+    exchange(100);
+    completeRead();
+    exchange(100);
+    expect(follower.replica.log.durable).toMatchObject({ syncedEpoch: 2, lastSeq: 10 });
+  });
+});
