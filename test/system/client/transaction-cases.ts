@@ -103,7 +103,7 @@ export const transactionCases: readonly ClientCase[] = [
         await rejectionOf(
           kv,
           putAll(
-            names(500).map((key) => `{t}${key}`),
+            names(1_001).map((key) => `{t}${key}`),
             '',
             60,
           ),
