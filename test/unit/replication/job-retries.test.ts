@@ -186,7 +186,9 @@ describe('the dead-letter queue', () => {
 
   it('is counted separately, and does not affect deliveries', () => {
     const queue = new Queue();
-    queue.transact(Array.from({ length: 600 }, (_, at) => op('put', `${name}~dead/0000000000000001.${at}~1-1`)));
+    queue.transact(
+      Array.from({ length: 600 }, (_, at) => op('put', `${name}~dead/0000000000000001.${at}~1-1`)),
+    );
     const job = queue.append();
     queue.apply();
     queue.lead();
