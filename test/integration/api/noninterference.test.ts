@@ -3,7 +3,7 @@
  * read. Random requests must get identical responses from both, and must not change data that the client may
  * not change. The test also verifies that it detects an authorizer that skips a request type.
  */
-import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import fc from 'fast-check';
 import { Permissions, accessVerbs, type AccessVerb } from '../../../core/access/permissions.js';
 import { KvorumError } from '../../../core/errors.js';
@@ -28,6 +28,9 @@ interface TestRequest {
   headers?: Record<string, string>;
   body?: string;
 }
+
+// The two stores respond one after the other, and the age of a job must be the same in both.
+jest.spyOn(Date, 'now').mockReturnValue(Date.now());
 
 const keys = ['{t}a', '{t}a0000000000000001', '{t}b', '{t}b/1', '{t}b/0000000000000002', '{t}c'];
 const prefixes = ['', '{t}', '{t}a', '{t}b', '{t}b/'];

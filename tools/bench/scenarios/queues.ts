@@ -99,8 +99,9 @@ async function compareRates(
       prepare: (connection: HttpConnection) => async () => void (await step(connection)),
     };
     const { perSecond, failed, firstError } = await measure(cluster.processes, load, options.duration);
-    if (firstError !== null) throw new Error(`${failed} requests failed: ${firstError}`);
-    return perSecond;
+    if (firstError === null) return perSecond;
+    const degraded = JSON.stringify(harness.evictionTable().rows);
+    throw new Error(`${failed} requests failed: ${firstError}. Degraded workers: ${degraded}`);
   };
   const ratios = [];
   for (let round = 0; round <= options.rounds; round += 1) {
