@@ -26,6 +26,7 @@ function change(partition: number, seq: number, key: Uint8Array, value: Uint8Arr
     value: value ?? bytes(''),
     contentType: '',
     created: false,
+    isExpired: false,
   };
 }
 

@@ -37,7 +37,7 @@ it('reading past log entries, as a backup does, returns only committed entries',
   const epochs = [{ epoch: 1, firstSeq: 1 }];
   const found = { syncedEpoch: 1, epochStarts: epochs, lastSeq: 3, baseSeq: 0, commitSeq: 1, appliedSeq: 0 };
   const replica = { log: new PartitionLog({ ...found, tail, logBytes: 0 }), deleting: false };
-  const context = { answer: (run: () => void) => run() };
+  const context = { respond: (run: () => void) => run() };
   const reported = () => {
     let seqs: number[] = [];
     const reads = new ChangeFeedReader(context as unknown as ReplicaContext, null as unknown as ReadHandler);
