@@ -217,6 +217,12 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     return this.machine.health.degradedWorkers();
   }
 
+  /** Returns the ID of the local store of this worker or a peer, or undefined if the peer is not connected. */
+  storeIdOf(id: WorkerId): string | undefined {
+    const { self, peers } = this.machine.context;
+    return id === self.id ? self.storeId : peers.get(id)?.run.storeId;
+  }
+
   /** Returns why clients should use another worker, or null if this one is fit to serve them. */
   unfitReason(): string | null {
     return this.machine.health.unfitReason();

@@ -63,6 +63,7 @@ function createLocalState(sources: StatusSources): LocalWorkerState {
     pidOf,
     rejections: () => rejected.current(),
     isConnected: (peer) => pidOf(peer) !== null,
+    hasStore: (replica) => worker.storeIdOf(replica.id) === replica.storeId,
     suspectOf: (member) => worker.degradedWorkers().find((one) => one.id === member)?.suspect,
     reconfigurationAgeMs: (partition) => reconfigurations.ageMs(partition, now()),
     get isSecure() {

@@ -7,6 +7,7 @@ import { httpUrl } from '../../../core/address.js';
 import {
   commitQuorumSize,
   type PartitionRecord,
+  type ReplicaIdentity,
   type RingRecord,
   type WorkerId,
 } from '../../../core/ring/ring-record.js';
@@ -114,6 +115,8 @@ export interface LocalWorkerState {
   /** Returns the process ID of a connected peer, or null if it is unknown. */
   pidOf?(peer: WorkerId): number | null;
   isConnected(peer: WorkerId): boolean;
+  /** Returns whether a reachable worker still has the local store of a replica, and not a new volume. */
+  hasStore(replica: ReplicaIdentity): boolean;
   /** Returns the likely cause if the controller has declared the worker degraded. */
   suspectOf(worker: WorkerId): Suspect | undefined;
   /** Returns the age of a partition's pending reconfiguration in milliseconds, or 0 if there is none. */
@@ -159,7 +162,7 @@ export function buildStatusResponse(ring: RingRecord | null, localState: LocalWo
   }
   for (const [partition, record] of ring.partitions.entries()) {
     const isStuck = localState.reconfigurationAgeMs(partition) >= reconfigurationMs;
-    const usable = isStuck ? 0 : reachableVoters(record, localState);
+    const usable = isStuck ? 0 : reachableVoters(record, localState).length;
     const isFull = !isStuck && healthyVoters(record, localState) >= ring.replicationFactor;
     countPartition(record, usable, isFull, partitions);
     const primary = workers.get(record.primary.id);
@@ -205,6 +208,7 @@ export function explainKey(
   const record = ring.partitions[partition];
   if (record === undefined) return null;
   const quorum = commitQuorumSize(record.voters.length);
+  const reachable = reachableVoters(record, localState);
   return {
     key: decodeKey(key),
     partition,
@@ -213,7 +217,7 @@ export function explainKey(
     voters: record.voters.map(({ id }) => {
       const member = ring.members[id];
       const url = member === undefined ? null : httpUrl(member.host, member.clientPort, localState.isSecure);
-      return { id, url, reachable: isReachable(localState, id), lag: localState.lag(partition, id) };
+      return { id, url, reachable: reachable.includes(id), lag: localState.lag(partition, id) };
     }),
     learners: record.learners.map((learner) => learner.id),
     quorum,
@@ -226,11 +230,12 @@ function isReachable(localState: LocalWorkerState, id: WorkerId): boolean {
   return id === localState.id || localState.isConnected(id);
 }
 
-function reachableVoters(record: PartitionRecord, localState: LocalWorkerState): number {
-  return record.voters.filter((voter) => isReachable(localState, voter.id)).length;
+function reachableVoters({ voters }: PartitionRecord, localState: LocalWorkerState): WorkerId[] {
+  return voters
+    .filter((voter) => isReachable(localState, voter.id) && localState.hasStore(voter))
+    .map(({ id }) => id);
 }
 
-function healthyVoters({ voters }: PartitionRecord, localState: LocalWorkerState): number {
-  return voters.filter(({ id }) => isReachable(localState, id) && localState.suspectOf(id) === undefined)
-    .length;
+function healthyVoters(record: PartitionRecord, localState: LocalWorkerState): number {
+  return reachableVoters(record, localState).filter((id) => localState.suspectOf(id) === undefined).length;
 }

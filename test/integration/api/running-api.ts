@@ -29,6 +29,7 @@ export class RunningApi {
       ...{ id: 'a', pid: 42 },
       isConnected: (peer: string) => peer === 'b',
       reconfigurationAgeMs: () => this.reconfigurationAgeMs,
+      hasStore: () => true,
       suspectOf: () => undefined,
       lag: () => null,
       quarantine: { count: 2, bytes: 3_000, retainedCount: 1, retainedBytes: 1_000 },

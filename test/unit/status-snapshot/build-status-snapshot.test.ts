@@ -225,6 +225,7 @@ describe.each([
       id: 'a',
       pid: 1,
       isConnected: (peer) => peer !== id || isConnected,
+      hasStore: () => true,
       suspectOf: (worker) => (worker === id ? 'disk' : undefined),
       reconfigurationAgeMs: () => 0,
       lag: () => null,
@@ -233,4 +234,24 @@ describe.each([
     expect(status).toMatchObject(expected);
     expect(diagnoseStatus(status).at(-1)).toMatchObject({ problem: message });
   });
+});
+
+it.each([
+  [0, 'ready'],
+  [1, 'degraded'],
+  [2, 'unavailable'],
+])('a worker that reaches all voters, %i of them with a new volume, reports %s', (count, phase) => {
+  const ring = new PlannerFixture().view().record;
+  const emptied = ring.partitions[0]?.voters.slice(0, count).map(({ id }) => id) ?? [];
+  const status = buildStatusResponse(ring, {
+    id: 'a',
+    pid: 1,
+    isConnected: () => true,
+    hasStore: ({ id }) => !emptied.includes(id),
+    suspectOf: () => undefined,
+    reconfigurationAgeMs: () => 0,
+    lag: () => null,
+    quarantine: { count: 0, bytes: 0, retainedCount: 0, retainedBytes: 0 },
+  });
+  expect(status.phase).toBe(phase);
 });
