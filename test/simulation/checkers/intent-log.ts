@@ -69,7 +69,11 @@ export function checkIntents(log: readonly LoggedChange[], spans: readonly Inten
     const { attempt, partition, intent, during, resolve } = span;
     const name = `intent ${formatVersion(intent.token)} of attempt ${attempt} in partition ${partition}`;
     const locked = new Set([...intent.sharedKeys, ...intent.exclusiveKeys].map(toKeyString));
-    const changed = during.find(({ key }) => locked.has(toKeyString(key)));
+    const exclusive = new Set(intent.exclusiveKeys.map(toKeyString));
+    // A shared lock protects the value and the version, and a renewal changes neither.
+    const changed = during.find(({ kind, key }) =>
+      (kind === 'renew' ? exclusive : locked).has(toKeyString(key)),
+    );
     if (changed !== undefined)
       return `entry ${formatVersion(changed.version)} changed ${toKeyString(changed.key)}, which ${name} had locked`;
     const isApplied = resolve.length > 1;

@@ -54,6 +54,11 @@ describe('the checker of intents in committed logs', () => {
     expect(check(prepare, write(2, key), unlock)).toMatch(/had locked/);
   });
 
+  it('accepts a renewal under a shared lock, but not under an exclusive lock', () => {
+    expect(check(prepare, { ...write(2, 'checked'), kind: 'renew' }, unlock)).toBeUndefined();
+    expect(check(prepare, { ...write(2, 'written'), kind: 'renew' }, unlock)).toMatch(/had locked/);
+  });
+
   it('rejects a resolve that contradicts the commit record', () => {
     expect(check(prepare, unlock, decide())).toMatch(/discarded despite/);
     expect(check(prepare, write(3), unlock)).toMatch(/applied without/);
