@@ -127,6 +127,7 @@ export class ClusterWithApi {
     watches.start();
     await until('the KvorumCluster', () => watches.clusters.get(name));
     const cluster = parseKvorumCluster(watches.clusters.get(name) ?? {}, null, { deploymentId: home });
+    host.setLease(true);
     host.ensure(cluster, this.expected());
     await until('a ring', () => host.controller?.ring()?.partitions.every(({ epoch }) => epoch > 0) === true);
   }

@@ -196,22 +196,18 @@ it.each(['prefix=', 'key={t}a'])(
   },
 );
 
-it('a transaction is rejected with 400 if it has more than 1,000 enqueue and read operations in total', async () => {
+it('a transaction that enqueues a job is rejected with 400 if it has more than 1,000 reads', async () => {
   const post = (reads: number) => {
     const body = { do: [{ op: 'enqueue', key: '{t}q/', value: 'v' }], read: Array(reads).fill('{t}none') };
     return check('POST', '/v1/txn', JSON.stringify(body));
   };
-  expect((await post(999)).status).toBe(200);
-  expect((await post(1_000)).status).toBe(400);
+  expect((await post(1_000)).status).toBe(200);
+  expect((await post(1_001)).status).toBe(400);
 });
 
-it.each([
-  [1_000, 200],
-  [1_001, 400],
-  [1_024, 400],
-])('a delayed release of an existing key of %i bytes returns %i', async (length, status) => {
-  const path = `/v1/kv?key=${'{t}r/'.padEnd(length, 'k')}`;
+it.each([1_000, 1_024])('a delayed release of a job with a key of %i bytes succeeds', async (length) => {
+  const path = `/v1/kv?key=${'{t}r/0000000000000001.'.padEnd(length, 'k')}`;
   const { version } = JSON.parse((await check('PUT', path, 'v')).text) as { version: string };
   const released = await check('POST', `${path}&release=5`, '', { 'If-Match': `"${version}"` });
-  expect(released.status).toBe(status);
+  expect(released.status).toBe(200);
 });

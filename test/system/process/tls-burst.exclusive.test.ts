@@ -9,6 +9,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { connect, type Collection } from '../../../client/src/index.js';
 import { fetchWithCa } from '../../../cli/connection/custom-ca-fetch.js';
+import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { ProcessCluster, sleep } from './cluster.js';
 
 jest.setTimeout(600_000);
@@ -54,7 +55,7 @@ it('a cluster keeps its primaries and serves reads during a burst of TLS handsha
     );
     expect(await once(burst, 'exit')).toEqual([0, null]);
     const after = await counted();
-    expect(after.ringVersion).toBe(before.ringVersion);
+    expect(after.epochs).toEqual(before.epochs);
     expect(after.readsWithoutLease - before.readsWithoutLease).toBeLessThan((reads - readBefore) / 2);
   } finally {
     over.abort();
@@ -74,10 +75,12 @@ async function keyOf(primary: string): Promise<string> {
   }
 }
 
-/** Returns the ring version and the number of reads that this worker served without a read lease. */
-async function counted(): Promise<{ ringVersion: number; readsWithoutLease: number }> {
-  const { ringVersion } = await cluster.status();
+/** Returns the partitions' epochs and the number of reads that this worker served without a read lease. */
+async function counted(): Promise<{ epochs: number[]; readsWithoutLease: number }> {
+  const { partitions } = (await (
+    await globalThis.fetch(`${cluster.controller}/v1/ring`)
+  ).json()) as RingRecord;
   const [, withoutLease = 0] =
     /^kvorum_reads_total\{path="quorum"\} (\d+)/m.exec(await textOf('/metrics')) ?? [];
-  return { ringVersion, readsWithoutLease: Number(withoutLease) };
+  return { epochs: partitions.map(({ epoch }) => epoch), readsWithoutLease: Number(withoutLease) };
 }
