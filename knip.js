@@ -15,6 +15,7 @@ export default {
         'test/system/client/{all-cases,runtimes}.ts',
         'test/{integration/operator/ring-racer,integration/storage/benchmark,support/shifted-clock}.ts',
         // Scripts import these from dist/.
+        'operator/kubernetes/schemas/cluster.ts',
         'tools/monitoring/generated-files.ts',
         'test/support/optional-dependencies.ts',
         'test/system/process/shared-cluster.ts',

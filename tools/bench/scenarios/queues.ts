@@ -96,7 +96,9 @@ async function compareRates(
     const load = {
       clients: options.clients,
       connect: (client: number) => HttpConnection.open(roundRobin(cluster.urls, client)),
-      prepare: (connection: HttpConnection) => async () => void (await step(connection)),
+      prepare: (connection: HttpConnection) => async () => {
+        await step(connection);
+      },
     };
     const { perSecond, failed, firstError } = await measure(cluster.processes, load, options.duration);
     if (firstError === null) return perSecond;
