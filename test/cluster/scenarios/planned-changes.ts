@@ -147,9 +147,10 @@ export function paused(trial: Trial): Promise<void> {
   return trial.underLoad('paused', { unavailableMsMax: 2_000 }, async () => {
     const { kubernetes, installation } = trial;
     const problems: string[] = [];
-    await trial.helmUpgrade(['--set', 'cluster.paused=true', '--set', 'cluster.workers=5']);
-    await pause(5_000);
     const before = await kubernetes.pods('worker');
+    await trial.helmUpgrade(['--set', 'cluster.paused=true']);
+    await setWorkerCount(trial, before.length + 1);
+    await pause(5_000);
     const { metadata } = await selectWorker(kubernetes);
     const faultAt = performance.now();
     await kubernetes.deletePod(metadata.name);
@@ -158,14 +159,21 @@ export function paused(trial: Trial): Promise<void> {
     if (after.length !== before.length) problems.push(`${before.length} workers became ${after.length}`);
     const images = new Set(after.map(({ spec }) => spec.containers[0]?.image));
     if (images.size !== 1) problems.push(`images ${[...images].join(', ')} while paused`);
+    await setWorkerCount(trial, before.length);
     await trial.helmUpgrade(['--set', 'cluster.paused=false']);
     await waitForImage(trial, installation.image);
     return { faultAt, problems };
   });
 }
 
-export async function scaleTo({ kubernetes }: Trial, workers: number): Promise<void> {
+/** Sets `spec.workers` with `kubectl scale`. Helm 4 cannot change the field afterward. */
+async function setWorkerCount({ kubernetes }: Trial, workers: number): Promise<void> {
   await kubernetes.kubectl(['scale', `kv/${kubernetes.release}`, `--replicas=${workers}`]);
+}
+
+export async function scaleTo(trial: Trial, workers: number): Promise<void> {
+  const { kubernetes } = trial;
+  await setWorkerCount(trial, workers);
   await waitFor(`${workers} workers`, 60_000, async () => {
     const { spec } = await kubernetes.cluster();
     return spec.workers === workers ? true : undefined;

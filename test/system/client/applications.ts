@@ -5,6 +5,7 @@
 import {
   enqueue,
   count,
+  deleteKeys,
   increment,
   LockTimeoutError,
   UnknownOutcomeError,
@@ -41,6 +42,7 @@ export async function runApplications({
   rows,
 }: Applications): Promise<Found> {
   const watched = store.collection('watched/');
+  await deleteKeys(store, { prefix: 'rows/' });
   let isFaultOver = false;
   const isOver = () => isFaultOver;
   const following = follow(watched);
