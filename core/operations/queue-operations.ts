@@ -24,6 +24,7 @@ import {
   maxQueueNameBytes,
   deadLetterQueueOf,
   parseJobKey,
+  releasedBytesMax,
 } from '../protocol/model/queue.js';
 import { backoffMs, defaultRetryPolicy } from '../protocol/model/retry-policy.js';
 import { assert } from '../assert.js';
@@ -58,12 +59,6 @@ interface Target {
   current: Row;
   view: KeyView;
 }
-
-/**
- * Size limit, in bytes, for a log entry that returns several jobs to their queues. It applies to the total
- * size of the values written. An entry with only one job may be larger.
- */
-const freedBytesMax = 1024 * 1024;
 
 /** Adds a job to the end of a queue. */
 export const enqueueJob: OperationDefinition<'enqueue'> = {
@@ -233,7 +228,7 @@ function release(
  */
 function exceedsEntrySize(before: readonly Change[], more: readonly Change[]): boolean {
   if (before.length === 0) return false;
-  return [...before, ...more].reduce((sum, { value }) => sum + value.length, 0) > freedBytesMax;
+  return [...before, ...more].reduce((sum, { value }) => sum + value.length, 0) > releasedBytesMax;
 }
 
 /**

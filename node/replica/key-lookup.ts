@@ -91,10 +91,13 @@ export class KeyLookup {
   scanDeadlines(partition: number, from: number, through: number): DeadlineScan | null {
     const replica = this.machine.context.replicas.get(partition);
     if (replica?.leader?.active !== true) return null;
-    return scanDeadlines(this.machine.context, replica, replica.leader, from, through, (read) => {
-      const found = this.table.readDeadlines(partition, read);
-      if (found === 'corrupt') this.foundCorruption(partition);
-      return found;
+    return scanDeadlines(this.machine.context, replica, replica.leader, from, through, {
+      readTable: (read) => {
+        const found = this.table.readDeadlines(partition, read);
+        if (found === 'corrupt') this.foundCorruption(partition);
+        return found;
+      },
+      valueBytes: (key) => this.valueBytes(partition, key),
     });
   }
 

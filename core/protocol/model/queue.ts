@@ -26,6 +26,12 @@ const tagged = /^[^{]*\{[^}]+\}/;
 export const maxQueueNameBytes = 966;
 /** Maximum time for which a consumer can claim a job, in seconds. */
 export const claimSecondsMax = 86_400;
+
+/**
+ * Size limit, in bytes, for a log entry that returns several jobs to their queues. It applies to the total
+ * size of the values written. An entry with only one job may be larger.
+ */
+export const releasedBytesMax = 1024 * 1024;
 /** The longest delay of a new job: 365 days. */
 export const delaySecondsMax = 365 * 86_400;
 

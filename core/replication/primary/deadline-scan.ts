@@ -1,4 +1,5 @@
 /** Finds the keys of a partition that are due to expire or to be released, in the table and in the log. */
+import { releasedBytesMax } from '../../protocol/model/queue.js';
 import { thresholds } from '../../performance-thresholds.js';
 import { earliestDeadline } from '../../protocol/model/row-metadata.js';
 import { keyStringToBytes, toKeyString, readEntryTimestamp } from '../../protocol/wire/log-entry.js';
@@ -23,11 +24,23 @@ export interface DeadlineRead {
   limit: number;
 }
 
+interface DueBatch {
+  due: Deadline[];
+  /** Total size of the values of the jobs, which a release reads and writes again. */
+  jobBytes: number;
+}
+
+/** The stored data of the scanned partition. */
+interface DeadlineSource {
+  readTable(read: DeadlineRead): Deadline[] | 'corrupt';
+  valueBytes(key: Uint8Array): number;
+}
+
 /**
  * Yields batches of due keys, which may be empty, and can be paused between them. Returns the earliest deadline
  * that it has seen, due or not, or infinity if there was none.
  */
-export type DeadlineScan = Generator<Deadline[], number, undefined>;
+export type DeadlineScan = Generator<DueBatch, number, undefined>;
 
 /**
  * Number of rows after which a scan proceeds only while the table keeps up. A deletion is cheaper to log than to
@@ -46,28 +59,44 @@ export function* scanDeadlines(
   leader: LeaderState,
   from: number,
   through: number,
-  readTable: (read: DeadlineRead) => Deadline[] | 'corrupt',
+  source: DeadlineSource,
 ): DeadlineScan {
   const { log } = replica;
   const limit = thresholds.expiredKeysPerWrite;
   // The log is read first. Otherwise an entry could be applied to a part of the table that was already read.
   const logged = unappliedDeadlines(leader, log.commitSeq, through);
   let { earliest } = logged;
-  while (logged.due.length > 0) yield logged.due.splice(0, limit);
+  while (logged.due.length > 0) yield* splitBySize(logged.due.splice(0, limit), source);
   let after: DeadlineRead['after'] = { at: from, key: new Uint8Array(0) };
   for (let rowsRead = 0; ; rowsRead += limit) {
-    while (rowsRead >= unthrottledRows && isTableBehind(context, replica)) yield [];
-    const rows = readTable({ after, through, limit });
+    while (rowsRead >= unthrottledRows && isTableBehind(context, replica)) yield { due: [], jobBytes: 0 };
+    const rows = source.readTable({ after, through, limit });
     if (rows === 'corrupt') return from;
     const current = rows.filter(
       ({ at, key }) => at > through || latestChange(leader, toKeyString(key), log.commitSeq) === null,
     );
     earliest = Math.min(earliest, current[0]?.at ?? Infinity);
-    yield current.filter(({ at }) => at <= through);
+    const due = current.filter(({ at }) => at <= through);
+    yield* splitBySize(due, source);
     const last = rows[limit - 1];
     if (last === undefined || last.at > through) return earliest;
     after = last;
   }
+}
+
+/** Yields at least one batch. The jobs of each batch fit into one log entry. */
+function* splitBySize(due: readonly Deadline[], source: DeadlineSource): Generator<DueBatch> {
+  let batch: DueBatch = { due: [], jobBytes: 0 };
+  for (const deadline of due) {
+    const bytes = deadline.at === deadline.expiresAt ? 0 : source.valueBytes(deadline.key);
+    if (batch.jobBytes > 0 && batch.jobBytes + bytes > releasedBytesMax) {
+      yield batch;
+      batch = { due: [], jobBytes: 0 };
+    }
+    batch.due.push(deadline);
+    batch.jobBytes += bytes;
+  }
+  yield batch;
 }
 
 /** Returns whether the oldest unapplied entry has waited clearly longer than batching explains. */

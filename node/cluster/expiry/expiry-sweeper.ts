@@ -26,6 +26,8 @@ const rescanMs = 60_000;
 const keysPerTick = 600;
 /** The cost of one step of a scan, as a number of keys. */
 const stepCost = 20;
+/** Size of the job values that cost as much to release as one key costs to delete. */
+const jobBytesPerKey = 2_048;
 
 /** The sweeper's state for a partition that this worker leads. */
 interface Sweep {
@@ -126,11 +128,11 @@ export class ExpirySweeper {
       return 0;
     }
     const due: Record<KeyLockState, Deadline[]> = { unlocked: [], locked: [], stalled: [] };
-    for (const deadline of step.value)
+    for (const deadline of step.value.due)
       due[this.local.lockState(sweep.partition, deadline.key)].push(deadline);
     if (sweep.writes.locked === 0) this.expire(sweep, 'locked', due.locked);
     this.expire(sweep, 'unlocked', due.unlocked);
-    return stepCost + step.value.length;
+    return stepCost + step.value.due.length + step.value.jobBytes / jobBytesPerKey;
   }
 
   /** Deletes or releases due keys. The primary checks each deadline again, because it may have been renewed. */

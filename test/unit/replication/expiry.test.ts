@@ -6,7 +6,7 @@ import { extractChanges } from '../../../node/cluster/watch/change.js';
 import { buildRangeQuery } from '../../../node/service/operations/list.js';
 import { op } from '../../support/operations.js';
 import { put } from './harness.js';
-import { Queue, textOf } from './queue-primary.js';
+import { name, Queue, textOf } from './queue-primary.js';
 import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
 
 afterEach(() => setThresholds());
@@ -68,6 +68,19 @@ describe.each<[string, (primary: Primary) => void]>([
     expect(Object.keys(primary.list())).toEqual(['overwritten', 'renewed']);
     primary.sweepAfter(30_000);
     expect(Object.keys(primary.list())).toEqual(['overwritten']);
+  });
+
+  it('determine how many large jobs are released at a time', () => {
+    const primary = new Primary();
+    for (let job = 0; job < 30; job += 1)
+      primary.do(op('enqueue', name, { value: new Uint8Array(250_000), delayMs: 100_000 }));
+    settle(primary);
+    primary.a.replica.logTimeAtZero += 101_000;
+    primary.sweeper.ringChanged();
+    primary.sweeper.tick();
+    expect(primary.stats()).toMatchObject({ ready: 4, delayed: 26 });
+    primary.sweepAfter(0);
+    expect(primary.stats()).toMatchObject({ ready: 30, delayed: 0 });
   });
 
   it('determine the expiry time that reads and listings return', () => {
