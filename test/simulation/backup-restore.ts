@@ -103,9 +103,12 @@ export class BackupRestore extends ClusterRollback {
     if (this.destroyedAt === Infinity) for (const entry of entries) found.set(entry.seq, entry);
   }
 
-  /** Returns whether every entry up to the cut has been applied to a table. */
+  /** Returns whether every entry up to the cut is known. Entries that only crash recovery applied are not. */
   private isComplete({ positions }: ConsistentCut): boolean {
-    return positions.every(({ partition, seq }) => (this.committed.get(partition)?.size ?? 0) >= seq);
+    return positions.every(({ partition, seq }) => {
+      const known = [...(this.committed.get(partition)?.keys() ?? [])];
+      return known.filter((each) => each <= seq).length === seq;
+    });
   }
 
   private destroyAll(downtimeMs: number): void {
