@@ -22,8 +22,8 @@ class RoundTripTest {
       String key = entry.getKey();
       Path file = Files.createTempFile("value", "");
       Files.write(file, entry.getValue());
-      assertEquals(key, api.putValue(key, file.toFile(), null, null, null, null).getKey());
-      Path read = api.getValue(key, null, null, null, null, null).toPath();
+      assertEquals(key, api.putValue(key, file.toFile(), null, null, null, null, null, null).getKey());
+      Path read = api.getValue(key, null, null, null, null, null, null, null, null).toPath();
       assertArrayEquals(entry.getValue(), Files.readAllBytes(read));
     }
   }
