@@ -235,6 +235,7 @@ export class FollowerCatchUp {
       snapshot: snapshot === null ? null : { number: snapshot.number, atSeq: snapshot.atSeq },
     };
     replica.log.sync(command);
+    replica.catchUpEntries += buffered.length;
     if (snapshot !== null) replica.tableBusy = true;
     resetLogTimeFromEntry(this.context, replica, buffered.at(-1));
     this.context.unmeasuredBytes = Infinity;

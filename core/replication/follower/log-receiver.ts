@@ -109,7 +109,8 @@ export class LogReceiver {
     }
     // Entries rejected for lack of capacity are resent later. Leases are still granted, so that the leader
     // can serve reads.
-    const isSaturated = this.context.lagging || this.context.diskPressure.isFull;
+    const kind = message.previousSeq < message.commitSeq ? 'catchUp' : 'writes';
+    const isSaturated = this.context.lagRejects[kind] || this.context.diskPressure.isFull;
     if (isSaturated && message.entries.length > 0) this.refuse(from, message, replica, 'busy');
     const entries = isSaturated ? [] : this.newEntries(replica, message);
     if (entries === null) return;
@@ -118,6 +119,7 @@ export class LogReceiver {
       replica.log.append(entry);
       this.context.recordEntry(entry);
     }
+    if (kind === 'catchUp') replica.catchUpEntries += entries.length;
     resetLogTimeFromEntry(this.context, replica, entries.at(-1));
     this.context.stats.catchUpBytesReceived += sumEntryBytesUpToSeq(message.commitSeq, entries);
     const { lastSeq } = replica.log;

@@ -48,7 +48,7 @@ export function checkWriteAdmission(
     return notAppliedOutcome('overloaded', 'the partition has too many uncommitted bytes');
   }
   const isLarge = operation.value.length >= largeValueThresholdBytes;
-  if (context.lagging || (isLarge && !applier.canAdmitLargeValue)) {
+  if (context.lagRejects.writes || (isLarge && !applier.canAdmitLargeValue)) {
     return notAppliedOutcome('overloaded', 'the table of the primary lags behind its log');
   }
   return null;

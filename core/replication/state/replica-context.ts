@@ -121,8 +121,8 @@ export class ReplicaContext {
   readonly peerClocks = new PeerClocks();
   readonly controllers = new Map<string, ControllerConnectionState>();
   readonly deleted = new Set<number>();
-  /** True if the table lags so far behind the log that new entries are rejected. Updated on ticks. */
-  lagging = false;
+  /** The kinds of entries that are rejected because the table lags behind the log. Updated on ticks. */
+  readonly lagRejects = { catchUp: false, writes: false };
   /**
    * Bytes of log entries added to memory since their total size was last measured. Setting it to Infinity
    * forces the next measurement to count all entries again.

@@ -139,6 +139,8 @@ export interface Replica {
   lostLog: boolean;
   /** If `lostLog` is set, the position of the last log entry that was applied to the retained table. */
   leftSeq: number;
+  /** Approximate number of unapplied entries that the replica received while it was catching up. */
+  catchUpEntries: number;
   /**
    * Result of the last comparison of this replica's log with the primary's log. The logs match up to position
    * `throughSeq`. `epoch` is the partition's epoch at the time of the comparison, and `lastSeq` is where this
@@ -218,6 +220,7 @@ export function createReplicaFromDiskState(found: RecoveredReplica): Replica {
     corrupt: false,
     lostLog: found.lostLog,
     leftSeq: found.leftSeq,
+    catchUpEntries: 0,
     shared: { epoch: 0, lastSeq: 0, throughSeq: 0 },
     unresolved: [],
     acks: new Map(found.acks.map((memory) => [localStoreKey(memory), memory])),

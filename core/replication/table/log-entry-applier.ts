@@ -16,7 +16,7 @@ import type { ReplicaContext } from '../state/replica-context.js';
 import type { DiskSpace } from '../state/disk-pressure.js';
 import { historyQuotaPerLog, LogAgeTracker, recentHistoryFactor } from '../state/history-quota.js';
 import { unindexAppliedEntries } from '../state/leader.js';
-import { releaseAppliedEntries, type Replica } from '../state/replica.js';
+import { releaseAppliedEntries, sumEntryBytesUpToSeq, type Replica } from '../state/replica.js';
 import { LogApplySchedule } from './apply-schedule.js';
 
 const batchChangesMax = 40_000;
@@ -38,6 +38,11 @@ const fullRetryMs = 200;
  * batch. `entries` is a fraction of `maxApplyLagEntries`, and `bytes` is a fraction of `maxApplyLagBytes`.
  */
 const immediateApplyShare = { entries: 1 / 3, bytes: 1 / 4 };
+/**
+ * Fraction of the apply lag limits that new writes can always use. Replicas that catch up receive entries faster
+ * than the table applies them, and would otherwise stop the writes of all other partitions on the worker.
+ */
+const guaranteedWriteShare = 1 / 4;
 /**
  * Maximum number of applied changes to free from memory in one step, as a fraction of
  * `maxApplyLagEntries`. Freeing a whole batch at once would block the event loop for tens of milliseconds.
@@ -114,7 +119,7 @@ export class LogEntryApplier {
   }
 
   /**
-   * Measures the log entries that are in memory and not yet applied to the table, and sets `context.lagging`
+   * Measures the log entries that are in memory and not yet applied to the table, and sets `context.lagRejects`
    * if there are too many. Their size is counted exactly only when it is near a limit.
    */
   measureLag(): void {
@@ -126,7 +131,22 @@ export class LogEntryApplier {
     context.unmeasuredBytes = 0;
     const bytesThatMatter = this.isApplying ? maxApplyLagBytes : maxApplyLagBytes * immediateApplyShare.bytes;
     if (this.bytesAtMost >= bytesThatMatter) this.bytesAtMost = this.countBytes();
-    context.lagging = this.entries >= maxApplyLagEntries || this.bytesAtMost >= maxApplyLagBytes;
+    const isAtLimit = this.entries >= maxApplyLagEntries || this.bytesAtMost >= maxApplyLagBytes;
+    context.lagRejects.catchUp = isAtLimit;
+    context.lagRejects.writes = isAtLimit && this.haveWritesUsedTheirShare();
+  }
+
+  private haveWritesUsedTheirShare(): boolean {
+    const { limits, replicas } = this.context;
+    let entriesLeft = limits.maxApplyLagEntries * guaranteedWriteShare;
+    let bytesLeft = limits.maxApplyLagBytes * guaranteedWriteShare;
+    for (const { log, catchUpEntries } of replicas.values()) {
+      const written = log.tail.slice(catchUpEntries);
+      entriesLeft -= written.length;
+      bytesLeft -= sumEntryBytesUpToSeq(Infinity, written);
+      if (entriesLeft <= 0 || bytesLeft <= 0) return true;
+    }
+    return false;
   }
 
   /**
@@ -289,6 +309,7 @@ export class LogEntryApplier {
   private finish({ replica, entries, generation }: Batch): void {
     if (replica.tableGeneration !== generation) return;
     replica.log.markApplied(entries.length);
+    replica.catchUpEntries = Math.max(0, replica.catchUpEntries - entries.length);
     if (replica.leader !== null)
       unindexAppliedEntries(replica.leader, entries, replica.log.appliedSeq, this.context.rowCache);
     releaseAppliedEntries(replica);

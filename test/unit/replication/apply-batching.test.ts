@@ -2,7 +2,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { UnappliedEntry } from '../../../core/replication/state/leader.js';
-import { ScriptedWorker } from './harness.js';
+import { entry, ScriptedWorker } from './harness.js';
 
 const epoch = 2;
 const { tickIntervalMs } = defaultLimits;
@@ -150,3 +150,53 @@ describe('freeing the memory of applied log entries', () => {
     expect(left).toEqual(Array.from({ length: 20 }, (_, index) => 50 - index));
   });
 });
+
+describe.each(['sync', 'append'])(
+  'a worker whose apply lag is at its limit after a catch-up by %s',
+  (path) => {
+    /** Returns a worker that has just received 40 old entries. Its table does not finish before `endTick`. */
+    function caughtUp(): ScriptedWorker {
+      const a = new ScriptedWorker({}, { maxApplyLagEntries: 40 });
+      const entries = Array.from({ length: 40 }, (_, index) => entry(epoch, index + 1, 'old'));
+      a.from('b', a.appendMessage({ epoch, previousSeq: 40, commitSeq: 40 }));
+      a.settle();
+      const head = {
+        type: 'sync',
+        partition: 0,
+        epoch,
+        cutTo: 0,
+        previousSeq: 0,
+        snapshotNumber: 0,
+      } as const;
+      const synced = path === 'sync' ? entries.map(({ bytes }) => bytes) : [];
+      a.from('b', { ...head, entries: synced, last: true, epochStarts: [{ epoch, firstSeq: 1 }] });
+      a.settle();
+      a.from('b', a.appendMessage({ epoch, previousSeq: 0, commitSeq: 40, entries }));
+      a.completeLogCommands();
+      return a;
+    }
+
+    it('accepts new entries as a follower, but no further old ones', () => {
+      const a = caughtUp();
+      a.pass(tickIntervalMs);
+      a.from(
+        'b',
+        a.appendMessage({ epoch, previousSeq: 40, commitSeq: 40, entries: [entry(epoch, 41, 'new')] }),
+      );
+      a.from(
+        'b',
+        a.appendMessage({ epoch, previousSeq: 41, commitSeq: 42, entries: [entry(epoch, 42, 'old')] }),
+      );
+      expect(a.replica.log).toMatchObject({ appliedSeq: 0, lastSeq: 41 });
+    });
+
+    it('accepts writes as a primary, up to a quarter of the limit', () => {
+      const a = caughtUp();
+      a.serve(epoch + 1);
+      a.pass(tickIntervalMs);
+      for (let key = 0; key < 10; key += 1) expect(a.write(String(key))).toEqual([]);
+      a.pass(tickIntervalMs);
+      expect(a.write('excess')).toMatchObject([{ reason: 'overloaded' }]);
+    });
+  },
+);
