@@ -6,7 +6,7 @@ import { callOptionTypes, checkArguments, rejectArgument } from '../arguments.js
 import { acquireOrReleaseOnAbort } from '../recipes/cancellable-lock-request.js';
 import type { Collection, Entry, WriteResult } from '../collection.js';
 import { invalidRequestError } from '../errors.js';
-import type { ClockReading } from '../recipes/keepalive-timing.js';
+import { earliestTtlStart, type ClockReading } from '../recipes/keepalive-timing.js';
 import {
   asHttpCollection,
   buildRequestTarget,
@@ -277,13 +277,12 @@ export function sendClaimRequest(
     waitMs: 1_000 * seconds,
   };
   const send = async (signal: AbortSignal | undefined): Promise<RawClaimedJob | undefined> => {
-    const { monotonicMs, wallMs } = readClocks();
+    const sentAt = readClocks();
     const response = await transport.send({ ...callOptions, method: 'POST', target, signal, read });
     if (response.status === 204) return undefined;
     const { attempt = 1, ...row } = parseJob(response);
     const job = { key: row.key.slice(prefix.length), version: row.version, attempt };
-    const since = { monotonicMs: monotonicMs + response.waitedMs, wallMs: wallMs + response.waitedMs };
-    return { job, row, since };
+    return { job, row, since: earliestTtlStart(sentAt, response.waitedMs) };
   };
   return acquireOrReleaseOnAbort(signal, send, async (unwanted, releaseLimits) => {
     if (unwanted !== undefined) await release(collection, unwanted.job, { ...releaseLimits, cancel: true });

@@ -44,6 +44,15 @@ export function expirySafetyMarginMs(ttlMs: number): number {
   return (1 - trustedTtlFraction) * ttlMs;
 }
 
+/**
+ * Returns the earliest time at which the TTL of a blocking request can have started. The server's clock measures
+ * `waitedMs`, so it needs the same margin for drift as the TTL.
+ */
+export function earliestTtlStart(sentAt: ClockReading, waitedMs: number): ClockReading {
+  const trustedMs = trustedTtlFraction * waitedMs;
+  return { monotonicMs: sentAt.monotonicMs + trustedMs, wallMs: sentAt.wallMs + trustedMs };
+}
+
 export function startKeepaliveTiming(since: ClockReading, ttlMs: number): KeepaliveTiming {
   return { ttlMs, since, renewAtMs: since.monotonicMs + ttlMs / renewalsPerTtl };
 }

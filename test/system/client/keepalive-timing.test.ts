@@ -3,6 +3,7 @@ import { describe, expect, it, jest } from '@jest/globals';
 import { LockLostError, withLock } from '@kvorum/client';
 import { memoryStore } from '@kvorum/client/testing';
 import {
+  earliestTtlStart,
   timingAfterFailedRenewal,
   startKeepaliveTiming,
   remainingLockTimeMs,
@@ -22,6 +23,11 @@ describe('the keepalive timing of a lock', () => {
     expect(remainingLockTimeMs(timing, after(0))).toBe(13_500);
     expect(remainingLockTimeMs(timing, after(13_400))).toBe(100);
     expect(remainingLockTimeMs(timing, after(14_000))).toBe(0);
+  });
+
+  it('ends before the TTL after a long wait on a server whose clock is 5% faster', () => {
+    const claim = startKeepaliveTiming(earliestTtlStart(since, 20_000), 1_000);
+    expect(remainingLockTimeMs(claim, after(21_000 / 1.05))).toBe(0);
   });
 
   it('measures elapsed time by the monotonic or the wall clock, whichever has advanced further', () => {
