@@ -31,35 +31,19 @@ export function accessControl(trial: Trial): Promise<void> {
       const elsewhere = new Kubernetes(`${kubernetes.namespace}-visitor`, kubernetes.release);
       const { namespace } = elsewhere;
       try {
-        await kubernetes.kubectl([
-          'patch',
-          'kv',
-          kubernetes.release,
-          '--type=merge',
-          `--patch=${mode('enforce')}`,
-        ]);
+        await trial.helmUpgrade(['--set', 'cluster.clients.auth=enforce']);
         await elsewhere.kubectl(['apply', '--filename=-'], {
           input: externalClientPod(namespace, installation.image),
         });
         await elsewhere.kubectl(['wait', 'pod/visitor', '--for=condition=Ready', '--timeout=60s']);
         await visit(row, kubernetes, elsewhere);
       } finally {
-        await kubernetes.kubectl([
-          'patch',
-          'kv',
-          kubernetes.release,
-          '--type=merge',
-          `--patch=${mode('disabled')}`,
-        ]);
+        await trial.helmUpgrade(['--set', 'cluster.clients.auth=disabled']);
         await kubernetes.kubectl(['delete', 'kvorumaccess', accessName, '--ignore-not-found']);
         await elsewhere.kubectl(['delete', 'namespace', namespace, '--wait=false']);
       }
     },
   );
-}
-
-function mode(auth: string): string {
-  return JSON.stringify({ spec: { clients: { auth } } });
 }
 
 async function visit(row: Row, kubernetes: Kubernetes, elsewhere: Kubernetes): Promise<void> {
