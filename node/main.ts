@@ -182,6 +182,7 @@ async function run(): Promise<void> {
   });
   worker.stats.keepsTimes = tracer !== null;
   const gateway: Gateway = new Gateway({
+    bootId,
     id,
     limits,
     clock,

@@ -188,6 +188,7 @@ export class WorkerRun implements Endpoint {
       stop: (reason, isKept) => world.crashed(this, reason, isKept ? 'kept' : 'disowned'),
     });
     this.gateway = new Gateway({
+      bootId,
       id: node.id,
       limits: world.profile.limits,
       clock,

@@ -6,6 +6,8 @@ import type { Clock, LocalReplicas } from '../../ports.js';
 
 export interface CoordinatorOptions {
   id: WorkerId;
+  /** The random ID of this process. */
+  bootId: string;
   limits: Limits;
   clock: Clock;
   local: LocalReplicas;

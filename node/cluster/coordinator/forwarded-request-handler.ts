@@ -32,10 +32,7 @@ import type { CoordinatorOptions } from './coordinator-options.js';
 
 /**
  * Threshold for detecting that a worker which forwards requests has restarted. Two of its request IDs that
- * differ by at least this much are assumed to come from different runs of its process.
- *
- * A process numbers its requests starting at its start time in microseconds. The first IDs of two runs that
- * start one second apart therefore differ by this amount.
+ * differ by at least this much are assumed to come from different runs of its process. See `firstRequestId`.
  */
 const minBootDistance = 1_000_000;
 const maxTrackedBoots = 4;

@@ -41,10 +41,10 @@ export class Gateway implements KvBackend {
   private readonly histories: HistoryService;
 
   constructor(private readonly options: GatewayOptions) {
-    const { id, clock, local, isConnected, send, limits, defer, nextSlice, checksum } = options;
+    const { id, clock, local, isConnected, limits, defer, nextSlice, checksum } = options;
     this.expiry = new ExpirySweeper(id, clock, local);
     this.coordinator = new Coordinator(options);
-    this.rpc = new PeerRpc({ clock, send, isConnected });
+    this.rpc = new PeerRpc(options);
     const budget = new EventLoopBudget(thresholds.listingCostPerIteration, defer);
     const shared = { id, clock, local, isConnected, rpc: this.rpc };
     this.listings = new RangeScanService({ ...shared, budget }, limits);

@@ -6,6 +6,7 @@ import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages
 import { decode, WireError, type Codec } from '../../../core/protocol/wire/wire.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { CoordinatorOptions } from './coordinator-options.js';
+import { firstRequestId } from './request-ids.js';
 
 /**
  * Why an RPC failed. `late`: it timed out. `gone`: the peer is not connected. `unsupported`: the peer cannot
@@ -25,7 +26,7 @@ export type RpcCallback = (response: Uint8Array | RpcFailure) => void;
 /** An RPC handler. It must call `respond` exactly once. */
 export type RpcHandler = (body: Uint8Array, respond: (body: Uint8Array) => void) => void;
 
-export type PeerRpcOptions = Pick<CoordinatorOptions, 'clock' | 'send' | 'isConnected'>;
+export type PeerRpcOptions = Pick<CoordinatorOptions, 'bootId' | 'clock' | 'send' | 'isConnected'>;
 
 /** Dependencies of a service that reads from the local replicas, and from other workers through RPCs. */
 export interface RpcServiceOptions extends Pick<
@@ -54,9 +55,7 @@ export class PeerRpc {
   private nextId: number;
 
   constructor(private readonly options: PeerRpcOptions) {
-    // Derive IDs from the wall clock, so that a late response to a request from before a restart matches no
-    // current request.
-    this.nextId = Math.max(0, Math.floor(options.clock.wall())) * 1_000 + 1;
+    this.nextId = firstRequestId(options.bootId);
   }
 
   register(kind: string, handler: RpcHandler): void {

@@ -1,6 +1,7 @@
 /** Tracks the requests that were forwarded to other workers, and matches responses to them. */
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { CoordinatorOptions } from './coordinator-options.js';
+import { firstRequestId } from './request-ids.js';
 import { toForwardReadMessage, toForwardWriteMessage } from './forward-message.js';
 import type { ReadRequest, Request } from './request.js';
 
@@ -25,15 +26,11 @@ export class RequestForwarder {
    * responded more slowly than the retry timeout.
    */
   private readonly superseded = new Map<number, { request: ReadRequest; peer: WorkerId }>();
-  /**
-   * ID of the first request that this process forwards. It is derived from the wall clock, so that a late
-   * response to a request from before a restart matches no current request.
-   */
   private readonly firstId: number;
   private nextNumber = 0;
 
   constructor(private readonly options: CoordinatorOptions) {
-    this.firstId = Math.max(0, Math.floor(options.clock.wall())) * 1_000 + 1;
+    this.firstId = firstRequestId(options.bootId);
   }
 
   /** Forwards a request to a peer. `epoch` is the partition's epoch in this worker's ring. */

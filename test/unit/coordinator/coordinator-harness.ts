@@ -121,6 +121,7 @@ export class CoordinatorHarness {
     const replicas = new ScriptedReplicas();
     const coordinator = new Coordinator({
       id,
+      bootId: id,
       limits: this.limits,
       clock: { now: () => this.now, wall: () => 1_700_000_000_000 + this.now },
       local: replicas,

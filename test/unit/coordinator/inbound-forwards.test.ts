@@ -9,9 +9,9 @@ import { LargeWriteLimiter } from '../../../node/cluster/coordinator/large-write
 import { buildRing } from '../../support/ring-builder.js';
 import { put, ScriptedReplicas } from './coordinator-harness.js';
 
-/** First request IDs of two boots. IDs start at the wall clock time in microseconds. */
+/** First request IDs of two boots. */
 const earlierRun = 1_750_000_062_943_000;
-const clockSetBack = 1_750_000_011_174_000;
+const laterRun = 1_750_000_011_174_000;
 
 class Receiver {
   readonly replicas = new ScriptedReplicas();
@@ -85,14 +85,14 @@ describe('duplicate detection for writes forwarded from another worker', () => {
     expect(b.takes(earlierRun)).toBe(true);
   });
 
-  it('accepts writes after the sender’s clock was set back, even if older requests arrive late', () => {
+  it('accepts writes after the sender has restarted with lower IDs, even if older requests arrive late', () => {
     const b = new Receiver();
     b.takes(earlierRun + 5);
     b.disconnect();
-    expect(b.takes(clockSetBack)).toBe(true);
+    expect(b.takes(laterRun)).toBe(true);
     b.takes(earlierRun + 6);
-    expect(b.takes(clockSetBack + 1)).toBe(true);
-    expect(b.takes(clockSetBack + 1)).toBe(false);
+    expect(b.takes(laterRun + 1)).toBe(true);
+    expect(b.takes(laterRun + 1)).toBe(false);
     expect(b.takes(earlierRun + 6)).toBe(false);
   });
 

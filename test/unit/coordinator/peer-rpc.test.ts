@@ -7,7 +7,7 @@ function setUp() {
   const sent: PeerMessage[] = [];
   const send = (_peer: string, message: PeerMessage) => void sent.push(message);
   const clock = { now: () => 0, wall: () => 0 };
-  const rpc = new PeerRpc({ clock, send, isConnected: () => true });
+  const rpc = new PeerRpc({ bootId: 'boot', clock, send, isConnected: () => true });
   rpc.register('number', (body, response) => {
     decode(u32, body);
     response(body);

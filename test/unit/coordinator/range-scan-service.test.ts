@@ -73,6 +73,7 @@ class Cluster {
 
   private gateway(id: WorkerId): Gateway {
     return new Gateway({
+      bootId: id,
       id,
       limits: defaultLimits,
       clock: { now: () => this.now, wall: () => 1_700_000_000_000 + this.now },

@@ -37,7 +37,7 @@ class Voters {
     for (const id of Object.keys(baseSeqs)) {
       const isConnected = (peer: WorkerId) => !this.away.has(peer);
       const send = (peer: WorkerId, message: PeerMessage) => this.rpc.get(peer)?.peerMessage(id, message);
-      const rpc = new PeerRpc({ clock, isConnected, send });
+      const rpc = new PeerRpc({ bootId: id, clock, isConnected, send });
       this.rpc.set(id, rpc);
       const options = { id, clock, isConnected, rpc, local: this.replicaOf(id) };
       this.histories.set(id, new HistoryService(options, defaultLimits));
