@@ -55,6 +55,7 @@ import { malformedTransaction } from '../../core/replication/transactions/transa
 import type { KeyLockState } from '../../core/replication/transactions/lock-table.js';
 import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import type { DeadlineScan } from '../../core/replication/primary/deadline-scan.js';
+import { overloadedOutcome } from '../../core/rejections.js';
 
 /** Budget for reading large values in one event loop iteration, in bytes. */
 const largeBytesPerIteration = 512 * 1024;
@@ -63,7 +64,7 @@ const largeBytesPerIteration = 512 * 1024;
  * The outcome of a request when others have used up a budget for reading large values. The worker that
  * received the request from the client retries it until its deadline.
  */
-const tooManyValues = notAppliedOutcome('unavailable', 'too many requests are reading large values');
+const tooManyValues = overloadedOutcome('large_reads', 'unavailable');
 const tooLargeToReplay: WriteOutcome = {
   type: 'unknown',
   reason: 'the idempotency key was used before, and the values that the transaction needs are too large',

@@ -106,6 +106,5 @@ export function registerGatewayMetrics(
   metrics.total(requestMetrics.forwards, () => counts.forwarded);
   metrics.total(requestMetrics.forwardFailures, () => counts.forwardFailures);
   metrics.total(requestMetrics.retries, () => counts.retried);
-  metrics.total(requestMetrics.overloaded, () => counts.overloaded);
   metrics.total(requestMetrics.timeouts, () => counts.timedOut);
 }

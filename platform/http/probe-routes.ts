@@ -63,6 +63,7 @@ export function installFallbackHandlers(
   errorBoundary: RequestErrorBoundary,
   links: readonly string[] = [],
 ): void {
+  app.locals.errorBoundary = errorBoundary;
   app.use(({ path }, response) => {
     const others = links.length === 0 ? '' : ` Available paths: ${links.join(' ')}`;
     sendResponse(response, problemResponse('unknown-path', `No such path: ${path.slice(0, 200)}.${others}`));
@@ -100,7 +101,9 @@ function probe(response: Response, failure: string | null): void {
   else sendResponse(response, problemResponse('unavailable', failure));
 }
 
+/** Sends a response, and counts it if it is a rejection. Requires {@link installFallbackHandlers}. */
 export function sendResponse(response: Response, result: HttpResponse): void {
+  (response.app.locals.errorBoundary as RequestErrorBoundary).countRejection(result.limit);
   setHeaders(response.status(result.status), result.headers);
   response.end(result.body);
 }

@@ -8,6 +8,7 @@ import type { Logger } from '../logger.js';
 import type { CounterMetric, Metrics } from '../metrics/metrics.js';
 import { processMetrics } from '../metrics/process-metrics.js';
 import { errorLogFields, exitWithError } from '../process-lifecycle.js';
+import type { LimitName } from '../../core/rejections.js';
 
 /**
  * Minimum time between two logged stack traces, in milliseconds. It keeps a client that can trigger an
@@ -16,6 +17,7 @@ import { errorLogFields, exitWithError } from '../process-lifecycle.js';
 const logIntervalMs = 1_000;
 
 export class RequestErrorBoundary {
+  private readonly rejections: CounterMetric;
   private readonly exceptions: CounterMetric;
   private loggedAt = -Infinity;
   private suppressed = 0;
@@ -30,6 +32,12 @@ export class RequestErrorBoundary {
     metrics: Metrics,
   ) {
     this.exceptions = metrics.counter(processMetrics.requestExceptions);
+    this.rejections = metrics.counter(processMetrics.rejections);
+  }
+
+  /** Counts a request or a connection that was rejected at `limit`. Does nothing without a limit. */
+  countRejection(limit: LimitName | undefined): void {
+    if (limit !== undefined) this.rejections.add({ limit });
   }
 
   /**

@@ -3,6 +3,7 @@
  * problem details format (RFC 9457).
  */
 import { errorKinds, errorTypeUrn, KvorumError, type ErrorCode } from '../../core/errors.js';
+import { limitOf, type LimitName } from '../../core/rejections.js';
 
 export const requestIdHeader = 'X-Request-Id';
 
@@ -25,6 +26,8 @@ export interface HttpResponse {
   source?: ResponseBodySource;
   /** The error code, if this is an error response. */
   code?: ErrorCode;
+  /** The limit at which the request was rejected. The server counts it when it sends the response. */
+  limit?: LimitName | undefined;
 }
 
 /** Produces a large or unbounded response body, such as an export or a watch stream. */
@@ -106,7 +109,8 @@ export function problemResponse(
   // A 401 response must have this header (RFC 9110, section 15.5.2).
   if (kind.status === 401) all.push('WWW-Authenticate', 'Bearer');
   if (kind.fault === 'world' && kind.retryable) all.push('Retry-After', retryAfterSeconds);
-  return { status: kind.status, headers: all, body: `${toAsciiJson(problemDetails(code, detail))}\n`, code };
+  const body = `${toAsciiJson(problemDetails(code, detail))}\n`;
+  return { status: kind.status, headers: all, body, code, limit: limitOf(code, detail) };
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Declarations of the metrics that every Kvorum process exports. */
 import { latencyBuckets } from '../../core/histogram.js';
 import { counter, gauge, histogram } from './metric-declarations.js';
+import { nonOverloadLimits, overloadLimits } from '../../core/rejections.js';
 
 export const processMetrics = {
   build: gauge(
@@ -22,6 +23,12 @@ export const processMetrics = {
     'kvorum_event_loop_flushes_total',
     'Event loop iterations that ended by flushing disk or network writes. Under load, one flush serves ' +
       'several requests.',
+  ),
+  rejections: counter(
+    'kvorum_rejections_total',
+    'Requests and connections rejected at a limit, counted by the process that the client is connected to. ' +
+      `All limits except ${nonOverloadLimits.join(', ')} indicate overload.`,
+    { limit: [...overloadLimits, ...nonOverloadLimits] },
   ),
   requestExceptions: counter(
     'kvorum_request_exceptions_total',

@@ -21,6 +21,7 @@ import type { LeaderState } from '../state/leader.js';
 import { epochAtLogPosition, type PartitionLog } from '../state/partition-log.js';
 import { hasReadableLog, takeEntriesUpToBytes, type Replica } from '../state/replica.js';
 import type { ReadHandler } from './reads.js';
+import { overloadedOutcome } from '../../rejections.js';
 
 type KnownEpochs = Pick<PartitionLog, 'epochStarts' | 'durable' | 'lastSeq'>;
 
@@ -30,7 +31,7 @@ type KnownEpochs = Pick<PartitionLog, 'epochStarts' | 'durable' | 'lastSeq'>;
  */
 const diskReadsMax = 32;
 
-const tooMany = notAppliedOutcome('overloaded', 'too many concurrent history reads');
+const tooMany = overloadedOutcome('log_reads');
 
 /** Serves reads of committed log entries. */
 export class ChangeFeedReader {

@@ -32,6 +32,7 @@ import {
   isRoundAckedByQuorum,
   isServingPrimary,
 } from './read-lease.js';
+import { overloadedOutcome } from '../../rejections.js';
 
 /**
  * Sentinel result of a cache lookup. It means that the key's latest value is in the in-memory log, so the
@@ -164,7 +165,7 @@ export class ReadHandler {
     const leased = hasReadLease(this.context, replica, leader);
     if (isReady(replica, leader, read, leased)) return this.answerNow(read, leased);
     if (leader.reads.length >= 10_000) {
-      return this.context.respond(() => read.refuse('too many reads are waiting for a quorum'));
+      return this.context.respond(() => read.refuse(overloadedOutcome('quorum_reads').detail));
     }
     leader.reads.push(read);
     leader.wantsRound = true;

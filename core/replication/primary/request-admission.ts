@@ -14,6 +14,7 @@ import type { LeaderState } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import type { LogEntryApplier } from '../table/log-entry-applier.js';
 import { isServingPrimary } from './read-lease.js';
+import { overloadedOutcome } from '../../rejections.js';
 
 /** Returns why this worker cannot serve the partition in `epoch`, or null if it can. */
 export function checkCanServePartition(replica: Replica | undefined, epoch: number) {
@@ -40,16 +41,16 @@ export function checkWriteAdmission(
   const reason = diskPressure.reasonToRefuse(leader, isAllowedWhenFull(operation) ? 'delete' : 'put');
   if (reason !== '') return notAppliedOutcome(diskPressure.isLocked ? 'unavailable' : 'full', reason);
   if (leader.pending.length >= limits.maxUncommittedEntries) {
-    return notAppliedOutcome('overloaded', 'the partition has too many uncommitted writes');
+    return overloadedOutcome('uncommitted_writes');
   }
   // A single write is always admitted: a transaction can exceed a low limit.
   const uncommittedBytes = leader.pendingBytes + operation.value.length;
   if (leader.pending.length > 0 && uncommittedBytes > limits.maxUncommittedBytes) {
-    return notAppliedOutcome('overloaded', 'the partition has too many uncommitted bytes');
+    return overloadedOutcome('uncommitted_bytes');
   }
   const isLarge = operation.value.length >= largeValueThresholdBytes;
   if (context.lagRejects.writes || (isLarge && !applier.canAdmitLargeValue)) {
-    return notAppliedOutcome('overloaded', 'the table of the primary lags behind its log');
+    return overloadedOutcome('apply_lag');
   }
   return null;
 }

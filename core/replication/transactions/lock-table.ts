@@ -12,6 +12,7 @@ import { lockWaitMs } from '../../limits.js';
 import { notAppliedOutcome, type NotAppliedOutcome } from '../../protocol/model/operation.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import { LockIndex, type LockSet } from './lock-set.js';
+import { overloadedOutcome } from '../../rejections.js';
 
 /** A request for locks. Its callbacks are called within a step, and at most one of them is called. */
 interface LockRequest {
@@ -38,7 +39,7 @@ export type KeyLockState = 'unlocked' | 'locked' | 'stalled';
 /** Limits on the waiting requests of a partition, and on the total number of their keys. */
 const queueMax = { requests: 1_024, keys: 65_536 };
 
-const queueFull = notAppliedOutcome('overloaded', 'too many requests are waiting for locked keys');
+const queueFull = overloadedOutcome('lock_queue');
 const timedOut = notAppliedOutcome('blocked', 'a key is locked by a cross-partition transaction');
 export const stillLoading = notAppliedOutcome(
   'unavailable',

@@ -52,6 +52,7 @@ import {
 } from './transaction-runtime.js';
 import type { OpenTransactions } from './transaction-stats.js';
 import { partitionOf } from '../../ring/hash.js';
+import { overloadedOutcome } from '../../rejections.js';
 
 /** Size of the values that a vote may contain without `allowsLargeVote`, in bytes. */
 export const smallVoteBytesMax = 64 * 1024;
@@ -61,7 +62,7 @@ const reserveShare = 1 / 8;
 /** Fraction of `reserveShare` that large intents may use, so that room remains for small ones. */
 const largeShare = 3 / 4;
 
-const tooManyIntents = notAppliedOutcome('unavailable', 'too many transactions are being prepared');
+const tooManyIntents = overloadedOutcome('prepared_transactions', 'unavailable');
 const abandoned = notAppliedOutcome('blocked', 'a partition could not prepare the transaction in time');
 
 type Prepare = TransactionMessageOf<'txnPrepare'>;

@@ -48,9 +48,10 @@ import {
 } from './transaction-runtime.js';
 import type { TransactionAbortReason } from './transaction-stats.js';
 import { VoteMemoryBudget } from './vote-memory.js';
+import { overloadedOutcome } from '../../rejections.js';
 
 const timedOut = notAppliedOutcome('blocked', 'the transaction could not lock all of its keys in time');
-const outOfMemory = notAppliedOutcome('unavailable', 'too many transactions are reading values');
+const outOfMemory = overloadedOutcome('transaction_reads', 'unavailable');
 const unresolved: WriteOutcome = {
   type: 'unknown',
   reason: 'the transaction is committed, but a partition has not confirmed that it has applied its part',

@@ -47,6 +47,5 @@ export class CoordinatorRequestStats {
   /** Forwarded requests whose connection closed before the response arrived. */
   forwardFailures = 0;
   retried = 0;
-  overloaded = 0;
   timedOut = 0;
 }

@@ -15,15 +15,14 @@
 import { assert } from '../../../core/assert.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { largeValueThresholdBytes, lockWaitMs } from '../../../core/limits.js';
-import {
-  notAppliedOutcome,
-  type ReadOperation,
-  type ReadOutcome,
-  type WriteOperation,
-  type WriteOutcome,
-  type NotAppliedReason,
-  type ReadCallback,
-  type WriteCallback,
+import type {
+  ReadOperation,
+  ReadOutcome,
+  WriteOperation,
+  WriteOutcome,
+  NotAppliedReason,
+  ReadCallback,
+  WriteCallback,
 } from '../../../core/protocol/model/operation.js';
 import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
@@ -50,6 +49,7 @@ import { inFlightByteLimit, LargeWriteLimiter } from './large-write-limiter.js';
 import { StallDetector } from './stall-detector.js';
 import { routeToPrimary, routeToVoter } from './route.js';
 import { RetryQueue } from './retry-queue.js';
+import { overloadedOutcome } from '../../../core/rejections.js';
 
 const defaultMaxRequests = 8_192;
 const defaultMaxRequestBytes = 32 * 1024 * 1024;
@@ -217,8 +217,7 @@ export class Coordinator {
     const share = this.isStalled(request) ? stalled.share : 1;
     const bytesMax = Math.min(inFlightByteLimit(bytes, this.maxRequestBytes), share * this.maxRequestBytes);
     if (this.requests.size >= share * this.maxRequests || this.requests.bytes + bytes > bytesMax) {
-      this.counts.overloaded += 1;
-      return request.done(notAppliedOutcome('overloaded', 'this worker has too many requests in flight'));
+      return request.done(overloadedOutcome('requests'));
     }
     this.requests.add(request);
     this.counts.inFlight = this.requests.size;

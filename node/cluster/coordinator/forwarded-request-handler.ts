@@ -29,6 +29,7 @@ import {
   toWriteReply,
 } from './forward-message.js';
 import type { CoordinatorOptions } from './coordinator-options.js';
+import { overloadedOutcome } from '../../../core/rejections.js';
 
 /**
  * Threshold for detecting that a worker which forwards requests has restarted. Two of its request IDs that
@@ -173,7 +174,7 @@ export class ForwardedRequestHandler {
   ): NotAppliedOutcome | null {
     const { local, maxRequests, maxRequestBytes } = this.options;
     if (this.inFlight >= maxRequests || this.bytesInFlight + size > inFlightByteLimit(size, maxRequestBytes))
-      return notAppliedOutcome('overloaded', 'the primary has too many forwarded requests in flight');
+      return overloadedOutcome('forwarded_requests');
     const ring = local.ring();
     if (ring === null) return notAppliedOutcome('unavailable', 'the primary has not received a ring yet');
     const { key, partition } = message;
@@ -185,4 +186,4 @@ export class ForwardedRequestHandler {
   }
 }
 
-const sendQueueFull = notAppliedOutcome('overloaded', 'the send queue of the primary is full');
+const sendQueueFull = overloadedOutcome('peer_send_queue');

@@ -4,14 +4,10 @@
  * enough time to commit is rejected as definitely not applied. Small writes bypass this queue.
  */
 import { largeValueThresholdBytes, type Limits } from '../../../core/limits.js';
-import {
-  notAppliedOutcome,
-  type WriteOperation,
-  type WriteOutcome,
-  type WriteCallback,
-} from '../../../core/protocol/model/operation.js';
+import type { WriteOperation, WriteOutcome, WriteCallback } from '../../../core/protocol/model/operation.js';
 import { WriteCongestionWindow } from '../../../core/replication/primary/write-congestion-window.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
+import { overloadedOutcome } from '../../../core/rejections.js';
 
 /**
  * Target commit latency of large writes, as a fraction of the request timeout. When commits are slower, fewer
@@ -181,7 +177,4 @@ export class LargeWriteLimiter {
   }
 }
 
-const overloaded: WriteOutcome = notAppliedOutcome(
-  'overloaded',
-  'large values are arriving faster than the disks can store them',
-);
+const overloaded: WriteOutcome = overloadedOutcome('large_writes');

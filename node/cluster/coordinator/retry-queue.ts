@@ -6,6 +6,7 @@ import type { NotAppliedReason } from '../../../core/protocol/model/operation.js
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import type { CoordinatorOptions } from './coordinator-options.js';
 import { isWaitingForCapacity, type Request } from './request.js';
+import { overloadedOutcome } from '../../../core/rejections.js';
 
 const minBackoffMs = 25;
 const maxBackoffMs = 200;
@@ -43,7 +44,8 @@ export class RetryQueue {
    */
   pauseUntilWritable(request: Request, peer: WorkerId, send: () => void): void {
     const stage = { type: 'waiting', retryAt: Infinity, ringVersion: 0, blockedOnPeer: peer } as const;
-    Object.assign(request, { stage, reason: 'overloaded', detail: `the send queue to ${peer} is full` });
+    const { reason, detail } = overloadedOutcome('peer_send_queue');
+    Object.assign(request, { stage, reason, detail });
     this.requests.add(request);
     this.options.whenWritable?.(peer, () => {
       if (request.stage !== stage) return;

@@ -16,6 +16,7 @@ import { partitionOf } from '../../../core/ring/hash.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { decodeRpcResponse, type RpcServiceOptions } from '../coordinator/peer-rpc.js';
 import { scanHistory } from './history-scan.js';
+import { overloadedOutcome } from '../../../core/rejections.js';
 
 const historyKind = 'history';
 /** Maximum number of concurrent history reads from this worker's clients. */
@@ -64,8 +65,7 @@ export class HistoryService {
 
   /** Starts a history read. `done` is called exactly once, synchronously only if the read is rejected. */
   read(query: HistoryQuery, done: (result: HistoryResult) => void): void {
-    if (this.open.size >= maxInFlight)
-      return done(notAppliedOutcome('overloaded', 'this worker has too many history reads in flight'));
+    if (this.open.size >= maxInFlight) return done(overloadedOutcome('history_reads'));
     const deadline = this.options.clock.now() + this.limits.requestDeadlineMs;
     const pending = { query, deadline, retryAt: Infinity, detail: 'not attempted yet', done };
     this.open.add(pending);

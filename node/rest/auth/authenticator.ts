@@ -23,6 +23,7 @@ import {
   type AuthenticatedClient,
 } from './authorizer.js';
 import { ClientRateLimiter } from './token-bucket.js';
+import { overloadedError } from '../../../core/rejections.js';
 
 export interface AuthenticatorOptions {
   /** Returns whether an `Authorization` header carries this cluster's internal token. */
@@ -313,10 +314,7 @@ class VerificationLimiter {
    */
   acquire(address: string): void {
     if (this.started >= verificationsPerSecondMax || (this.forged.get(address) ?? 0) >= failuresPerAddressMax)
-      throw new KvorumError(
-        'overloaded',
-        'Nothing was applied: too many new tokens are being verified. Retry later.',
-      );
+      throw overloadedError('token_verifications');
     this.started += 1;
   }
 

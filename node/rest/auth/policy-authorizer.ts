@@ -27,6 +27,7 @@ import {
   type AuthenticatorOptions,
 } from './authenticator.js';
 import { formatPermission, isWriteRequest, requiredPermissions } from './required-permissions.js';
+import { overloadedError } from '../../../core/rejections.js';
 
 /**
  * Options of the policy authorizer. By default, it uses the system clocks, assumes a cluster of one worker,
@@ -120,8 +121,7 @@ export class PolicyAuthorizer implements RequestAuthorizer {
   }
 
   start(auth: AuthContext, apiRequest: ApiRequest, bodyBytes: number): void {
-    if (this.auditor.isBacklogged && isWriteRequest(apiRequest))
-      throw new KvorumError('overloaded', 'Nothing was applied: the audit log is full. Retry later.');
+    if (this.auditor.isBacklogged && isWriteRequest(apiRequest)) throw overloadedError('audit_log');
     const { client = null } = auth;
     // Concurrent uploads are all admitted before the first body is charged, so the limit is checked again.
     if (client !== null && bodyBytes > 0 && this.byteDelayMs(auth) > 0) throw rateLimitError(client);

@@ -34,6 +34,7 @@ import {
 } from '../../service/write-field-schemas.js';
 import { secondsToMs } from '../../service/write.js';
 import { parseJson } from '../json-body.js';
+import { limitOf } from '../../../core/rejections.js';
 
 type BatchRequest = BatchCommand & { idempotencyKey: string };
 
@@ -74,7 +75,10 @@ function batchResponse(_command: BatchCommand, result: BatchResult): HttpRespons
   const results = result.results.map(itemJson);
   const status = overallStatus(results);
   const isRetryable = status === 429 || status === 503 || status === 507;
-  return jsonResponse(status, { results }, isRetryable ? ['Retry-After', '1'] : []);
+  const response = jsonResponse(status, { results }, isRetryable ? ['Retry-After', '1'] : []);
+  for (const item of result.results)
+    if (item.type === 'notApplied') response.limit ??= limitOf(errorCodeByReason[item.reason], item.detail);
+  return response;
 }
 
 function itemJson(result: BatchItemResult): ItemJson {

@@ -8,7 +8,7 @@
  */
 import { Buffer } from 'node:buffer';
 import {
-  problemResponse,
+  errorResponse,
   type HttpResponse,
   type ResponseBodySink,
   type ResponseBodySource,
@@ -22,6 +22,7 @@ import { parseListQuery, rangeParameters } from './range-request.js';
 import { formatRangeFailure, rangeJsonResponse } from './range-response.js';
 import { parseBooleanParameter } from '../request-fields.js';
 import { decodeKey } from '../../service/json-fields.js';
+import { overloadedError } from '../../../core/rejections.js';
 
 const exportParameters = [...rangeParameters, 'omitExpiring', 'limit', 'after'];
 const pageBytesMax = 1024 * 1024;
@@ -69,7 +70,7 @@ function exportResponse(
   const nextAfter = after === null ? undefined : decodeKey(after);
   if (isPaged) return rangeJsonResponse({ keys: rows, omitted, nextAfter }, rows.length);
   if (after !== null && services.running.size >= streamedExportsMax)
-    return problemResponse('overloaded', 'This worker is running too many exports.');
+    return errorResponse(overloadedError('exports'));
   const headers = ['Content-Type', 'application/x-ndjson', 'Cache-Control', 'no-store'];
   return { status: 200, headers, body: '', source: new ExportStream(services, clientName, page) };
 }

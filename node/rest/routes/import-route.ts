@@ -13,7 +13,7 @@ import { parseQuery, splitRequestTarget } from '../key-path.js';
 import { checkIdempotencyKey, parseBooleanParameter, rejectConditionalHeaders } from '../request-fields.js';
 import { clientNameOf, costOf, type BulkScheduler } from '../server/bulk-scheduler.js';
 import { ImportEvictedError, ImportLimiter } from './import-limiter.js';
-import { notAppliedError } from '../../service/json-fields.js';
+import { overloadedError } from '../../../core/rejections.js';
 
 export const importPath = '/v1/import';
 export const importParameters = ['partial', 'onConflict', 'dryRun'];
@@ -44,7 +44,7 @@ export function addImportRoute(
       schedule: (bytes, rows, write) => bulk.run(clientNameOf(auth), costOf(bytes, rows), write),
     });
     const slot = limiter.acquire();
-    if (slot === null) throw notAppliedError('overloaded', 'this worker is running too many imports');
+    if (slot === null) throw overloadedError('imports');
     try {
       const body = slot.chunks(authorizer === null ? request : throttleBody(request, authorizer, auth));
       sendJson(response, formatResult(await file.run(body), options));

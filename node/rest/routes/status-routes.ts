@@ -33,6 +33,7 @@ import { addImportRoute, importParameters, importPath, type ImportServices } fro
 import { sanitizeRequestId } from '../request-id.js';
 import { localStatusOnlyHeader, type StatusProviders } from '../../telemetry/status/status-view.js';
 import type { RequestServices } from '../server/connection-context.js';
+import { overloadedError } from '../../../core/rejections.js';
 
 export interface StatusAppOptions
   extends ProbeOptions, RequestServices, Pick<ImportServices, 'requestMetrics'> {
@@ -83,8 +84,7 @@ export function createStatusApp(options: StatusAppOptions): Express {
   const throttle = new StatusRequestLimiter(() => performance.now());
   app.use((request, _response, next) => {
     if (unthrottledPaths.has(request.path)) next();
-    else if (!throttle.take(next))
-      throw new KvorumError('overloaded', 'This worker has too many status requests in flight.');
+    else if (!throttle.take(next)) throw overloadedError('status_requests');
   });
   app.use(async ({ headers, socket }, _response, next) => {
     await options.authorizer?.awaitVerification(headers.authorization ?? null, socket.remoteAddress ?? '');

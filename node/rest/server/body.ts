@@ -4,11 +4,11 @@
  */
 import { KvorumError } from '../../../core/errors.js';
 import { copyIntoArena } from '../../../core/protocol/wire/byte-arena.js';
-import { notAppliedError } from '../../service/json-fields.js';
 import { bodyTooLargeError, type Endpoint } from '../endpoint.js';
 import { ClientMemory } from './client-memory.js';
 import type { HttpLimits } from './limits.js';
 import type { RequestHead } from './request-head.js';
+import { overloadedError } from '../../../core/rejections.js';
 
 /**
  * The memory limit shared by all HTTP request bodies. A body's buffer must reserve memory here before it
@@ -195,7 +195,7 @@ export class BodyMemoryBudget {
     // A Terraform state can be as large as the whole budget, and must not need an idle worker.
     const isAlmostAlone = memory.isLight(memory.total - reserved);
     if (!isAlmostAlone && memory.total + bytes > memory.limitFor(client) + smallReserve)
-      throw notAppliedError('overloaded', 'too many request bodies are being uploaded');
+      throw overloadedError('request_bodies');
     memory.add(client, bytes);
   }
 

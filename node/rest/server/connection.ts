@@ -40,6 +40,7 @@ import {
 import { ResponseStream } from './response-stream.js';
 import type { RequestHead } from './request-head.js';
 import { notAppliedError } from '../../service/json-fields.js';
+import { overloadedError } from '../../../core/rejections.js';
 
 type State = 'head' | 'body' | 'performing' | 'writing' | 'streaming' | 'closing' | 'closed';
 
@@ -265,7 +266,7 @@ export class Connection {
       return false;
     }
     this.request.begin(head, route);
-    if (this.isOverLimit) throw notAppliedError('overloaded', 'this worker has too many connections');
+    if (this.isOverLimit) throw overloadedError('connections');
     const rejection = this.context.guard.rejectionReason(head, this.request.isLoopback);
     if (rejection !== '') throw new KvorumError('origin-not-allowed', `Nothing was applied: ${rejection}`);
     this.unread = this.unread.subarray(headLength);
@@ -377,7 +378,7 @@ export class Connection {
   private checkStreamAllowed(): KvorumError | null {
     const rejection = this.request.reauthorize();
     if (rejection !== null || !this.context.streams.isFull) return rejection;
-    return new KvorumError('overloaded', 'This worker has too many open streams.');
+    return overloadedError('streams');
   }
 
   /**

@@ -287,9 +287,13 @@ export class CurrentRequest implements AuthContext, HttpCaller {
       this.context.service.record(this, this.apiRequest, response);
   }
 
-  /** Adds CORS headers, and a request ID if the client sent one or the status is 5xx. */
+  /**
+   * Completes a response that is about to be sent. Counts a rejection, and adds CORS headers, and a request ID if
+   * the client sent one or the status is 5xx.
+   */
   addFields(response: HttpResponse): void {
     const { status, code = '' } = response;
+    if (status >= 400) this.context.faults.countRejection(response.limit);
     if (this.requestId !== '' || status >= 500) {
       const requestId = this.requestId === '' ? randomId() : this.requestId;
       response.headers.push(requestIdHeader, requestId);

@@ -4,10 +4,11 @@
  */
 import { STATUS_CODES } from 'node:http';
 import type { Clock } from '../../../platform/time/clock.js';
-import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
+import { errorResponse, problemResponse, type HttpResponse } from '../../../platform/http/response.js';
 import type { SocketWriter } from '../../../platform/socket-write.js';
 import type { Socket } from 'node:net';
 import { ClientMemory } from './client-memory.js';
+import { overloadedError } from '../../../core/rejections.js';
 
 const noBytes = new Uint8Array(0);
 const dateEveryMs = 500;
@@ -78,7 +79,7 @@ const smallBytes = 16 * 1024;
 
 /** Returns the error for a request that had no effect and whose response cannot be buffered. */
 export function buffersFullResponse(): HttpResponse {
-  return problemResponse('overloaded', 'The response buffers are full because too many clients read slowly.');
+  return errorResponse(overloadedError('response_buffers'));
 }
 
 /** Returns the error for a request that may have written data and whose response cannot be buffered. */

@@ -8,6 +8,7 @@ import { deleteKeyOperation, type DeleteCommand } from './delete.js';
 import { getKeyOperation, type GetCommand, type GetResult } from './get.js';
 import { putKeyOperation, type PutCommand, type PutResult } from './put.js';
 import { renewTtlOperation, type RenewCommand } from './renew.js';
+import { overloadedOutcome } from '../../../core/rejections.js';
 
 export const batchItemsMax = 1_000;
 /** Maximum size in bytes of a batch's request body, and also of all the values in its response. */
@@ -69,7 +70,7 @@ export const batchOperation: Operation<BatchCommand, BatchResult> = {
       valueBytes += length;
       if (valueBytes > batchBytesMax) return { type: 'responseFull' };
       if (valueBytes > smallBatchBytes && batchValues.bytes + length > totalValueBytesMax)
-        return notAppliedOutcome('overloaded', 'this worker has too many large batches in flight');
+        return overloadedOutcome('batches');
       heldBytes += length;
       batchValues.bytes += length;
       // The store reuses the memory of a value after its callback returns.

@@ -14,6 +14,7 @@ import type { Caller, Operation, OperationContext } from '../operation.js';
 import { noWriteCondition, permissionsOfWrite, type Write } from '../write.js';
 import { createGetCommand, getKeyOperation } from './get.js';
 import { runTransactionOperation, type TransactionResult } from './transaction.js';
+import { overloadedOutcome } from '../../../core/rejections.js';
 
 /** Maximum size of a state before compression, in bytes. */
 export const maxStateBytes = 32 * 2 ** 20;
@@ -124,8 +125,7 @@ function runZlib(
 ): void {
   if (stateBytes === 0 || stateBytes > maxStateBytes) return done(null);
   const cost = Math.max(input.length, stateBytes) + zlibContextBytes;
-  if (zlibBytes + cost > maxZlibBytes)
-    return rejected(notAppliedOutcome('overloaded', 'too many Terraform states are being processed'));
+  if (zlibBytes + cost > maxZlibBytes) return rejected(overloadedOutcome('terraform_states'));
   zlibBytes += cost;
   // With a single chunk, zlib does not copy the output.
   const options = convert === gunzip ? { maxOutputLength: stateBytes, chunkSize: stateBytes + 64 } : {};

@@ -78,10 +78,6 @@ export const requestMetrics = {
     'kvorum_request_retries_total',
     'Retries within the cluster, which are invisible to clients. Failovers and handovers cause bursts.',
   ),
-  overloaded: counter(
-    'kvorum_requests_overloaded_total',
-    'Requests rejected with 429 because this worker had too many in flight.',
-  ),
   timeouts: counter('kvorum_request_timeouts_total', 'Requests that exceeded their deadline.'),
 };
 

@@ -7,6 +7,7 @@ import type { NotAppliedReason, ReadOutcome, WriteOutcome } from '../../../core/
 import { partitionOf } from '../../../core/ring/hash.js';
 import { applied, found, get, CoordinatorHarness, put } from './coordinator-harness.js';
 import { buildRing } from '../../support/ring-builder.js';
+import { overloadedOutcome } from '../../../core/rejections.js';
 
 let workers: CoordinatorHarness;
 let written: WriteOutcome[];
@@ -362,11 +363,10 @@ describe('admission control', () => {
     expect(written).toMatchObject([{ type: 'notApplied', reason: 'overloaded' }]);
     read();
     read();
-    expect(readBack).toMatchObject([{ type: 'notApplied', reason: 'overloaded' }]);
+    expect(readBack).toEqual([overloadedOutcome('requests')]);
     workers.a.replicas.takeWrite().done(applied);
     write({ value: new Uint8Array(8) });
     expect(workers.a.replicas.writes).toHaveLength(1);
-    expect(workers.a.coordinator.counts.overloaded).toBe(2);
   });
 
   it.each([{ maxRequests: 8 }, { maxRequestBytes: 24 }])(

@@ -91,6 +91,9 @@ it('rejects reads and writes that have waited too long to load a large value', (
   a.worker.write(0, 0, { ...put('k'), precondition }, (outcome) => outcomes.push(outcome));
   a.now += defaultLimits.requestDeadlineMs;
   a.endTick();
-  const rejection = { type: 'notApplied', detail: 'too many requests are reading large values' };
+  const rejection = {
+    type: 'notApplied',
+    detail: 'too many requests are reading large values (limit: large_reads)',
+  };
   expect(outcomes).toMatchObject([rejection, rejection]);
 });

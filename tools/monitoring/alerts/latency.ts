@@ -1,6 +1,7 @@
 /** Latency alerts: slow writes and their individual causes. */
 import { select, clusterTemplate, processTemplate, type AlertGroup } from '../alert.js';
 import { clusterLabels, processLabels, histogramQuantile } from '../promql.js';
+import { nonOverloadLimits } from '../../../core/rejections.js';
 
 const perCluster = { labels: clusterLabels, window: '5m' };
 const perProcess = { labels: processLabels, window: '5m' };
@@ -51,12 +52,10 @@ export const latencyAlerts: AlertGroup = {
       name: 'KvorumOverloaded',
       severity: 'warning',
       holdsFor: '5m',
-      expr: `rate(${select('kvorum_requests_overloaded_total')}[5m]) > 0`,
-      meaning: 'a worker rejects requests because too many are in flight',
+      expr: `rate(${select('kvorum_rejections_total', `limit!~"${nonOverloadLimits.join('|')}"`)}[5m]) > 0`,
+      meaning: 'a process rejects requests or connections because it is overloaded',
       summary: `${processTemplate} is overloaded`,
-      description:
-        'The worker rejects {{ $value | humanize }} requests per second with status 429 because too many ' +
-        'are in flight.',
+      description: 'It rejects {{ $value | humanize }} requests per second at the limit {{ $labels.limit }}.',
     },
     {
       name: 'KvorumEventLoopLagging',

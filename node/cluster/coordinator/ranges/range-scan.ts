@@ -5,7 +5,7 @@
  */
 import { decode, encode } from '../../../../core/protocol/wire/wire.js';
 import { unreadKeyRange } from '../../../../core/protocol/model/key-range.js';
-import { notAppliedOutcome, type NotAppliedOutcome } from '../../../../core/protocol/model/operation.js';
+import type { NotAppliedOutcome } from '../../../../core/protocol/model/operation.js';
 import {
   rangeRequestCodec,
   rangeResponseCodec,
@@ -25,6 +25,7 @@ import type { RangeQuery, RangeResult } from '../../../../core/protocol/model/ra
 import { thresholds } from '../../../../core/performance-thresholds.js';
 import { nextBackoffMs } from '../retry-queue.js';
 import type { Limits } from '../../../../core/limits.js';
+import { overloadedOutcome } from '../../../../core/rejections.js';
 
 export interface RangeScanOptions extends RpcServiceOptions {
   budget: EventLoopBudget;
@@ -152,8 +153,10 @@ class RangeScan {
     rpc.call(worker, rangeRpcKind, encode(rangeRequestCodec, request), remainingMs, (response) => {
       if (response instanceof Uint8Array)
         return this.onResponse(partitions, decodeRpcResponse(rangeResponseCodec, response));
-      const detail = `${worker} ${rpcFailureMessages[response]}`;
-      const reason = response === 'overloaded' ? 'overloaded' : 'unavailable';
+      const { reason, detail } =
+        response === 'overloaded'
+          ? overloadedOutcome('peer_requests')
+          : { reason: 'unavailable' as const, detail: `${worker} ${rpcFailureMessages[response]}` };
       for (const { partition } of partitions) this.missing?.set(partition, { reason, detail });
       this.onRequestSettled();
     });
@@ -254,8 +257,7 @@ export class RangeScanService {
    */
   list(query: RangeQuery, done: (result: RangeResult) => void): void {
     const { wanted } = query;
-    if (this.inFlight[wanted] >= listingsMax[wanted])
-      return done(notAppliedOutcome('overloaded', 'this worker has too many listings in flight'));
+    if (this.inFlight[wanted] >= listingsMax[wanted]) return done(overloadedOutcome('listings'));
     this.inFlight[wanted] += 1;
     const deadline = this.options.clock.now() + this.limits.requestDeadlineMs;
     const listing = new RangeScan(this.options, query, deadline, (result) => {
