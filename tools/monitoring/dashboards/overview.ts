@@ -76,6 +76,12 @@ const latency: Row = {
       queries: [{ expr: perSecond('kvorum_quorum_failures_total', 'reason'), legend: '{{reason}}' }],
       unit: 'ops',
     }),
+    timeSeriesPanel({
+      title: 'Rejection rate',
+      description: 'Requests and connections rejected per second, by the limit that they reached.',
+      queries: [{ expr: perSecond('kvorum_rejections_total', 'limit'), legend: '{{limit}}' }],
+      unit: 'ops',
+    }),
   ],
 };
 

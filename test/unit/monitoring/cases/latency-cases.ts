@@ -4,7 +4,7 @@ import { growing, histogramSeries, seriesName, steady, type AlertCases } from '.
 const worker = { instance: 'kv-worker-0' };
 const applyLag = seriesName('kvorum_apply_lag_entries', worker);
 const file = (name: string) => seriesName('kvorum_store_file_bytes', { file: name, ...worker });
-const overloaded = seriesName('kvorum_requests_overloaded_total', worker);
+const rejections = (limit: string) => seriesName('kvorum_rejections_total', { ...worker, limit });
 const jumps = seriesName('kvorum_clock_jumps_total', worker);
 
 export const latencyCases: Record<string, AlertCases> = {
@@ -76,14 +76,16 @@ export const latencyCases: Record<string, AlertCases> = {
   },
   KvorumOverloaded: {
     fires: {
-      series: { [overloaded]: growing(30) },
+      series: { [rejections('lock_queue')]: growing(30) },
       at: '7m',
-      labels: worker,
+      labels: { ...worker, limit: 'lock_queue' },
       summary: 'kv-worker-0 in shop/kv is overloaded',
-      description:
-        'The worker rejects 500m requests per second with status 429 because too many are in flight.',
+      description: 'It rejects 500m requests per second at the limit lock_queue.',
     },
-    silent: { series: { [overloaded]: '0 30+0x10' }, at: '9m' },
+    silent: {
+      series: { [rejections('lock_queue')]: '0 30+0x10', [rejections('rate_limit')]: growing(30) },
+      at: '9m',
+    },
   },
   KvorumEventLoopLagging: {
     fires: {
