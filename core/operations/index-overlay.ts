@@ -8,6 +8,7 @@
 import { indexedJobOf, type IndexedJob, type JobSummary } from '../protocol/model/job-records.js';
 import { jobNumberOf, parseJobKey } from '../protocol/model/queue.js';
 import type { Change } from '../protocol/wire/log-entry-changes.js';
+import { lowerBound } from '../protocol/model/key-range.js';
 
 export class IndexOverlay {
   private readonly queues = new Map<string, QueueOverlay>();
@@ -47,8 +48,8 @@ class QueueOverlay {
   private ready: string[] = [];
 
   record(id: string, job: IndexedJob | null, seq: number): void {
-    if (this.changes.get(id)?.job?.state === 'ready') this.ready.splice(this.positionOf(id), 1);
-    if (job?.state === 'ready') this.ready.splice(this.positionOf(id), 0, id);
+    if (this.changes.get(id)?.job?.state === 'ready') this.ready.splice(lowerBound(this.ready, id), 1);
+    if (job?.state === 'ready') this.ready.splice(lowerBound(this.ready, id), 0, id);
     this.changes.delete(id);
     this.changes.set(id, { job, seq });
     this.lastNumber = Math.max(this.lastNumber, jobNumberOf(id));
@@ -86,16 +87,5 @@ class QueueOverlay {
       if (job?.state === 'ready') summary.oldestReadyAt = Math.min(summary.oldestReadyAt, job.since);
     }
     return summary;
-  }
-
-  /** Returns the index of the first ready job whose ID is not less than `id`. */
-  private positionOf(id: string): number {
-    let [from, to] = [0, this.ready.length];
-    while (from < to) {
-      const middle = (from + to) >>> 1;
-      if ((this.ready[middle] ?? '') < id) from = middle + 1;
-      else to = middle;
-    }
-    return from;
   }
 }

@@ -1,5 +1,4 @@
 /** Performs the table lookups that the cross-partition transaction protocol requests. */
-import type { RangeRow } from '../../core/protocol/messages/range-read.js';
 import type { KeyRange } from '../../core/protocol/model/key-range.js';
 import { notAppliedOutcome, type WriteOperation } from '../../core/protocol/model/operation.js';
 import {
@@ -10,6 +9,7 @@ import {
 import type { KeyValueTable } from '../ports.js';
 import { lookUpIdempotency } from './idempotency-lookup.js';
 import type { KeyLookup } from './key-lookup.js';
+import { unpackRows, type RangeRow } from '../../core/protocol/wire/packed-rows.js';
 
 /** The outcome of a request that needs a row which fails its checksum. */
 export const corruptRow = notAppliedOutcome('moved', 'a row of this replica is corrupt');
@@ -20,6 +20,8 @@ const readDefaults = {
   limit: 1_000,
   bytesMax: 8 * 1024 * 1024,
   consistency: 'linearizable',
+  prefix: new Uint8Array(0),
+  delimiter: new Uint8Array(0),
 } as const;
 
 /** @param lookup - Returns the worker's key lookup, which is created after the state machine. */
@@ -57,7 +59,7 @@ function readAll(lookup: KeyLookup, partition: number, { start, end }: KeyRange)
   for (let next: Uint8Array | null = start; next !== null;) {
     const chunk = lookup.range([partition], { ...readDefaults, range: { start: next, end } });
     if ('corrupt' in chunk) return 'corrupt';
-    rows.push(...chunk.rows);
+    rows.push(...unpackRows(chunk));
     next = chunk.next;
   }
   return rows;

@@ -348,12 +348,16 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
 
   readRange(
     partitions: readonly PartitionEpoch[],
-    read: PartitionRangeRead,
+    query: PartitionRangeRead,
     done: RangeReadCallback,
     arrivedAt = this.options.clock.now(),
   ): void {
     const numbers = partitions.map(({ partition }) => partition);
     if (this.effects.ended) return done({ ...shuttingDown, partitions: numbers });
+    const at = this.readClocks();
+    const logTimes =
+      query.consistency === 'eventual' ? [] : numbers.map((each) => this.machine.logTime(at, each));
+    const read = { ...query, logTimes };
     const table = this.lookup.range(numbers, read);
     if ('corrupt' in table) return done({ ...corruptRow, partitions: table.corrupt });
     const { hasLocks } = this.machine.transactions;

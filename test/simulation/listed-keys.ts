@@ -2,14 +2,13 @@
  * Converts listings to reads for the checkers. Each key in the range of a page counts as read, whether
  * present or absent, and must fit that key's history.
  */
-import { rangeOfPrefix } from '../../core/protocol/model/key-range.js';
+import { rangeOfPrefix, createKeyRangePredicate } from '../../core/protocol/model/key-range.js';
 import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import type { RangeQuery } from '../../core/protocol/model/range-query.js';
-import type { RangeChunk } from '../../core/protocol/messages/range-read.js';
-import { createKeyRangePredicate } from '../../core/replication/primary/merge-unapplied-entries.js';
 import type { ReadResult } from './checkers/history.js';
 import type { Random } from './random.js';
 import { valueText } from './storage/value-text.js';
+import { unpackRows, type RangeChunk } from '../../core/protocol/wire/packed-rows.js';
 
 const prefixes = ['k', 'k', 'k1'];
 
@@ -30,17 +29,18 @@ export function chooseQuery(random: Random): RangeQuery {
 /** Returns the reads that a page implies. `keys` is the number of keys in use, starting at `k1`. */
 export function impliedReads(
   { range, isReverse }: RangeQuery,
-  { rows, next }: RangeChunk,
+  page: RangeChunk,
   keys: number,
 ): { key: string; result: ReadResult }[] {
+  const { next } = page;
   const end = isReverse ? range.end : (next ?? range.end);
   const isOnPage = createKeyRangePredicate({ start: isReverse ? (next ?? range.start) : range.start, end });
-  const found = new Map(rows.map((row) => [toKeyString(row.key), row]));
+  const found = new Map(unpackRows(page).map((row) => [toKeyString(row.key), row]));
   return Array.from({ length: keys }, (_, index) => `k${index + 1}`)
     .filter(isOnPage)
     .map((key) => {
       const row = found.get(key);
-      if (row === undefined || row.version === null) return { key, result: { type: 'missing' } };
+      if (row === undefined) return { key, result: { type: 'missing' } };
       return { key, result: { type: 'found', version: { ...row.version }, value: valueText(row.value) } };
     });
 }

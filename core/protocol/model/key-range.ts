@@ -2,6 +2,8 @@
  * Key ranges in byte order. Data keys never contain a zero byte, so a key followed by a zero byte denotes the
  * position immediately after that key.
  */
+import { toKeyString } from '../wire/log-entry.js';
+
 /** A half-open key range: `start` is inclusive and `end` is exclusive. A null `end` means no upper bound. */
 export interface KeyRange {
   start: Uint8Array;
@@ -34,6 +36,11 @@ export function rangeBoundAfterKey(key: Uint8Array): Uint8Array {
   return after;
 }
 
+/** Returns the bound at which a read resumes after it has returned `key`. */
+export function resumeBound(key: Uint8Array, isReverse: boolean): Uint8Array {
+  return isReverse ? key : rangeBoundAfterKey(key);
+}
+
 /** Upper bound of all keys. Keys are UTF-8, which never contains the byte 0xff. */
 export const keyspaceEnd = Uint8Array.of(0xff);
 
@@ -60,4 +67,22 @@ export function commonPrefix({ start, end }: KeyRange): Uint8Array {
   let length = 0;
   while (length < start.length && length < end.length && start[length] === end[length]) length += 1;
   return start.subarray(0, length);
+}
+
+/** Returns a predicate that tests whether a `toKeyString` string is in the range. */
+export function createKeyRangePredicate({ start, end }: KeyRange): (key: string) => boolean {
+  const first = toKeyString(start);
+  const behind = end === null ? null : toKeyString(end);
+  return (key) => key >= first && (behind === null || key < behind);
+}
+
+/** Returns the index of the first of the sorted `keys` that is not less than `key`. */
+export function lowerBound(keys: readonly string[], key: string): number {
+  let [from, to] = [0, keys.length];
+  while (from < to) {
+    const middle = (from + to) >>> 1;
+    if ((keys[middle] ?? '') < key) from = middle + 1;
+    else to = middle;
+  }
+  return from;
 }

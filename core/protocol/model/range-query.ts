@@ -1,24 +1,52 @@
 /** Range queries from clients and their results. */
-import type { NotAppliedOutcome } from './operation.js';
-import type { RangeChunk, PartitionRangeRead } from '../messages/range-read.js';
+import type { RangeChunk } from '../wire/packed-rows.js';
+import type { KeyRange } from './key-range.js';
+import type { Consistency, NotAppliedOutcome } from './operation.js';
 
-/**
- * Parameters of a hierarchical listing. Keys more than one level below the prefix are grouped into one row
- * per common prefix.
- */
-export interface DelimiterGrouping {
+export interface RangeQuery {
+  range: KeyRange;
+  /** Keys and versions, also the values, or only the number of keys. */
+  wanted: 'keys' | 'values' | 'count';
+  isReverse: boolean;
+  /** Maximum number of rows. */
+  limit: number;
+  /** Maximum total size of the values, in bytes. At least one row is returned regardless. */
+  bytesMax: number;
+  consistency: Consistency;
   /** The prefix that all listed keys share. */
   prefix: Uint8Array;
-  /** The separator between levels. Empty for a flat listing. */
+  /** Keys that contain it after `prefix` are grouped into one row, like a directory. Empty for a flat listing. */
   delimiter: Uint8Array;
+  /**
+   * Called with the total size of the rows that the coordinator holds, whenever a worker responds. If it returns
+   * false, the page ends early, or is rejected if it has no rows yet.
+   */
+  reserve?: (heldBytes: number) => boolean;
 }
 
-/** A range read across all partitions. */
-export type RangeQuery = PartitionRangeRead & DelimiterGrouping;
+export interface RangePage extends RangeChunk {
+  type: 'found';
+  /** The key after which the next page starts; null on the last page. */
+  after: Uint8Array | null;
+}
 
-export type RangeResult =
-  /**
-   * The result of a range query: one page of rows, or the reason why the query was not executed. If the page
-   * is full, its `next` field is the key at which the next page starts.
-   */
-  ({ type: 'found' } & RangeChunk) | NotAppliedOutcome;
+export type RangeResult = RangePage | NotAppliedOutcome;
+
+/**
+ * Returns the length of the common prefix under which a key is listed, or 0 if it is listed itself. With the
+ * delimiter `/`, the key `a/b` is listed as `a/`. The key is the part of `bytes` between `from` and `to`.
+ */
+export function groupLength(
+  { prefix, delimiter }: RangeQuery,
+  bytes: Uint8Array,
+  from = 0,
+  to = bytes.length,
+): number {
+  const { length } = delimiter;
+  for (let at = from + prefix.length; length > 0 && at + length <= to; at += 1) {
+    let matched = 0;
+    while (matched < length && bytes[at + matched] === delimiter[matched]) matched += 1;
+    if (matched === length) return at + length - from;
+  }
+  return 0;
+}

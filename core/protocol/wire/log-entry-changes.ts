@@ -5,7 +5,6 @@
 import { assert } from '../../assert.js';
 import {
   decodeEntryContent,
-  readEntryKey,
   isMultiKeyEntry,
   toKeyString,
   type Entry,
@@ -144,14 +143,6 @@ export function readEntryTransactionResult(entry: Entry): Uint8Array {
   const reader = new Reader(value);
   readChanges(reader, version);
   return resultCodec.read(reader);
-}
-
-/** Returns the keys that an entry puts or deletes, as `toKeyString` strings. */
-export function keysChangedByEntry(entry: Entry): string[] {
-  if (!isMultiKeyEntry(entry)) return [toKeyString(readEntryKey(entry))];
-  return decodeLogEntryChanges(entry)
-    .filter(({ kind }) => kind !== 'renew')
-    .map((change) => toKeyString(change.key));
 }
 
 /** Cache of decoded changes by key, so that looking up many keys decodes an entry only once. */

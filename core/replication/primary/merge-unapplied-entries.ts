@@ -2,75 +2,76 @@
  * Merges a range read from the table with the committed entries that are not applied yet. Both must be read
  * in the same event loop iteration; otherwise a key could be missing from both.
  */
-import type { KeyRange } from '../../protocol/model/key-range.js';
-import { findKeyChange, type LogEntryChange } from '../../protocol/wire/log-entry-changes.js';
-import { toKeyString, type Entry } from '../../protocol/wire/log-entry.js';
-import {
-  sortRangeRows,
-  truncateRangeChunk,
-  type RangeChunk,
-  type PartitionRangeRead,
-  type RangeRow,
-} from '../../protocol/messages/range-read.js';
+import { keyspaceEnd, readKeyRange, resumeBound } from '../../protocol/model/key-range.js';
+import { RangeMerge } from '../../protocol/model/range-merge.js';
+import type { RangeQuery } from '../../protocol/model/range-query.js';
+import { ByteBuilder } from '../../protocol/wire/byte-builder.js';
+import { emptyValueBytes, findKeyChange } from '../../protocol/wire/log-entry-changes.js';
+import { toKeyString } from '../../protocol/wire/log-entry.js';
+import { packMarker, packRow, type RangeChunk } from '../../protocol/wire/packed-rows.js';
+import type { CommittedChanges } from '../state/committed-changes.js';
 
-/**
- * The newest and the oldest of the log entries that change one key and are committed but not yet applied to
- * the table.
- */
-interface UnappliedKeyEntries {
-  newest: Entry;
-  oldest: Entry;
+export interface UnappliedPartition {
+  changes: CommittedChanges;
+  logTime: number | null;
 }
 
-/** The committed but unapplied entries of a key range, by `toKeyString` of their key. */
-export type UnappliedEntriesByKey = Map<string, UnappliedKeyEntries>;
-
-const noValue = new Uint8Array(0);
-
-/** Returns a predicate that tests whether a `toKeyString` string is in the range. */
-export function createKeyRangePredicate({ start, end }: KeyRange): (key: string) => boolean {
-  const first = toKeyString(start);
-  const behind = end === null ? null : toKeyString(end);
-  return (key) => key >= first && (behind === null || key < behind);
-}
-
-/**
- * Brings the result of a range read up to date. It combines the rows from the on-disk table with the
- * committed log entries that are not yet applied to the table.
- * @param recent - The unapplied entries of the part of the range that `table` covers.
- */
-export function mergeRowsWithUnapplied(
+/** Brings `table` up to date. It visits only changes in the part of the range that the result can cover. */
+export function mergeUnapplied(
   table: RangeChunk,
-  recent: UnappliedEntriesByKey,
-  read: PartitionRangeRead,
+  partitions: readonly UnappliedPartition[],
+  query: RangeQuery,
 ): RangeChunk {
-  const { next } = table;
-  if (read.wanted === 'count') return { rows: [], count: countOf(table, recent), next };
-  let { rows } = table;
-  if (recent.size > 0) {
-    rows = rows.filter((row) => !recent.has(toKeyString(row.key)));
-    for (const [key, { newest }] of recent) {
-      const change = findKeyChange(newest, key);
-      if (change.kind === 'put') rows.push(rowOf(change, read));
+  const { start, end } = readKeyRange(query.range, table.next, query.isReverse);
+  const [first, behind] = [toKeyString(start), toKeyString(end ?? keyspaceEnd)];
+  const cursors: ChangeCursor[] = [];
+  for (const { changes, logTime } of partitions) {
+    const keys = changes.keysBetween(first, behind, query.isReverse);
+    const key = keys.next().value;
+    if (key !== undefined) cursors.push({ changes, logTime, keys, key });
+  }
+  if (cursors.length === 0) return table;
+  return new RangeMerge({ ...query, delimiter: emptyValueBytes }).add([packChanges(cursors, query), table])
+    .page;
+}
+
+interface ChangeCursor extends UnappliedPartition {
+  key: string;
+  keys: Iterator<string, undefined>;
+}
+
+/** Packs changes in key order until their puts fill a page. For a count, returns the difference to the table. */
+function packChanges(
+  cursors: ChangeCursor[],
+  { wanted, isReverse, limit, bytesMax }: RangeQuery,
+): RangeChunk {
+  const output = new ByteBuilder();
+  let [count, valueBytes] = [0, 0];
+  for (let first = cursors[0]; first !== undefined; first = cursors[0]) {
+    for (const other of cursors) if (other.key < first.key !== isReverse) first = other;
+    const { key, changes, logTime } = first;
+    const { entry = null, metadata, exists, isInTable } = changes.byKey.get(key) ?? {};
+    const following = first.keys.next().value;
+    if (following === undefined) cursors.splice(cursors.indexOf(first), 1);
+    else first.key = following;
+    if (wanted === 'count') count += Number(exists) - Number(isInTable);
+    else if (exists === false) packMarker(output, 'deleted', key);
+    else if (entry === null) packMarker(output, 'renewed', key, metadata, logTime);
+    else {
+      const put = findKeyChange(entry, key);
+      const value = wanted === 'values' ? put.value : emptyValueBytes;
+      packRow(
+        output,
+        put.key,
+        { version: put.version, contentType: put.contentType, value, metadata },
+        logTime,
+      );
+      count += 1;
+      valueBytes += value.length;
+      // The put that does not fit shows that the range continues.
+      if (count > limit || (count > 1 && valueBytes > bytesMax))
+        return { packed: output.built, count, next: resumeBound(put.key, isReverse) };
     }
-    sortRangeRows(rows, read.isReverse);
   }
-  return truncateRangeChunk({ rows, count: 0, next }, read.limit, read.bytesMax, read.isReverse);
-}
-
-function countOf({ count }: RangeChunk, recent: UnappliedEntriesByKey): number {
-  let sum = count;
-  for (const [key, { newest, oldest }] of recent) {
-    if (findKeyChange(newest, key).kind === 'put') sum += 1;
-    // The oldest entry records whether the key existed in the table. Deleting a missing key creates no entry.
-    if (!findKeyChange(oldest, key).created) sum -= 1;
-  }
-  return sum;
-}
-
-function rowOf(
-  { key, version, contentType, value, metadata }: LogEntryChange,
-  { wanted }: PartitionRangeRead,
-): RangeRow {
-  return { key, version, contentType, value: wanted === 'values' ? value : noValue, metadata };
+  return { packed: output.built, count, next: null };
 }

@@ -4,28 +4,19 @@
  * serve an eventually consistent read.
  */
 import { assert } from '../../assert.js';
-import { keysChangedByEntry } from '../../protocol/wire/log-entry-changes.js';
 import type {
   PartitionEpoch,
   PartitionRangeRead,
   TableRangeResult,
-  RangeRow,
   RangeReadCallback,
 } from '../../protocol/messages/range-read.js';
-import { readKeyRange } from '../../protocol/model/key-range.js';
 import type { NotAppliedOutcome } from '../../protocol/model/operation.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import { withRenewal, latestEntryIn, type LeaderState } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
-import {
-  mergeRowsWithUnapplied,
-  createKeyRangePredicate,
-  type UnappliedEntriesByKey,
-} from './merge-unapplied-entries.js';
+import { mergeUnapplied, type UnappliedPartition } from './merge-unapplied-entries.js';
 import { highestReadableSeq, type ReadHandler } from './reads.js';
 import { checkCanServePartition } from './request-admission.js';
-import { toKeyString } from '../../protocol/wire/log-entry.js';
 
 export class RangeReader {
   constructor(
@@ -45,7 +36,12 @@ export class RangeReader {
     done: RangeReadCallback,
   ): void {
     const { context, reads } = this;
-    const recent = new UnappliedInRange(read, table);
+    const unapplied: UnappliedPartition[] = [];
+    const include = ({ log }: Replica, at: number, throughSeq: number) => {
+      if (throughSeq <= log.appliedSeq) return;
+      const changes = log.committedChanges(throughSeq, table.appliedSeqs[at]);
+      unapplied.push({ changes, logTime: read.logTimes?.[at] ?? null });
+    };
     const rejected: number[] = [];
     let rejection: NotAppliedOutcome | null = null;
     const reject = (partition: number, refusal: NotAppliedOutcome) => {
@@ -60,9 +56,8 @@ export class RangeReader {
     };
     for (const [at, { partition, epoch }] of partitions.entries()) {
       const replica = context.replicas.get(partition);
-      const appliedSeq = table.appliedSeqs[at] ?? 0;
       if (replica !== undefined && read.consistency === 'eventual' && reads.answersAsReplica(replica)) {
-        recent.addFromLog(replica, appliedSeq);
+        include(replica, at, replica.log.durableCommitSeq);
         continue;
       }
       const refusal = checkCanServePartition(replica, epoch);
@@ -71,8 +66,7 @@ export class RangeReader {
         continue;
       }
       assert(replica !== undefined && replica.leader !== null, 'a serving primary must have a leader');
-      if (isRuleEnabled('list-includes-unapplied'))
-        recent.addFromPrimary(replica, replica.leader, appliedSeq);
+      if (isRuleEnabled('list-includes-unapplied')) include(replica, at, highestReadableSeq(replica));
       if (reads.confirmByLease(replica, replica.leader)) continue;
       pending += 1;
       reads.confirm(replica, replica.leader, null, (failure) => {
@@ -80,59 +74,8 @@ export class RangeReader {
         settle();
       });
     }
-    const merged = mergeRowsWithUnapplied(table, recent.entries, read);
-    const found = { type: 'found', ...merged, rows: recent.withRenewals(merged.rows) } as const;
+    const { packed, count, next } = mergeUnapplied(table, unapplied, read);
+    const found = { type: 'found', packed, count, next } as const;
     context.respond(settle);
-  }
-}
-
-/** Collects the committed but unapplied entries for the keys that a read of the table has covered. */
-class UnappliedInRange {
-  readonly entries: UnappliedEntriesByKey = new Map();
-  private readonly isInRange;
-  /** The primaries that have unapplied renewals. */
-  private readonly renewing: { leader: LeaderState; throughSeq: number }[] = [];
-
-  constructor({ range, isReverse }: PartitionRangeRead, { next }: TableRangeResult) {
-    this.isInRange = createKeyRangePredicate(readKeyRange(range, next, isReverse));
-  }
-
-  /** Adds the entries after `appliedSeq` from the primary's index of unapplied entries. */
-  addFromPrimary(replica: Replica, leader: LeaderState, appliedSeq: number): void {
-    const throughSeq = highestReadableSeq(replica);
-    if (leader.renewals.size > 0) this.renewing.push({ leader, throughSeq });
-    if (leader.unapplied.size === 0) return;
-    const { log } = replica;
-    for (const key of leader.unapplied.keys()) {
-      if (!this.isInRange(key)) continue;
-      const newest = latestEntryIn(leader.unapplied, key, throughSeq);
-      // The table may have applied entries that the index still lists.
-      if (newest === null || newest.seq <= appliedSeq) continue;
-      let oldest = newest;
-      while (oldest.previous !== null && oldest.previous.seq > appliedSeq) oldest = oldest.previous;
-      this.entries.set(key, { newest: log.unappliedAt(newest.seq), oldest: log.unappliedAt(oldest.seq) });
-    }
-  }
-
-  /** Applies the committed renewals of the added primaries to `rows`. */
-  withRenewals(rows: RangeRow[]): RangeRow[] {
-    if (this.renewing.length === 0) return rows;
-    return rows.map((row) => {
-      if (row.metadata === undefined) return row;
-      const key = toKeyString(row.key);
-      const primary = this.renewing.find(({ leader }) => leader.renewals.has(key));
-      return primary === undefined ? row : withRenewal(primary.leader, key, row, primary.throughSeq);
-    });
-  }
-
-  /** Adds the entries after `appliedSeq` by scanning the log tail, which works on any replica. */
-  addFromLog({ log }: Replica, appliedSeq: number): void {
-    const { entries } = this;
-    for (let seq = appliedSeq + 1; seq <= log.durableCommitSeq; seq += 1) {
-      const entry = log.unappliedAt(seq);
-      for (const key of keysChangedByEntry(entry))
-        if (this.isInRange(key))
-          entries.set(key, { newest: entry, oldest: entries.get(key)?.oldest ?? entry });
-    }
   }
 }

@@ -127,7 +127,7 @@ export class ReadHandler {
   private committedEntry(replica: Replica, key: string, throughSeq: number): number | null {
     const { leader } = replica;
     if (leader !== null && isServingPrimary(replica)) return latestUnappliedSeq(leader, key, throughSeq);
-    return replica.log.newestSeqOf(key, throughSeq);
+    return replica.log.committedChanges(throughSeq).byKey.get(key)?.entry?.seq ?? null;
   }
 
   /**

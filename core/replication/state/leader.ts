@@ -5,7 +5,7 @@
 import { idempotencyLookupId } from '../../protocol/model/idempotency.js';
 import { changesOfContent, type LogEntryChange } from '../../protocol/wire/log-entry-changes.js';
 import { decodeEntryContent, toKeyString, type Entry } from '../../protocol/wire/log-entry.js';
-import type { Version, WriteCallback } from '../../protocol/model/operation.js';
+import type { Version, WriteCallback, Row } from '../../protocol/model/operation.js';
 import {
   commitQuorumSize,
   includesReplica,
@@ -18,7 +18,6 @@ import type { IndexOverlay } from '../../operations/index-overlay.js';
 import type { RowCache, RowCacheGeneration } from './row-cache.js';
 import type { LockTable } from '../transactions/lock-table.js';
 import type { RowMetadata } from '../../protocol/model/row-metadata.js';
-import type { RangeRow } from '../../protocol/messages/range-read.js';
 
 /**
  * The replication state of a follower or learner, as seen by the leader.
@@ -338,7 +337,7 @@ export function indexUnappliedEntry(
 }
 
 /** Returns `row` with the metadata of its latest unapplied renewal up to `throughSeq`, if it has one. */
-export function withRenewal<T extends Pick<RangeRow, 'version' | 'metadata'>>(
+export function withRenewal<T extends Pick<Row, 'version' | 'metadata'>>(
   leader: LeaderState,
   key: string,
   row: T,
@@ -346,9 +345,7 @@ export function withRenewal<T extends Pick<RangeRow, 'version' | 'metadata'>>(
 ): T {
   if (row.metadata === undefined) return row;
   const renewal = latestEntryIn(leader.renewals, key, throughSeq);
-  return renewal === null || renewal.seq < (row.version?.seq ?? 0)
-    ? row
-    : { ...row, metadata: renewal.metadata };
+  return renewal === null || renewal.seq < row.version.seq ? row : { ...row, metadata: renewal.metadata };
 }
 
 /**

@@ -17,7 +17,7 @@ import type {
   RecoveredReplica,
 } from '../../protocol/messages/log-writer-command.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { keysChangedByEntry } from '../../protocol/wire/log-entry-changes.js';
+import { CommittedChanges } from './committed-changes.js';
 
 /**
  * Maximum number of epoch boundaries (an epoch and its first log position) that a log retains and sends to
@@ -68,11 +68,8 @@ export class PartitionLog {
   private readonly disk: DurableLogState;
   private entries: Entry[];
   private beforeSync: { entries: Entry[]; tailBase: number } | null = null;
-  /**
-   * Maps keys to their latest in-memory log entries, so that a follower can serve reads. Built on demand, and
-   * null until a read needs it.
-   */
-  private recent: RecentEntries | null = null;
+  /** Null until a read needs it. */
+  private changes: CommittedChanges | null = null;
 
   constructor({ syncedEpoch, epochStarts, lastSeq, baseSeq, commitSeq, appliedSeq, ...found }: Recovered) {
     assert(
@@ -137,13 +134,17 @@ export class PartitionLog {
   }
 
   /**
-   * Returns the position of the latest in-memory log entry that changes `key`, ignoring entries after
-   * `throughSeq`. Returns null if there is none, in which case the key must be read from the table.
-   * `throughSeq` must not decrease between calls.
+   * Returns the index of the entries up to `throughSeq` that the table lacks.
+   *
+   * @param tableSeq - The position that a read of the table has seen, which can be ahead of `appliedSeq`.
    */
-  newestSeqOf(key: string, throughSeq: number): number | null {
-    this.recent ??= new RecentEntries();
-    return this.recent.newestSeq(this, key, throughSeq);
+  committedChanges(throughSeq: number, tableSeq = 0): CommittedChanges {
+    const afterSeq = Math.max(tableSeq, this.appliedSeq);
+    if (this.changes === null || this.changes.afterSeq < afterSeq || this.changes.throughSeq > throughSeq)
+      this.changes = new CommittedChanges(afterSeq);
+    const { changes } = this;
+    while (changes.throughSeq < throughSeq) changes.add(this.unappliedAt(changes.throughSeq + 1));
+    return changes;
   }
 
   append(entry: Entry): void {
@@ -158,6 +159,7 @@ export class PartitionLog {
     assert(throughSeq >= this.applyingSeq, 'applied entries must not be truncated');
     this.entries.length = throughSeq - this.tailBase;
     this.lastSeq = throughSeq;
+    this.changes = null;
   }
 
   /** Records that all entries up to `seq` are durable. */
@@ -178,6 +180,7 @@ export class PartitionLog {
     if (snapshot !== null) {
       assert(snapshot.atSeq === cutTo, 'the log must start at the snapshot position');
       this.entries = [];
+      this.changes = null;
       this.tailBase = cutTo;
       this.lastSeq = cutTo;
       this.bytes = 0;
@@ -232,7 +235,6 @@ export class PartitionLog {
   startApply(count: number): void {
     this.applyingSeq += count;
     assert(this.applyingSeq <= this.durableCommitSeq, 'only committed, durable entries may be applied');
-    this.recent = null;
   }
 
   /** Undoes `startApply` after the table rejected the whole batch for lack of space. */
@@ -242,6 +244,7 @@ export class PartitionLog {
 
   markApplied(count: number): void {
     this.appliedSeq += count;
+    this.changes = null;
     assert(this.appliedSeq <= this.applyingSeq, 'appliedSeq must not exceed applyingSeq');
   }
 
@@ -268,7 +271,6 @@ export class PartitionLog {
     if (count <= 0) return;
     this.entries.splice(0, count);
     this.tailBase = through;
-    if (this.entries.length === 0) this.recent = null;
   }
 
   /** Records that the log on disk is being compacted through `throughSeq`. */
@@ -296,29 +298,4 @@ export function epochAtLogPosition(starts: readonly EpochStart[], seq: number): 
     if (start !== undefined && start.firstSeq <= seq) return start.epoch;
   }
   return 0;
-}
-
-/**
- * A follower's index, by key, of its committed but unapplied entries. A primary maintains such an index on
- * every write (`LeaderState.unapplied`). A follower builds this one lazily on reads, so that writes incur no cost,
- * and discards it when entries are applied to the table.
- */
-class RecentEntries {
-  private readonly seqs = new Map<string, number>();
-  /** The index covers the log entries up to this position. */
-  private through = 0;
-
-  /**
-   * Returns the position of the latest in-memory log entry that changes `key`, ignoring entries after
-   * `throughSeq`. Returns null if there is none, in which case the key must be read from the table.
-   * `throughSeq` must not decrease between calls.
-   */
-  newestSeq(log: PartitionLog, key: string, throughSeq: number): number | null {
-    for (let seq = Math.max(this.through, log.tailBase) + 1; seq <= throughSeq; seq += 1) {
-      for (const changed of keysChangedByEntry(log.unappliedAt(seq))) this.seqs.set(changed, seq);
-    }
-    this.through = Math.max(this.through, throughSeq);
-    const seq = this.seqs.get(key) ?? 0;
-    return seq > log.tailBase ? seq : null;
-  }
 }

@@ -1,12 +1,11 @@
 /** Determines which locks a request needs, and which sets of locks conflict. */
 import type { IndexReads } from '../../operations/definition.js';
 import { definitionOf } from '../../operations/registry.js';
-import type { KeyRange } from '../../protocol/model/key-range.js';
+import { type KeyRange, createKeyRangePredicate } from '../../protocol/model/key-range.js';
 import type { WriteOperation } from '../../protocol/model/operation.js';
 import { tryDecodeTransaction, type Transaction } from '../../protocol/model/transaction.js';
 import { toKeyString } from '../../protocol/wire/log-entry.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { createKeyRangePredicate } from '../primary/merge-unapplied-entries.js';
 
 /**
  * The locks of one request. Keys are `toKeyString` strings of data keys, which need not exist.

@@ -3,9 +3,8 @@
  * loads their durable state when a replica becomes primary. See `docs/internals/transactions.md`.
  */
 import { unreachable } from '../../assert.js';
-import type { RangeRow } from '../../protocol/messages/range-read.js';
 import type { TransactionMessage } from '../../protocol/messages/transaction-message.js';
-import type { KeyRange } from '../../protocol/model/key-range.js';
+import { type KeyRange, createKeyRangePredicate } from '../../protocol/model/key-range.js';
 import {
   attemptIdOfKey,
   commitRecordRange,
@@ -19,7 +18,6 @@ import { findKeyChange } from '../../protocol/wire/log-entry-changes.js';
 import { WireError } from '../../protocol/wire/wire.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { createKeyRangePredicate } from '../primary/merge-unapplied-entries.js';
 import { CommitResolver } from './commit-resolver.js';
 import type { LockTable } from './lock-table.js';
 import { Participant } from './participant.js';
@@ -31,6 +29,7 @@ import {
   type RuntimeDependencies,
 } from './transaction-runtime.js';
 import type { OpenTransactions } from './transaction-stats.js';
+import type { RangeRow } from '../../protocol/wire/packed-rows.js';
 
 export class TransactionProtocol {
   readonly coordinator: TransactionCoordinator;

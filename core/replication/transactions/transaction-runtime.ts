@@ -2,7 +2,6 @@
  * Connects the transaction protocol to the replica state machine: messages, table lookups, log entries and
  * linearizable confirmations. Every callback that is passed to it runs within a step.
  */
-import type { RangeRow } from '../../protocol/messages/range-read.js';
 import type { TransactionMessage } from '../../protocol/messages/transaction-message.js';
 import type { KeyRange } from '../../protocol/model/key-range.js';
 import {
@@ -23,6 +22,7 @@ import type { LeaderState } from '../state/leader.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { Replica } from '../state/replica.js';
 import { LockTable, stillLoading } from './lock-table.js';
+import type { RangeRow } from '../../protocol/wire/packed-rows.js';
 
 /** One leadership of one partition. It has ended if `replica.leader` is no longer `leader`. */
 export interface Primary {

@@ -1,35 +1,69 @@
 /** Formats the results and errors of range reads as JSON responses. */
+import { Buffer, isUtf8 } from 'node:buffer';
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
-import { formatVersion } from '../../service/key-versions.js';
 import { errorCodeByReason } from './kv-response.js';
-import { contentTypeToJson, decodeKey, remainingTtlSeconds } from '../../service/json-fields.js';
-import { toJsonValueFields } from '../../../platform/json-value-fields.js';
-import type { ListCommand, ListResult } from '../../service/operations/list.js';
+import type { ListCommand } from '../../service/operations/list.js';
 import { jsonResponse } from './transaction-response.js';
 import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
-import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
+import { RowCursor, rowKinds } from '../../../core/protocol/wire/packed-rows.js';
+import { ByteBuilder } from '../../../core/protocol/wire/byte-builder.js';
+import type { RangeResult } from '../../../core/protocol/model/range-query.js';
 
-/** Converts a row to its JSON form. Absent fields are undefined, so that all keys have the same object shape. */
-export function rangeRowToJson(row: RangeRow, hasValue: boolean, hasTtl = false): object {
-  if (row.version === null) return { prefix: decodeKey(row.key) };
-  const key = decodeKey(row.key);
-  const { contentType } = contentTypeToJson(row.contentType);
-  const version = formatVersion(row.version);
-  const { expiresIn } = remainingTtlSeconds(hasTtl ? (row.remaining?.ttlMs ?? undefined) : undefined);
-  if (hasValue) return { key, ...toJsonValueFields(row.value), contentType, version, expiresIn };
-  return { key, contentType, version, expiresIn };
-}
+/** The usual growth of a row when it is converted to JSON, in bytes. */
+const jsonBytesPerRow = 48;
 
 /** Formats a page of a listing, or a count. */
-export function formatListResponse(
-  { query: { wanted }, includeTtl }: ListCommand,
-  result: ListResult,
-): HttpResponse {
+export function formatListResponse(command: ListCommand, result: RangeResult): HttpResponse {
   if (result.type !== 'found') return formatRangeFailure(result);
-  const { rows, count, after } = result;
-  if (wanted === 'count') return rangeJsonResponse({ count }, count);
-  const keys = rows.map((row) => rangeRowToJson(row, wanted === 'values', includeTtl));
-  return rangeJsonResponse(after === null ? { keys } : { keys, nextAfter: decodeKey(after) }, keys.length);
+  const { packed, count, after } = result;
+  if (command.query.wanted === 'count') return rangeJsonResponse({ count }, count);
+  const json = new ByteBuilder();
+  json.reserve(packed.length + jsonBytesPerRow * (count + 1) + (after?.length ?? 0));
+  json.appendText('{"keys":[');
+  for (const row = new RowCursor(packed); row.advance();) {
+    if (row.start > 0) json.appendText(',');
+    appendRow(json, row, command);
+  }
+  if (after !== null) appendString(json, '],"nextAfter":"', after, 0, after.length);
+  json.appendText(after === null ? ']}\n' : '"}\n');
+  const headers = ['Content-Type', 'application/json', 'Cache-Control', 'no-cache'];
+  return { status: 200, headers, body: json.built, keyCount: count };
+}
+
+function appendRow(json: ByteBuilder, row: RowCursor, { query, includeTtl }: ListCommand): void {
+  const { bytes, versionAt, keyAt, typeAt, valueAt, end, ttlMs } = row;
+  const isPrefix = row.kind === rowKinds.prefix;
+  appendString(json, isPrefix ? '{"prefix":"' : '{"key":"', bytes, keyAt, typeAt);
+  if (isPrefix) return json.appendText('"}');
+  if (query.wanted === 'values') {
+    const value = Buffer.from(bytes.buffer, bytes.byteOffset + valueAt, end - valueAt);
+    if (isUtf8(value)) appendString(json, '","value":"', bytes, valueAt, end);
+    else json.append(Buffer.from(`","valueBase64":"${value.toString('base64')}`, 'latin1'));
+  }
+  if (valueAt > typeAt) appendString(json, '","contentType":"', bytes, typeAt, valueAt);
+  json.appendText('","version":"');
+  json.append(bytes, versionAt, keyAt - 1);
+  json.appendText(includeTtl && ttlMs !== null ? `","expiresIn":${ttlMs / 1_000}}` : '"}');
+}
+
+/** The form of each byte of UTF-8 text in a JSON string, and its length. */
+const escapes = Array.from({ length: 256 }, (_, byte) =>
+  JSON.stringify(String.fromCharCode(byte)).slice(1, -1),
+);
+const escapedLengths = Uint8Array.from(escapes, ({ length }) => length);
+
+/** Appends `opening` and the escaped UTF-8 text between `from` and `to`, but no closing quote. */
+function appendString(json: ByteBuilder, opening: string, text: Uint8Array, from: number, to: number): void {
+  json.appendText(opening);
+  let length = 0;
+  for (let at = from; at < to; at += 1) length += escapedLengths[text[at] ?? 0] ?? 0;
+  if (length === to - from) return json.append(text, from, to);
+  const output = json.reserve(length);
+  for (let at = from; at < to; at += 1) {
+    const byte = text[at] ?? 0;
+    if (escapedLengths[byte] === 1) output[json.length++] = byte;
+    else json.appendText(escapes[byte] ?? '');
+  }
 }
 
 export function formatRangeFailure(failure: NotAppliedOutcome): HttpResponse {

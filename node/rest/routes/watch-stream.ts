@@ -3,7 +3,6 @@
  * sent until the first event is ready, so a watch that fails earlier can still return an error status.
  */
 import { Buffer } from 'node:buffer';
-import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import {
   problemResponse,
   type HttpResponse,
@@ -12,12 +11,12 @@ import {
 } from '../../../platform/http/response.js';
 import type { ChangeSink, ChangeStream } from '../../service/watch/change-stream.js';
 import { isNextInSameTransaction, type Change } from '../../cluster/watch/change.js';
-import { rangeRowToJson } from './range-response.js';
 import type { RespondCallback } from '../endpoint.js';
-import { formatVersion } from '../../service/key-versions.js';
 import type { PollResult } from '../../service/watch/long-poll-watch.js';
 import { jsonResponse } from './transaction-response.js';
+import type { RangeRow } from '../../../core/protocol/wire/packed-rows.js';
 import { decodeKey, storedValueToJson } from '../../service/json-fields.js';
+import { formatVersion } from '../../service/key-versions.js';
 
 export interface WatchStreamOptions {
   hasValues: boolean;
@@ -72,7 +71,10 @@ export class WatchStream implements ChangeSink, ResponseBodySource {
   rows(rows: readonly RangeRow[], cursor: string): boolean {
     const { hasValues } = this.options;
     // As in the event for a change, the content type accompanies the value.
-    const data = (row: RangeRow) => rangeRowToJson(hasValues ? row : { ...row, contentType: '' }, hasValues);
+    const data = (row: RangeRow) => ({
+      key: decodeKey(row.key),
+      ...(hasValues ? storedValueToJson(row, row.version) : { version: formatVersion(row.version) }),
+    });
     const events = rows.map((row) => Buffer.from(formatServerSentEvent('put', data(row))));
     return this.write([idLine(cursor), ...events]);
   }

@@ -4,12 +4,12 @@
  */
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import type { KeyRange } from '../../../core/protocol/model/key-range.js';
-import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import { KeyOrderedBatchExecutor } from '../../cluster/coordinator/batch.js';
 import type { Caller, Operation, OperationContext } from '../operation.js';
 import type { StoreFailure, WriteResult } from '../store-operations.js';
 import { deleteKeyOperation, type DeleteCommand } from './delete.js';
 import { buildRangeQuery } from './list.js';
+import { unpackRows, type RangeRow } from '../../../core/protocol/wire/packed-rows.js';
 
 export interface DeleteRangeCommand {
   type: 'deleteRange';
@@ -61,7 +61,7 @@ class RangeDeletion {
     const { store } = this.context;
     store.list(buildRangeQuery({ ...this.range, start }, pageRows, 'keys'), (page) => {
       if (page.type !== 'found') return this.stop(page);
-      this.deleteRows(page.rows, () => this.continueAt(page.next));
+      this.deleteRows(unpackRows(page), () => this.continueAt(page.next));
     });
   }
 
@@ -98,6 +98,5 @@ class RangeDeletion {
 }
 
 function deletionOf({ key, version }: RangeRow): DeleteCommand {
-  const versions = version === null ? [] : [version];
-  return { type: 'delete', key, condition: { type: 'ifMatch', versions }, idempotencyKey: '' };
+  return { type: 'delete', key, condition: { type: 'ifMatch', versions: [version] }, idempotencyKey: '' };
 }

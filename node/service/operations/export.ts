@@ -6,7 +6,7 @@ import type { Operation, OperationContext } from '../operation.js';
 import { toJsonValueFields } from '../../../platform/json-value-fields.js';
 import { formatVersion } from '../key-versions.js';
 import { decodeKey } from '../json-fields.js';
-import { nextPageAfterKey, type RangeRow } from '../../../core/protocol/messages/range-read.js';
+import { unpackRows, type RangeRow } from '../../../core/protocol/wire/packed-rows.js';
 
 export interface ExportCommand {
   type: 'export';
@@ -46,7 +46,7 @@ async function readPage(command: ExportCommand, context: OperationContext): Prom
   const { query, omitsExpiring } = command;
   const page = await new Promise<RangeResult>((resolve) => context.store.list(query, resolve));
   if (page.type !== 'found') return page;
-  const included = page.rows.filter(({ remaining }) => !omitsExpiring || (remaining?.ttlMs ?? null) === null);
+  const included = unpackRows(page).filter(({ ttlMs }) => !omitsExpiring || ttlMs === null);
   // Taken after the reads, so that no expiry time is too early.
   const wallMs = context.clock.wall();
   const rows = included.map((row) => formatRow(row, wallMs));
@@ -57,8 +57,8 @@ async function readPage(command: ExportCommand, context: OperationContext): Prom
   return {
     type: 'found',
     rows,
-    omitted: page.rows.length - included.length,
-    after: nextPageAfterKey(page),
+    omitted: page.count - included.length,
+    after: page.after,
     readAfter,
   };
 }
@@ -67,8 +67,7 @@ async function readPage(command: ExportCommand, context: OperationContext): Prom
  * Formats a key as an export row. A key with a TTL gets both `expiresAt` (absolute) and `ttl` (relative). The
  * `ttl` keeps the key from living much too long if the importing cluster's clock is behind.
  */
-function formatRow({ key, value, contentType, version, remaining }: RangeRow, wallMs: number): object {
-  const { ttlMs = null, delayMs = null } = remaining ?? {};
+function formatRow({ key, value, contentType, version, ttlMs, delayMs }: RangeRow, wallMs: number): object {
   const isExpiring = ttlMs !== null;
   // Remaining times are rounded down to milliseconds.
   const timeAfter = (ms: number) => new Date(Math.ceil(wallMs) + ms + 1).toISOString();
@@ -76,7 +75,7 @@ function formatRow({ key, value, contentType, version, remaining }: RangeRow, wa
     key: decodeKey(key),
     ...toJsonValueFields(value),
     contentType: contentType === '' ? undefined : contentType,
-    version: version === null ? undefined : formatVersion(version),
+    version: formatVersion(version),
     ttl: isExpiring ? Math.max(1, ttlMs) / 1_000 : undefined,
     expiresAt: isExpiring ? timeAfter(ttlMs) : undefined,
     notBefore: delayMs === null ? undefined : timeAfter(delayMs),

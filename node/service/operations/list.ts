@@ -1,10 +1,8 @@
 /** Lists or counts the keys in a range. */
 import type { KeyRange } from '../../../core/protocol/model/key-range.js';
-import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.js';
-import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
+import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
 import type { Operation } from '../operation.js';
 import { malformedQueryError } from '../write.js';
-import { nextPageAfterKey, type RangeChunk } from '../../../core/protocol/messages/range-read.js';
 
 /** Maximum total size of the values in one page of a listing, in bytes. */
 export const pageBytesMax = 8 * 1024 * 1024;
@@ -15,9 +13,6 @@ export interface ListCommand {
   /** Requests the remaining TTL of each key. */
   includeTtl: boolean;
 }
-
-/** A page or a count. `after` is the key after which the next page starts, or null on the last page. */
-export type ListResult = (RangeChunk & { type: 'found'; after: Uint8Array | null }) | NotAppliedOutcome;
 
 const noBytes = new Uint8Array(0);
 
@@ -30,7 +25,7 @@ export function buildRangeQuery(range: KeyRange, limit: number, wanted: RangeQue
   return { ...flat, consistency: 'linearizable', range, limit, wanted, bytesMax: pageBytesMax };
 }
 
-export const listKeysOperation: Operation<ListCommand, ListResult> = {
+export const listKeysOperation: Operation<ListCommand, RangeResult> = {
   access: 'read',
 
   validate({ query: { delimiter, wanted, consistency }, includeTtl }, where) {
@@ -41,8 +36,6 @@ export const listKeysOperation: Operation<ListCommand, ListResult> = {
   permissions: ({ query }) => [{ verb: 'read', keys: query.range }],
 
   run({ query }, _caller, context, done) {
-    context.store.list(query, (result) =>
-      done(result.type === 'found' ? { after: nextPageAfterKey(result), ...result } : result),
-    );
+    context.store.list(query, done);
   },
 };

@@ -6,12 +6,12 @@
  * If `isInitial` is set and the needed changes have been compacted, the stream sends a reset event and
  * returns to `starting`.
  */
-import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import type { Watch, WatchSink } from '../../ports.js';
 import type { Change } from '../../cluster/watch/change.js';
 import { formatCursor, type PartitionLogPositions } from '../../cluster/watch/cursor.js';
 import { WatchInitialListing } from './initial-listing.js';
 import type { WatchScope } from './watch-command.js';
+import type { RangeRow } from '../../../core/protocol/wire/packed-rows.js';
 
 /**
  * Receives the events of a streaming watch ({@link ChangeStream}). A method can return false to apply

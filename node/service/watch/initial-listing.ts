@@ -12,13 +12,13 @@ import {
   rangeOfPrefix,
   type KeyRange,
 } from '../../../core/protocol/model/key-range.js';
-import type { RangeRow } from '../../../core/protocol/messages/range-read.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Change } from '../../cluster/watch/change.js';
 import type { PartitionLogPositions } from '../../cluster/watch/cursor.js';
 import { buildRangeQuery } from '../operations/list.js';
 import type { WatchScope } from './watch-command.js';
+import { unpackRows, type RangeRow } from '../../../core/protocol/wire/packed-rows.js';
 
 const pageBytesMax = 256 * 1024;
 const retryDelayMs = 250;
@@ -112,15 +112,16 @@ export class WatchInitialListing {
       this.ranges.shift();
       if (result.next !== null)
         this.ranges.unshift({ range: unreadKeyRange(range, result.next, false), prefix });
-      for (const row of result.rows) this.record(row);
-      if (result.rows.length > 0 && !this.sink.rows(result.rows)) this.isPaused = true;
+      const rows = unpackRows(result);
+      for (const row of rows) this.record(row);
+      if (rows.length > 0 && !this.sink.rows(rows)) this.isPaused = true;
       this.readPage();
     });
   }
 
   private record({ key, version }: RangeRow): void {
     const from = this.positions.get(partitionOf(key, this.scope.partitionCount))?.seq ?? 0;
-    if (version !== null && version.seq > from) this.listedSeqs.set(toKeyString(key), version.seq);
+    if (version.seq > from) this.listedSeqs.set(toKeyString(key), version.seq);
   }
 
   private retry(): void {

@@ -33,6 +33,7 @@ import { readModelRange } from '../../simulation/storage/model-range.js';
 import { metadataOfPut } from '../../../core/operations/key-operations.js';
 import { readQueues } from '../../../node/replica/queue-lookup.js';
 import { scanJobs } from '../../support/scan-jobs.js';
+import { RangeMerge } from '../../../core/protocol/model/range-merge.js';
 
 interface Remembered {
   request: string;
@@ -79,11 +80,10 @@ export class MemoryStore implements KvBackend {
       this.answer(() => done(failure));
       return;
     }
-    const { range, ...rest } = query;
-    const scan = { ...rest, ...range, partitions: [{ partition: 0, epoch: 3 }] };
+    const scan = { query, partitions: [{ partition: 0, epoch: 3 }] };
     const turns = new EventLoopBudget(1_000, (run) => void setImmediate(run));
     const page = new LocalRangePageReader(this.replica, turns, scan, (response) =>
-      this.answer(() => done({ type: 'found', ...response })),
+      this.answer(() => done(new RangeMerge(query).add([response]).page)),
     );
     page.start();
   }
@@ -146,7 +146,10 @@ export class MemoryStore implements KvBackend {
         };
         return [key, row] as const;
       });
-      const found = readModelRange([{ rows: new Map(rows), appliedSeq: this.seq }], read);
+      const found = readModelRange([{ rows: new Map(rows), appliedSeq: this.seq }], {
+        ...read,
+        logTimes: [Date.now()],
+      });
       if (found !== 'corrupt') reply({ type: 'found', ...found });
     },
   };

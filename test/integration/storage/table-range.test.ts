@@ -8,22 +8,26 @@ import { unreadKeyRange, type KeyRange } from '../../../core/protocol/model/key-
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { TableReader } from '../../../node/storage/table/table-reader.js';
 import '../../support/property-seed.js';
-import { bytesOf, entry } from './entries.js';
+import { bytesOf, entry, textOf } from './entries.js';
 import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
+import { buildRangeQuery } from '../../../node/service/operations/list.js';
+import { unpackRows } from '../../../core/protocol/wire/packed-rows.js';
+import { LocalRangePageReader } from '../../../node/cluster/coordinator/ranges/local-range-page-reader.js';
+import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
+import type { LocalReplicas } from '../../../node/ports.js';
 
 const partitions = Array.from({ length: 12 }, (_, partition) => partition);
 const everything: KeyRange = { start: bytesOf(''), end: null };
-const keysOnly = { wanted: 'keys', bytesMax: 1, consistency: 'eventual' } as const;
+const keysOnly = buildRangeQuery(everything, 1, 'keys');
 
 type Write = readonly [partition: number, key: string];
 
 function tableOf(writes: readonly Write[], file = ':memory:'): TableFile {
   const limits = { idempotencyTtlMs: 1_000, maxIdempotencyKeysPerPartition: 3, idempotencyMinTtlMs: 100 };
   const table = new TableFile(new Database(file), { newStoreId: 'a1', limits });
-  for (const partition of partitions) {
+  for (const partition of new Set(writes.map(([of]) => of))) {
     const own = writes.filter(([of]) => of === partition);
-    if (own.length > 0)
-      table.apply([{ partition, entries: own.map(([, key], index) => entry(5, index + 1, { key })) }]);
+    table.apply([{ partition, entries: own.map(([, key], index) => entry(5, index + 1, { key })) }]);
   }
   return table;
 }
@@ -31,7 +35,8 @@ function tableOf(writes: readonly Write[], file = ':memory:'): TableFile {
 function readOnce(table: TableFile | TableReader, from: readonly number[], read: PartitionRangeRead) {
   const found = table.readRange(from, read);
   if (found === 'corrupt') throw new Error('the table is corrupt');
-  return { ...found, keys: found.rows.map(({ key }) => Buffer.from(key).toString()) };
+  const rows = unpackRows(found);
+  return { ...found, rows, keys: rows.map(({ key }) => Buffer.from(key).toString()) };
 }
 
 /** Reads a range page by page, and checks that every page is within the limit and makes progress. */
@@ -92,6 +97,58 @@ describe('reading keys from several partitions', () => {
       expect(found).toEqual(isReverse ? keys.reverse() : keys);
     },
   );
+
+  it.each([17, 128, 1_100])('lists %i partitions, with one statement for every 128', (length) => {
+    const keys = Array.from({ length: 2_000 }, (_, index) => String(1_000 + index));
+    const table = tableOf(keys.map((key, index) => [(index * 37) % length, key]));
+    const all = Array.from({ length }, (_, partition) => ({ partition, epoch: 5 }));
+    for (const wanted of ['keys', 'values'] as const)
+      for (const isReverse of [false, true]) {
+        let reads = 0;
+        let found: string[] = [];
+        const readRange: LocalReplicas['readRange'] = (group, read, done) => {
+          reads += 1;
+          done({
+            type: 'found',
+            ...readOnce(
+              table,
+              group.map(({ partition }) => partition),
+              read,
+            ),
+          });
+        };
+        const request = { partitions: all, query: { ...keysOnly, wanted, isReverse, limit: 300 } };
+        new LocalRangePageReader(
+          { readRange },
+          new EventLoopBudget(Infinity, () => undefined),
+          request,
+          (page) => {
+            found = unpackRows(page).map(({ key }) => textOf(key));
+          },
+        ).start();
+        expect(found).toEqual((isReverse ? keys.toReversed() : keys).slice(0, 300));
+        expect(reads).toBe(Math.ceil(length / 128));
+      }
+  });
+
+  it('merges the index without sorting the range', () => {
+    const statements: string[] = [];
+    const image = tableOf([[1, 'a']]).database.serialize();
+    const database = new Database(image, { verbose: (sql) => statements.push(String(sql)) });
+    for (const wanted of ['keys', 'values'] as const)
+      for (const isReverse of [false, true]) {
+        readOnce(new TableReader(database), partitions, { ...keysOnly, wanted, isReverse });
+        const plan = JSON.stringify(database.prepare(`EXPLAIN QUERY PLAN ${statements.at(-1) ?? ''}`).all());
+        expect(plan).toContain('MERGE (UNION ALL)');
+        expect(plan).not.toMatch(/TEMP B-TREE|MATERIALIZE|SCAN rows/);
+      }
+  });
+
+  it('reports a value that fails its checksum', () => {
+    const table = tableOf([[1, 'a']]);
+    table.database.exec("UPDATE rows SET value = x'00'");
+    expect(table.readRange(partitions, { ...keysOnly, wanted: 'values' })).toBe('corrupt');
+  });
 
   it('reports versions and applied positions, and omits dropped partitions whose rows still exist', () => {
     const table = tableOf([

@@ -108,6 +108,9 @@ export class ScenarioCluster {
   private readonly random = new Random(1, 'scenario');
   private readonly output: string[] = [];
 
+  /** @param adjust - Changes the profile before the cluster is created. */
+  constructor(private readonly adjust?: (profile: Profile) => void) {}
+
   history(): HistoryCall[] {
     return this.world?.disaster.withoutLost(this.world.history).kept ?? [];
   }
@@ -138,6 +141,7 @@ export class ScenarioCluster {
       args.map((word) => word.split('=')).map(([name = '', value]) => [name, Number(value)]),
     );
     const profile = scenarioProfile(sizes);
+    this.adjust?.(profile);
     this.world = new World({
       profile,
       random: this.random.fork('world'),

@@ -1,44 +1,45 @@
 /** A minimal implementation of range reads on the model table, in byte order. */
-import { rangeBoundAfterKey, compareKeys } from '../../../core/protocol/model/key-range.js';
+import { compareKeys, createKeyRangePredicate, resumeBound } from '../../../core/protocol/model/key-range.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
-import { createKeyRangePredicate } from '../../../core/replication/primary/merge-unapplied-entries.js';
 import type { ModelRow } from './model-table.js';
 import { createMetadata, earliestDeadline } from '../../../core/protocol/model/row-metadata.js';
 import type { Deadline, DeadlineRead } from '../../../core/replication/primary/deadline-scan.js';
+import { packRow } from '../../../core/protocol/wire/packed-rows.js';
+import { ByteBuilder } from '../../../core/protocol/wire/byte-builder.js';
 
 /** Reads a range from several partitions. An undefined partition is not in the table. */
 export function readModelRange(
   partitions: readonly ({ rows: ReadonlyMap<string, ModelRow>; appliedSeq: number } | undefined)[],
-  { range, wanted, isReverse, limit, bytesMax }: PartitionRangeRead,
+  { range, wanted, isReverse, limit, bytesMax, logTimes }: PartitionRangeRead,
 ): TableRangeResult | 'corrupt' {
   const isInRange = createKeyRangePredicate(range);
-  const rows = new Map(
-    partitions.flatMap((each) => [...(each?.rows ?? [])].filter(([key]) => isInRange(key))),
+  const rows = partitions.flatMap((each, at) =>
+    [...(each?.rows ?? [])].flatMap(([key, row]) =>
+      isInRange(key) ? { row, logTime: logTimes?.[at] ?? null } : [],
+    ),
   );
+  rows.sort((a, b) => (isReverse ? -1 : 1) * compareKeys(a.row.key, b.row.key));
   const appliedSeqs = partitions.map((each) => each?.appliedSeq ?? 0);
-  const keys = [...rows.keys()].sort();
-  if (isReverse) keys.reverse();
-  const part: TableRangeResult = { rows: [], count: 0, next: null, appliedSeqs };
+  const output = new ByteBuilder();
+  const result = (count: number, next: Uint8Array | null) => ({
+    packed: output.built,
+    count,
+    next,
+    appliedSeqs,
+  });
+  if (wanted === 'count') return result(Math.min(limit, rows.length), rows[limit]?.row.key ?? null);
   let bytes = 0;
-  for (const name of keys) {
-    const row = rows.get(name);
-    if (row === undefined) continue;
-    if (wanted === 'count') {
-      if (part.count === limit) return { ...part, next: row.key };
-      part.count += 1;
-      continue;
-    }
-    const last = part.rows.at(-1)?.key;
-    if (last !== undefined && (part.rows.length === limit || bytes >= bytesMax))
-      return { ...part, next: isReverse ? last : rangeBoundAfterKey(last) };
+  for (const [count, { row, logTime }] of rows.entries()) {
+    const last = rows[count - 1]?.row.key;
+    if (last !== undefined && (count === limit || bytes >= bytesMax))
+      return result(count, resumeBound(last, isReverse));
     if (row.corrupt && wanted === 'values') return 'corrupt';
-    const value = wanted === 'values' ? row.value.slice() : new Uint8Array(0);
+    const value = wanted === 'values' ? row.value : new Uint8Array(0);
     bytes += value.length;
-    const { key, epoch, seq, contentType } = row;
     const metadata = wanted === 'values' ? row.metadata : createMetadata(row.metadata?.expiresAt);
-    part.rows.push({ key, version: { epoch, seq }, contentType, value, metadata });
+    packRow(output, row.key, { version: row, contentType: row.contentType, value, metadata }, logTime);
   }
-  return part;
+  return result(rows.length, null);
 }
 
 /** Reads the deadlines of a partition's rows, like the table's index. */

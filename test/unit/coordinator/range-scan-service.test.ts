@@ -19,6 +19,7 @@ import type { ModelRow } from '../../simulation/storage/model-table.js';
 import { readModelRange } from '../../simulation/storage/model-range.js';
 import '../../support/property-seed.js';
 import { buildRing } from '../../support/ring-builder.js';
+import { unpackRows } from '../../../core/protocol/wire/packed-rows.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const workers = ['a', 'b', 'c'];
@@ -99,14 +100,7 @@ class Cluster {
       scanDeadlines: () => null,
       onDeadlineCommitted: () => undefined,
       logTime: () => null,
-      read: (partition, _epoch, { key }, done) => {
-        const row = this.partitions.get(partition)?.get(Buffer.from(key).toString('latin1'));
-        if (!isPrimary(partition)) return done(moved);
-        if (row === undefined) return done({ type: 'missing', partition, staleMs: null });
-        const { epoch, seq, contentType, value } = row;
-        const found = { version: { epoch, seq }, contentType, value };
-        done({ type: 'found', row: found, valueBytes: value.length, partition, staleMs: null });
-      },
+      read: () => undefined,
       readRange: (requested, read, done) => {
         const numbers = requested.map(({ partition }) => partition);
         const stored = numbers.map(
@@ -116,7 +110,7 @@ class Cluster {
           stored.map((rows) => ({ rows, appliedSeq: 0 })),
           read,
         );
-        if (found !== 'corrupt') this.rowsRead += found.rows.length;
+        if (found !== 'corrupt') this.rowsRead += found.count;
         const partitions = numbers.filter((partition) => !isPrimary(partition) || this.rejects(partition));
         const isFound = partitions.length === 0 && found !== 'corrupt';
         const response = () => done(isFound ? { type: 'found', ...found } : { ...moved, partitions });
@@ -172,7 +166,7 @@ class Cluster {
 
 function namesOf(result: RangeResult): string[] {
   if (result.type !== 'found') throw new Error(JSON.stringify(result));
-  return result.rows.map(({ key }) => Buffer.from(key).toString());
+  return unpackRows(result).map(({ key }) => Buffer.from(key).toString());
 }
 
 /** Reference implementation of delimiter grouping: collapses sorted keys to one level below `prefix`. */
@@ -221,7 +215,7 @@ describe('a listing across all partitions', () => {
           const result = cluster.request({ text: prefix, ...query });
           seen.push(...namesOf(result));
           if (result.type !== 'found' || result.next === null) break;
-          expect(result.rows.length).toBeGreaterThan(0);
+          expect(result.count).toBeGreaterThan(0);
           range = unreadKeyRange(range, result.next, isReverse);
         }
         expect(seen).toEqual(expected);
@@ -243,11 +237,21 @@ describe('a listing across all partitions', () => {
     expect(cluster.rowsRead).toBe(100);
   });
 
+  it('ends the page early if memory runs out, and rejects it if it has no rows yet', () => {
+    setThresholds({ listingResponseBytes: 1_000 });
+    const keys = Array.from({ length: 50 }, (_, index) => `key-${index}`).sort();
+    const cluster = new Cluster(keys, 1_000);
+    const within = (free: number) => cluster.request({ wanted: 'values', reserve: (held) => held <= free });
+    expect(namesOf(within(10_000))).toEqual(keys.slice(0, 7));
+    expect(within(10_000)).toMatchObject({ after: bytes(keys[6] ?? '') });
+    expect(within(2_000)).toMatchObject({ type: 'notApplied', reason: 'overloaded' });
+  });
+
   it('counts keys without returning them', () => {
     const keys = Array.from({ length: 300 }, (_, index) => `${index % 2}/${index}`);
     expect(new Cluster(keys).request({ text: '1/', wanted: 'count' })).toMatchObject({
       count: 150,
-      rows: [],
+      packed: new Uint8Array(0),
     });
   });
 });

@@ -8,6 +8,7 @@ import { op } from '../../support/operations.js';
 import { put } from './harness.js';
 import { name, Queue, textOf } from './queue-primary.js';
 import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
+import { unpackRows } from '../../../core/protocol/wire/packed-rows.js';
 
 afterEach(() => setThresholds());
 
@@ -38,9 +39,11 @@ class Primary extends Queue {
   list(): Record<string, number | undefined> {
     const found: Record<string, number | undefined> = {};
     const read = buildRangeQuery({ start: Uint8Array.of(0), end: null }, 100, 'keys');
+    const now = this.a.worker.logTime(0) ?? 0;
     this.a.worker.readRange([{ partition: 0, epoch: 0 }], read, (outcome) => {
       if (outcome.type !== 'found') throw new Error(outcome.detail);
-      for (const { key, metadata } of outcome.rows) found[textOf(key)] = metadata?.expiresAt;
+      for (const { key, ttlMs } of unpackRows(outcome))
+        found[textOf(key)] = ttlMs === null ? undefined : now + ttlMs;
     });
     this.commit();
     return found;

@@ -1,19 +1,22 @@
 /** Tests which partitions may serve a range read, and that it includes unapplied entries. */
-import { describe, expect, it } from '@jest/globals';
+import { describe, expect, it, jest } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import type { RangeReadOutcome } from '../../../core/protocol/messages/range-read.js';
 import { minDataKey } from '../../../core/protocol/model/key-range.js';
 import type { Consistency } from '../../../core/protocol/model/operation.js';
 import { ScriptedWorker } from './harness.js';
+import { unpackRows } from '../../../core/protocol/wire/packed-rows.js';
+import { buildRangeQuery } from '../../../node/service/operations/list.js';
+import { mergeUnapplied } from '../../../core/replication/primary/merge-unapplied-entries.js';
 
 function startRead(a: ScriptedWorker, numbers: number[], consistency: Consistency = 'linearizable') {
   const outcomes: (string[] | RangeReadOutcome)[] = [];
   const range = { start: minDataKey, end: null };
-  const read = { range, wanted: 'keys', isReverse: false, limit: 9, bytesMax: 1, consistency } as const;
+  const read = { ...buildRangeQuery(range, 9, 'keys'), consistency };
   const partitions = numbers.map((partition) => ({ partition, epoch: 0 }));
   a.worker.readRange(partitions, read, (outcome) =>
     outcomes.push(
-      outcome.type === 'found' ? outcome.rows.map(({ key }) => Buffer.from(key).toString()) : outcome,
+      outcome.type === 'found' ? unpackRows(outcome).map(({ key }) => Buffer.from(key).toString()) : outcome,
     ),
   );
   a.endTick();
@@ -50,6 +53,31 @@ describe('a range read', () => {
     expect(outcomes).toEqual([]);
     acknowledge(a);
     expect(outcomes).toEqual([['w', 'y']]);
+  });
+
+  it('visits only the unapplied keys of its page', () => {
+    const a = new ScriptedWorker();
+    a.serve(2);
+    const keys = Array.from({ length: 900 }, (_, index) => String(1_000 + index));
+    for (const key of keys.toReversed()) a.write(key);
+    acknowledge(a);
+    expect(startRead(a, [0], 'eventual')).toEqual([keys.slice(0, 9)]);
+    for (const key of keys.slice(0, 400)) a.remove(key);
+    acknowledge(a);
+    const { log } = a.replica;
+    const visits = jest.spyOn(log.committedChanges(log.commitSeq).byKey, 'get');
+    expect(startRead(a, [0], 'eventual')).toEqual([keys.slice(400, 409)]);
+    expect(visits).toHaveBeenCalledTimes(10);
+  });
+
+  it('counts a key once if the table has applied it, but has not reported that yet', () => {
+    const { log } = primaryWithUnappliedEntries().replica;
+    const query = buildRangeQuery({ start: minDataKey, end: null }, 9, 'count');
+    const countAt = (tableSeq: number, count: number) => {
+      const unapplied = { changes: log.committedChanges(log.commitSeq, tableSeq), logTime: null };
+      return mergeUnapplied({ packed: new Uint8Array(0), count, next: null }, [unapplied], query).count;
+    };
+    expect([countAt(2, 2), countAt(3, 1), countAt(4, 2)]).toEqual([2, 2, 2]);
   });
 
   it('needs no confirmation while the lease of the primary is valid', () => {

@@ -20,6 +20,7 @@ import { op } from '../../support/operations.js';
 import { present } from '../../simulation/present.js';
 import { ScenarioCluster } from '../../simulation/scenarios/scenario-cluster.js';
 import type { WorkerRun } from '../../simulation/worker-node.js';
+import { unpackRows } from '../../../core/protocol/wire/packed-rows.js';
 
 const partitionCount = 32;
 
@@ -240,7 +241,7 @@ export class TransactionCluster {
     return this.start(({ gateway }, done) =>
       gateway.list({ ...read, ...grouping, consistency: 'linearizable' }, (result) => {
         if (result.type === 'notApplied') done(result.reason);
-        else done(wanted === 'count' ? result.count : result.rows.map(({ key }) => text(key)));
+        else done(wanted === 'count' ? result.count : unpackRows(result).map(({ key }) => text(key)));
       }),
     );
   }

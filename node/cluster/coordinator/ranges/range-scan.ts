@@ -4,28 +4,25 @@
  * responded, the results are merged.
  */
 import { decode, encode } from '../../../../core/protocol/wire/wire.js';
-import { unreadKeyRange } from '../../../../core/protocol/model/key-range.js';
 import type { NotAppliedOutcome } from '../../../../core/protocol/model/operation.js';
 import {
   rangeRequestCodec,
   rangeResponseCodec,
-  truncateRangeChunk,
   type RangeRequest,
   type RangeResponse,
-  type RangeRow,
 } from '../../../../core/protocol/messages/range-read.js';
 import { hasHashTag, partitionOf } from '../../../../core/ring/hash.js';
 import type { RingRecord, WorkerId } from '../../../../core/ring/ring-record.js';
 import type { EventLoopBudget } from '../../event-loop-budget.js';
 import { decodeRpcResponse, rpcFailureMessages, type RpcServiceOptions } from '../peer-rpc.js';
 import { routeToPrimary, routeToVoter } from '../route.js';
-import { mergeRangeResults } from './merge-results.js';
 import { LocalRangePageReader } from './local-range-page-reader.js';
 import type { RangeQuery, RangeResult } from '../../../../core/protocol/model/range-query.js';
 import { thresholds } from '../../../../core/performance-thresholds.js';
 import { nextBackoffMs } from '../retry-queue.js';
 import type { Limits } from '../../../../core/limits.js';
 import { overloadedOutcome } from '../../../../core/rejections.js';
+import { RangeMerge } from '../../../../core/protocol/model/range-merge.js';
 
 export interface RangeScanOptions extends RpcServiceOptions {
   budget: EventLoopBudget;
@@ -48,10 +45,7 @@ const notRequested: Failure = { reason: 'unavailable', detail: 'not attempted ye
 const noRing: Failure = { reason: 'unavailable', detail: 'this worker has not received a ring yet' };
 
 class RangeScan {
-  private rows: RangeRow[] = [];
-  private bytes = 0;
-  private count = 0;
-  private range;
+  private readonly merge: RangeMerge;
   /** The workers' responses to the current round of requests. A page of results can take several rounds. */
   private responses: RangeResponse[] = [];
   /**
@@ -68,12 +62,13 @@ class RangeScan {
 
   constructor(
     private readonly options: RangeScanOptions,
-    private readonly query: RangeQuery,
+    /** The query of the current round. */
+    private query: RangeQuery,
     private readonly deadline: number,
     /** Callback that receives the result of the range query. It is called exactly once. */
     private readonly done: (result: RangeResult) => void,
   ) {
-    this.range = query.range;
+    this.merge = new RangeMerge(query);
   }
 
   tick(now: number): void {
@@ -117,8 +112,7 @@ class RangeScan {
     if (groups.size === 0) return this.pause();
     this.pendingRequests = groups.size;
     const { size } = this.missing;
-    for (const [worker, partitions] of groups)
-      this.requestFrom(worker, partitions, this.rowsWanted(partitions.length / size));
+    for (const [worker, partitions] of groups) this.requestFrom(worker, partitions, partitions.length / size);
   }
 
   private partitionsByWorker(ring: RingRecord, missing: Map<number, Failure>): Map<WorkerId, Partitions> {
@@ -142,9 +136,12 @@ class RangeScan {
     return groups;
   }
 
-  private requestFrom(worker: WorkerId, partitions: Partitions, limit: number): void {
+  private requestFrom(worker: WorkerId, partitions: Partitions, share: number): void {
     const { id, local, budget, rpc, clock } = this.options;
-    const request = this.createRequest(partitions, limit);
+    // The responses of a round total about two pages at most, regardless of the number of workers.
+    const byteShare = Math.ceil(2 * share * this.merge.query.bytesMax);
+    const bytesMax = Math.min(thresholds.listingResponseBytes, this.query.bytesMax, byteShare);
+    const request = { partitions, query: { ...this.query, limit: this.rowsWanted(share), bytesMax } };
     if (worker === id) {
       const onPage = (response: RangeResponse) => this.onResponse(partitions, response);
       return new LocalRangePageReader(local, budget, request, onPage).start();
@@ -172,23 +169,21 @@ class RangeScan {
    * @param share - The fraction of the listed partitions that the worker serves.
    */
   private rowsWanted(share: number): number {
-    const missing = this.query.limit - this.rows.length;
+    const missing = this.query.limit;
     if (this.round > 1 || this.attempts > 1 || this.query.delimiter.length > 0) return missing;
     const deviation = Math.sqrt(missing * share * (1 - share));
     return Math.min(missing, Math.ceil(missing * share + marginDeviations * deviation));
   }
 
-  private createRequest(partitions: Partitions, limit: number): RangeRequest {
-    const { wanted, isReverse, consistency, prefix, delimiter } = this.query;
-    const bytesMax = Math.min(thresholds.listingResponseBytes, this.query.bytesMax - this.bytes);
-    return { partitions, wanted, isReverse, consistency, prefix, delimiter, ...this.range, limit, bytesMax };
-  }
-
   private onResponse(partitions: Partitions, response: RangeResponse | null): void {
-    if (response !== null) {
+    if (response !== null && !this.isFinished) {
       for (const { partition } of partitions) this.missing?.delete(partition);
       for (const { partition, ...rejection } of response.refused) this.missing?.set(partition, rejection);
       this.responses.push(response);
+      const { merge } = this;
+      const heldBytes = this.responses.reduce((sum, { packed }) => sum + packed.length, merge.bytes);
+      if (this.query.reserve?.(heldBytes) === false)
+        this.finish(merge.bytes > 0 ? merge.page : overloadedOutcome('listings'));
     }
     this.onRequestSettled();
   }
@@ -201,19 +196,10 @@ class RangeScan {
   }
 
   private endRound(): void {
-    const { limit, bytesMax, isReverse, wanted } = this.query;
-    const merged = mergeRangeResults(this.responses, limit - this.rows.length, isReverse);
-    const part = truncateRangeChunk({ count: 0, ...merged }, limit, bytesMax - this.bytes, isReverse);
-    this.rows.push(...part.rows);
-    for (const { value } of part.rows) this.bytes += value.length;
-    for (const { count } of this.responses) this.count += count;
+    const { missing } = this.merge.add(this.responses);
+    if (missing === null) return this.finish(this.merge.page);
+    this.query = missing;
     this.backoffMs = 0;
-    const { next } = part;
-    const isFull =
-      this.rows.length >= limit || this.bytes >= bytesMax || part.rows.length < merged.rows.length;
-    if (next === null || isFull || wanted === 'count')
-      return this.finish({ type: 'found', rows: this.rows, count: this.count, next });
-    this.range = unreadKeyRange(this.range, next, isReverse);
     this.beginRound();
   }
 
