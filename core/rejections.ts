@@ -31,7 +31,7 @@ const limitDescriptions = {
   imports: 'this worker is running too many imports',
   request_bodies: 'too many request bodies are being uploaded',
   response_buffers: 'the response buffers are full because too many clients read slowly',
-  status_requests: 'this worker has too many status requests in flight',
+  status_viewers: 'the status page has too many viewers',
   connections: 'this worker has too many connections',
   streams: 'this worker has too many open streams',
   audit_log: 'the audit log is full',
@@ -51,11 +51,14 @@ const limitByCode = {
   'too-many-partitions': 'request_size',
 } as const;
 
+/** The limits at which a misbehaving caller is disconnected. They do not indicate overload either. */
+const connectionLimits = ['unauthenticated', 'pipelining', 'unread_status'] as const;
+
 export type OverloadLimit = keyof typeof limitDescriptions;
-export type LimitName = OverloadLimit | (typeof limitByCode)[keyof typeof limitByCode];
+export type LimitName = OverloadLimit | (typeof nonOverloadLimits)[number];
 
 export const overloadLimits = Object.keys(limitDescriptions) as OverloadLimit[];
-export const nonOverloadLimits = [...new Set(Object.values(limitByCode))];
+export const nonOverloadLimits = [...new Set(Object.values(limitByCode)), ...connectionLimits];
 
 /**
  * Returns the outcome of an operation that was rejected at `limit`.

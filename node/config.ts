@@ -50,7 +50,7 @@ export const workerSettings = {
   ...tlsSettings,
   allowUnauthenticatedLoopback: booleanSetting({
     description:
-      'accept loopback requests without a token or TLS; safe only in a pod, where Kubernetes authorizes port forwarding',
+      'accept requests on --loopback-port without a token or TLS; safe only in a pod, where Kubernetes authorizes port forwarding',
     default: false,
   }),
   host: stringSetting({ description: 'address to listen on', default: '127.0.0.1', placeholder: 'HOST' }),
@@ -62,6 +62,11 @@ export const workerSettings = {
   }),
   opsPort: integerSetting({
     description: 'additional HTTP port that serves only health checks and metrics; 0 disables it',
+    default: 0,
+    range: port,
+  }),
+  loopbackPort: integerSetting({
+    description: 'additional client port on 127.0.0.1, for port forwarding; 0 disables it',
     default: 0,
     range: port,
   }),
@@ -132,5 +137,7 @@ export function readWorkerConfiguration(): WorkerConfiguration {
   const { id, clusterId, dataDir } = values;
   if (id === null || clusterId === null || dataDir === null)
     throw new Error('a required setting is missing after validation');
+  if (values.allowUnauthenticatedLoopback && values.loopbackPort === 0)
+    warnings.push('--allow-unauthenticated-loopback has no effect without --loopback-port');
   return { id, clusterId, dataDir, values, limits: limitsFromSettings(values).limits, warnings };
 }

@@ -17,7 +17,7 @@ import {
 } from './backup/create-supervisors.js';
 import { Gateway } from './cluster/coordinator/gateway.js';
 import { TcpControllerConnections } from './cluster/peers/tcp-controller-connections.js';
-import { TcpListener } from './cluster/peers/tcp-listener.js';
+import { TcpListener, type TcpListenerOptions } from './cluster/peers/tcp-listener.js';
 import { createGatewayTransport, TcpPeerConnections } from './cluster/peers/tcp-peers.js';
 import { releaseDiskReserve } from './storage/disk-reserve.js';
 import { monitorFreeSpace } from './storage/free-space-monitor.js';
@@ -197,7 +197,7 @@ async function run(): Promise<void> {
   const ticker: Ticker = createTicker(worker, gateway);
   const inbox: PeerMessageDispatcher = new PeerMessageDispatcher(worker, gateway, () => ticker.wake());
   const components = { bootId, store, worker, gateway, restorer, ticker, peers, controllers, tracer, keys };
-  await serve(components, new TcpListener(streams, peers, controllers), clock, metrics);
+  await serve(components, streams, clock, metrics);
 }
 
 function startWorkerTracer(): Promise<Tracer | null> {
@@ -241,7 +241,7 @@ interface Components {
 
 async function serve(
   components: Components,
-  listener: TcpListener,
+  streams: TcpListenerOptions,
   clock: SystemClock,
   metrics: Metrics,
 ): Promise<void> {
@@ -292,11 +292,13 @@ async function serve(
     statusPageUrl: values.statusPageUrl,
   });
   const { host } = values;
+  const listener = new TcpListener({ ...streams, faults: api.faults }, peers, components.controllers);
   const peerPort = await listener.listen({ host, port: values.peerPort });
   const port = await listenOnAddress(api.server, host, values.port);
+  if (values.loopbackPort > 0) await listenOnAddress(api.loopbackServer, '127.0.0.1', values.loopbackPort);
   if (values.opsPort > 0) {
     const opsServer = createOpsServer({ probes: createWorkerProbes(sources), metrics }, api.faults);
-    await listenOnAddress(opsServer, host, values.opsPort);
+    await listenOnAddress(opsServer.server, host, values.opsPort);
   }
   worker.start();
   ticker.start();

@@ -54,7 +54,6 @@ import { ClusterKeyError } from '../platform/stream/cluster-keys.js';
 import { createStreamSettings } from '../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../platform/stream/stream-metrics.js';
 import { Ticker } from '../platform/time/ticker.js';
-import type { Server } from 'node:http';
 import { emptyPartitionCounts, type ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { ControllerStatusInput } from '../core/control/status/controller-status-input.js';
 import { assessRestartSafety, type RestartSafety } from '../core/control/status/restart-safety.js';
@@ -63,6 +62,7 @@ import type { SettingValues } from '../platform/configuration/setting.js';
 import { createActivityFetcher } from './status-page/activity-poller.js';
 import type { DialerOptions } from '../platform/stream/stream-dialer.js';
 import type { ControllerInbox } from './ports.js';
+import type { Listener } from '../platform/admission/listener.js';
 
 const ringFile = 'ring.json';
 const stepTimeoutMs = 2_000;
@@ -159,8 +159,8 @@ async function runLocally(configuration: ControllerConfiguration, logger: Logger
   registerControllerMetrics(metrics, { controllerView, isLeader, stats, now: () => timers.now() });
   const backups = { clusterId, ...startLocalBackups(controller, values, timers, stats, keys) };
   const routes = { source: localStatusSource(controller, connections), viewers: page.viewers, backups };
-  const server = createStatusServer({ id, metrics, logger, allowedOrigins: values, ...routes });
-  const port = await listenOnAddress(server, values.host, values.port);
+  const listener = createStatusServer({ id, metrics, logger, allowedOrigins: values, ...routes });
+  const port = await listenOnAddress(listener.server, values.host, values.port);
   page.emit('Normal', 'ControllerStarted', `${id} started`);
   controller.start();
   controller.workersExpected(values.workers.map((worker) => ({ ...worker, isSecure: values.clientTls })));
@@ -177,7 +177,7 @@ async function runLocally(configuration: ControllerConfiguration, logger: Logger
     controller.stop();
     connections.close();
   });
-  shutDownOnSignals(shutdown, server);
+  shutDownOnSignals(shutdown, listener);
 }
 
 function localStatusSource(controller: Controller, connections: TcpWorkerConnections): StatusSource {
@@ -222,11 +222,8 @@ function notReadyLocally(controller: Controller): string | null {
  * Starts the graceful `shutdown` when the process receives a termination signal. Also adds closing the HTTP
  * server as the last shutdown step.
  */
-function shutDownOnSignals(shutdown: Shutdown, server: Server): void {
-  shutdown.addStep('close the HTTP server', stepTimeoutMs, () => {
-    server.close();
-    server.closeAllConnections();
-  });
+function shutDownOnSignals(shutdown: Shutdown, listener: Listener): void {
+  shutdown.addStep('close the HTTP server', stepTimeoutMs, () => listener.close());
   stopOnSignals((reason) => void shutdown.stop(reason, 0));
 }
 
@@ -316,14 +313,16 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
   }).startPolling();
 
   const routes = { source: operatorStatusSource(operator), viewers: page.viewers, isLoopbackOnly: true };
-  const server = createStatusServer({ id: identity, metrics, logger, allowedOrigins: values, ...routes });
-  const port = await listenOnAddress(server, values.host, values.port);
+  const listener = createStatusServer({ id: identity, metrics, logger, allowedOrigins: values, ...routes });
+  const port = await listenOnAddress(listener.server, values.host, values.port);
+  if (values.loopbackPort > 0)
+    await listenOnAddress(listener.loopbackServer, '127.0.0.1', values.loopbackPort);
   operator.start();
   logger.info('operator started', { identity, host: values.host, port, cluster: values.cluster });
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
   const stopTimeoutMs = finalRestorePointTimeoutMs + 2 * stepTimeoutMs;
   shutdown.addStep('release the Lease', stopTimeoutMs, () => operator.stop());
-  shutDownOnSignals(shutdown, server);
+  shutDownOnSignals(shutdown, listener);
 }
 
 function operatorStatusSource(operator: KubernetesOperator): StatusSource {

@@ -2,7 +2,6 @@
  * The controller's HTTP server: cluster status, ring, probes, metrics and the status page. No endpoint
  * modifies the cluster's data. In local mode, it also accepts requests to start a backup.
  */
-import type { Server } from 'node:http';
 import express, { type Express, type RequestHandler, type Response } from 'express';
 import { KvorumError } from '../core/errors.js';
 import type { ClusterStatus } from '../core/control/status/cluster-status.js';
@@ -12,7 +11,6 @@ import { formatRestartSafety } from '../core/status-snapshot/restart-safety-mess
 import type { RingRecord, WorkerId } from '../core/ring/ring-record.js';
 import type { Logger } from '../platform/logger.js';
 import type { Metrics } from '../platform/metrics/metrics.js';
-import { createNodeServer } from '../platform/http/node-server.js';
 import {
   addProbeRoutes,
   installOriginGuard,
@@ -22,12 +20,15 @@ import {
   rejectOtherMethods,
   sendResponse,
 } from '../platform/http/probe-routes.js';
-import { problemResponse } from '../platform/http/response.js';
+import { errorResponse } from '../platform/http/response.js';
 import { RequestErrorBoundary } from '../platform/http/request-error-boundary.js';
-import { isLoopback, OriginGuard, type AllowedOrigins } from '../platform/http/origin-guard.js';
+import { OriginGuard, type AllowedOrigins } from '../platform/http/origin-guard.js';
 import { createStatusPageRouter } from './status-page/page-routes.js';
 import { addBackupRoutes, type BackupRoutesOptions } from './backup/backup-routes.js';
 import type { SseClients } from './status-page/sse-clients.js';
+import { overloadedError } from '../core/rejections.js';
+import { createHttpListener, isOnLoopbackPort } from '../platform/admission/http-protocol.js';
+import type { Listener } from '../platform/admission/listener.js';
 
 export interface StatusSource {
   status: () => ClusterStatus;
@@ -56,7 +57,7 @@ export interface StatusServerOptions {
   viewers: SseClients;
   allowedOrigins?: AllowedOrigins;
   /**
-   * If true, only the probes and metrics are served to other hosts. The remaining endpoints have no
+   * If true, only the probes and metrics are served outside the loopback port. The remaining endpoints have no
    * authentication, so on Kubernetes they require a port forward, which the API server authorizes.
    */
   isLoopbackOnly?: boolean;
@@ -74,30 +75,26 @@ const noDataBrowser =
   'The data browser is served by the workers, and none is reachable from this host. ' +
   'On Kubernetes, run `kubectl kvorum ui` to open it.';
 const loopbackOnly =
-  'The operator serves only probes and metrics on the network. Use `kubectl kvorum status` or a port forward.';
+  'The operator serves only probes and metrics on this port. Use `kubectl kvorum status`, or forward port 8081.';
 const noRing = 'The ring does not exist yet: it is created once the workers are up.';
-const tooManyViewers = 'The status page has too many viewers. Close another tab and retry.';
 const apiPaths = ['/v1/status', '/v1/restart-safety', '/v1/ring'];
 const paths = ['/', ...apiPaths, '/livez', '/readyz', '/startupz', '/metrics'];
-/**
- * Request timeout of the status server, in milliseconds. It can be short because requests have little or no
- * body.
- */
-const requestTimeoutMs = 5_000;
 
-export function createStatusServer(options: StatusServerOptions): Server {
-  const server = createNodeServer({ requestTimeout: requestTimeoutMs }, createControllerApp(options));
-  server.headersTimeout = requestTimeoutMs;
-  return server;
+export function createStatusServer(options: StatusServerOptions): Listener {
+  const faults = new RequestErrorBoundary(options.logger, options.metrics);
+  return createHttpListener(createControllerApp(options, faults), { faults });
 }
 
-const requireLoopback: RequestHandler = ({ socket }, _response, next) => {
-  if (!isLoopback(socket)) throw new KvorumError('forbidden', loopbackOnly);
+const requireLoopback: RequestHandler = (request, _response, next) => {
+  if (!isOnLoopbackPort(request)) throw new KvorumError('forbidden', loopbackOnly);
   next();
 };
 
 /** Creates the Express application with the controller's routes. */
-export function createControllerApp(options: StatusServerOptions): Express {
+export function createControllerApp(
+  options: StatusServerOptions,
+  faults = new RequestErrorBoundary(options.logger, options.metrics),
+): Express {
   const { id, source, metrics, logger, viewers, allowedOrigins = {}, backups } = options;
   const app = express();
   app.disable('x-powered-by');
@@ -138,9 +135,9 @@ export function createControllerApp(options: StatusServerOptions): Express {
   });
   if (backups !== undefined) addBackupRoutes(app, backups, logger);
   const reject = (response: Response) =>
-    sendResponse(response, problemResponse('unavailable', tooManyViewers));
+    sendResponse(response, errorResponse(overloadedError('status_viewers')));
   app.use(createStatusPageRouter(viewers, reject));
   rejectOtherMethods(app, '/');
-  installFallbackHandlers(app, new RequestErrorBoundary(logger, metrics), paths);
+  installFallbackHandlers(app, faults, paths);
   return app;
 }

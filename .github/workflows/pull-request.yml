@@ -33,7 +33,7 @@ jobs:
       - name: Render the dashboards in Grafana
         run: |
           # The latency panels have a value only while a client is writing.
-          kubectl port-forward svc/kv 18080:80 > /dev/null &
+          kubectl port-forward statefulset/kv-worker 18080:8081 > /dev/null &
           while sleep 1; do curl -s -X PUT -d value localhost:18080/v1/kv/rendering-check || true; done > /dev/null &
           node tools/scripts/bootstrap.mjs dist/test/cluster/grafana/main.js http://127.0.0.1:3000 "$RUNNER_TEMP/dashboards"
       - uses: actions/upload-artifact@v4

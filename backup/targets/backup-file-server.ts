@@ -7,22 +7,20 @@
  * concurrently.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { createServer as createNetServer, type Server } from 'node:net';
+import type { Server } from 'node:net';
 import { finished, pipeline } from 'node:stream/promises';
-import { createNodeServer } from '../../platform/http/node-server.js';
-import { acceptPeer } from '../../platform/stream/transport.js';
+import { clusterKeyTls } from '../../platform/stream/transport.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { DirectoryTarget } from './directory-target.js';
 import { TargetError, type TargetErrorKind, type StoredFile } from './target.js';
+import { HttpProtocol } from '../../platform/admission/http-protocol.js';
+import { Listener } from '../../platform/admission/listener.js';
 
-const handshakeTimeoutMs = 10_000;
 /**
  * Maximum size of one uploaded backup file, in bytes. It is well above the largest expected file, which is 64
  * MiB plus encryption overhead.
  */
 const maxUploadBytes = 128 * 1024 * 1024;
-/** Request timeout. A slow disk can delay uploads beyond the Node.js default of five minutes. */
-const requestTimeoutMs = 3_600_000;
 
 const statusByKind: Record<TargetErrorKind, number> = { missing: 404, refused: 403, unreachable: 503 };
 
@@ -33,15 +31,22 @@ export function httpStatusToErrorKind(status: number): TargetErrorKind {
 }
 
 export function createBackupFileServer(directory: DirectoryTarget, keys: ClusterKeys): Server {
-  const options = { requestTimeout: requestTimeoutMs };
-  const server = createNodeServer(options, (request, response) => {
+  const handle = (request: IncomingMessage, response: ServerResponse) => {
     const fail = (error: unknown) => sendError(error, request, response);
     void handleRequest(directory, request, response).catch(fail);
+  };
+  const listener: Listener = new Listener({
+    tls: clusterKeyTls(keys),
+    onPlaintext: ({ socket }) => socket.destroy(),
+    onTls(admission) {
+      admission.socket.once('secure', () => {
+        if (admission.markAuthenticated()) http.serve(admission);
+        else admission.socket.destroy();
+      });
+    },
   });
-  return createNetServer((socket) => {
-    const reject = () => socket.destroy();
-    acceptPeer(socket, keys, handshakeTimeoutMs, (transport) => server.emit('connection', transport), reject);
-  });
+  const http = new HttpProtocol(listener.pools, handle, () => true);
+  return listener.server;
 }
 
 async function sendError(error: unknown, request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -87,7 +87,7 @@ cluster:
   # testRestore here. With volume, it creates the target: a PVC named <release>-backups that is kept on uninstall. Example:
   # {schedule: '17 3 * * *', retention: {daily: 7}, volume: {create: true, size: 20Gi, className: standard, annotations: {}}}
   backup: {}
-  # Client authentication and TLS. By default clients need a token and TLS; kubectl port-forward needs neither.
+  # Client authentication and TLS. By default clients need a token and TLS; a port forward to 8081 needs neither.
   # See docs/how-to/authentication.md and docs/how-to/tls.md.
   clients:
     # enforce (default): only authorized requests are allowed. permissive: all requests are allowed, and those that enforce would
@@ -113,8 +113,8 @@ cluster:
     tlsSecretName: ''
     # DNS names and IP addresses to add to the serving certificate, such as [kv.example].
     extraSANs: null
-    # If true (default), requests to a pod's loopback address need neither a token nor TLS. Set it to false if a service mesh
-    # forwards traffic to that address (Istio before 1.10, Linkerd before 2.11).
+    # If true (default), requests to 127.0.0.1:8081 in a worker pod, the port for kubectl port-forward, need neither a token
+    # nor TLS.
     allowUnauthenticatedLoopback: null
   # Host names, in addition to localhost, that are accepted in requests to a pod's loopback address, such as those of a shared
   # port-forward or a service mesh. ['*'] accepts any host. See docs/reference/security-model.md.

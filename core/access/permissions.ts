@@ -32,6 +32,8 @@ export interface PermissionRule {
 export class Permissions {
   private readonly allowed: ReadonlyMap<AccessVerb, readonly KeyRange[]>;
   private readonly mayView: boolean;
+  /** Whether the rules allow nothing. */
+  readonly isEmpty: boolean;
 
   constructor(rules: readonly PermissionRule[]) {
     const rulesFor = (verb: AccessVerb) => rules.filter((rule) => rule.verbs.includes(verb));
@@ -39,6 +41,7 @@ export class Permissions {
       accessVerbs.map((verb) => [verb, mergeRanges(rulesFor(verb).flatMap(({ keys }) => keys))]),
     );
     this.mayView = rulesFor('view').length > 0;
+    this.isEmpty = !this.mayView && [...this.allowed.values()].every((ranges) => ranges.length === 0);
   }
 
   /** Returns the first required permission that is missing, or null if all are granted. */

@@ -46,7 +46,7 @@ export interface ApiOptions extends AllowedOrigins {
   statusPageUrl?: string | null;
   /** Client TLS settings. Defaults to plaintext only. */
   tls?: ClientTls;
-  /** Lets clients that connect through the loopback address skip authentication. Disabled by default. */
+  /** Lets clients that connect to `loopbackServer` skip authentication. Disabled by default. */
   loopbackBypass?: LoopbackAuthBypass;
   /** Routes that are served directly, bypassing Express. Defaults to `dataRoutes`. */
   routes?: readonly DataRoute[];
@@ -57,6 +57,8 @@ export interface ApiOptions extends AllowedOrigins {
 export interface Api {
   /** The server, which is not listening yet. */
   server: Server;
+  /** The server for port forwarding, to which `loopbackBypass` applies. Bind it only to 127.0.0.1. */
+  loopbackServer: Server;
   /**
    * The handler for unexpected exceptions thrown while serving a request. It is exposed so that the other
    * HTTP servers of this process can use the same handler.
@@ -77,9 +79,6 @@ export interface Api {
   close(timeoutMs: number): Promise<void>;
 }
 
-/** Minimum interval between warnings about too many connections. */
-const connectionWarningIntervalMs = 60_000;
-
 export function createApi(options: ApiOptions): Api {
   const { limits, clock, logger, metrics, latency, authorizer = null, timers = systemTimers } = options;
   const faults = new RequestErrorBoundary(logger, metrics);
@@ -87,8 +86,6 @@ export function createApi(options: ApiOptions): Api {
   const { tls = new ClientTls('none', null, null), loopbackBypass = new LoopbackAuthBypass(false) } = options;
   const guard = new OriginGuard(options);
   const httpLimits = { ...defaultHttpLimits, ...options.httpLimits };
-  const droppedConnections = metrics.counter(requestMetrics.droppedConnections);
-  let lastConnectionWarningAt = -Infinity;
   const failures = new FailedRequestLog(logger, clock);
   const requests = new ApiMetrics(metrics);
   const service = new KvService({ store, limits, clock, timers, latency, authorizer, metrics: requests });
@@ -121,12 +118,6 @@ export function createApi(options: ApiOptions): Api {
       latency.failed(clock.wall());
       failures.record(request);
     },
-    onConnectionDropped: (action) => {
-      droppedConnections.add({ action });
-      if (clock.now() - lastConnectionWarningAt < connectionWarningIntervalMs) return;
-      lastConnectionWarningAt = clock.now();
-      logger.warn('client connection limit reached', { action, limit: httpLimits.connectionsMax });
-    },
   });
   metrics.gauge(requestMetrics.connections, () => http.connectionCount);
   metrics.gauge(requestMetrics.certificateExpiration, () => tls.certificateExpiresAt / 1_000);
@@ -135,7 +126,8 @@ export function createApi(options: ApiOptions): Api {
     [{ result: 'rejected' }, tls.plaintextCounts.rejected],
   ]);
   return {
-    server: http.server,
+    server: http.listener.server,
+    loopbackServer: http.listener.loopbackServer,
     faults,
     leave: () => http.leave(),
     recheck: () => http.recheck(),

@@ -26,11 +26,6 @@ interface Caller {
 
 const timeoutMs = 2_000;
 const maxBytes = 1024 * 1024;
-/**
- * Headers for the request that asks a worker to check a caller's credentials. A worker may skip
- * authentication for requests from localhost. The `Forwarded` header prevents that.
- */
-const headers = { Forwarded: 'for=unknown' };
 const requirement = 'Starting a backup requires a token with read permission for all keys.';
 
 /** Creates an authorizer that uses the first response from any of the workers at `workerUrls()`. */
@@ -38,7 +33,7 @@ export function createBackupAuthorizer(keys: ClusterKeys, workerUrls: () => stri
   /** Asks a worker to identify the caller. Resolves to null if the worker rejects the credentials. */
   const identify = async (worker: string, onBehalfOf: string | null): Promise<Caller | null> => {
     try {
-      const request = { url: `${worker}/v1/whoami`, headers, onBehalfOf, timeoutMs, maxBytes };
+      const request = { url: `${worker}/v1/whoami`, onBehalfOf, timeoutMs, maxBytes };
       return (await fetchInternalJson(keys, request)) as Caller;
     } catch (error) {
       if (error instanceof HttpStatusError && error.status === 401) return null;

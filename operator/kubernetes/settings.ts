@@ -9,7 +9,7 @@
  *   KVORUM_POD_NAME        fieldRef metadata.name: the holder identity in the Lease
  *   KVORUM_WORKER_IMAGE    default for spec.image; the operator's own image
  *   KVORUM_HOST            :: (all addresses, including IPv4)
- *   KVORUM_PORT            8080: probes and /metrics; on loopback also the status page and API
+ *   KVORUM_PORT            8080: probes and /metrics
  *   KVORUM_LOG_FORMAT      json
  * The root file system may be read-only; the operator writes no files.
  *
@@ -45,13 +45,15 @@
  *   KVORUM_PORT            8080
  *   KVORUM_PEER_PORT       7400
  *   KVORUM_OPS_PORT        8082
+ *   KVORUM_LOOPBACK_PORT   8081
  *   KVORUM_LOG_FORMAT      json
  *   KVORUM_SHUTDOWN_DELAY  5s
  *   KVORUM_WAIT_FOR_ACCESS_POLICY
  *                          true: the operator supplies the access policy
  * Heartbeat and transfer settings come from the spec.
  */
-import { durationSetting, stringSetting } from '../../platform/configuration/setting.js';
+import { durationSetting, integerSetting, stringSetting } from '../../platform/configuration/setting.js';
+import { podLoopbackPort } from '../../core/address.js';
 
 const group = 'Kubernetes:';
 const objectName = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
@@ -77,6 +79,12 @@ export const kubernetesSettings = {
     description: 'identity of this process in leader election (default: host name and process ID)',
     placeholder: 'NAME',
     default: null,
+    group,
+  }),
+  loopbackPort: integerSetting({
+    description: 'port on 127.0.0.1 for the status page and the status API; 0 disables it',
+    default: podLoopbackPort,
+    range: { min: 0, max: 65_535 },
     group,
   }),
   workerImage: stringSetting({

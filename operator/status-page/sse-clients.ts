@@ -64,7 +64,7 @@ export class SseClients {
     const viewer: Viewer = { response, lastId: after, stuckSince: null };
     this.viewers.add(viewer);
     request.socket.setNoDelay(true);
-    request.socket.setKeepAlive(true, this.stuckMs);
+    request.socket.setKeepAlive(true, this.stuckMs).setTimeout(0);
     response.on('close', () => this.remove(viewer));
     response.on('drain', () => {
       viewer.stuckSince = null;

@@ -1,9 +1,9 @@
 /**
- * Lets requests that arrive on a loopback address skip authentication and TLS. This is meant for `kubectl
- * port-forward`, which connects to the pod's loopback address after Kubernetes has authorized the user. The
- * check uses the local address of the connection, because a proxy can forge the remote address.
+ * Lets requests that arrive on the loopback port skip authentication and TLS. This is meant for `kubectl
+ * port-forward`, which Kubernetes authorizes. The address alone proves nothing, because a service mesh proxy may
+ * deliver the traffic of the client port to 127.0.0.1 without adding a header.
  *
- * The bypass never applies to requests forwarded by a proxy. It also never applies to cross-origin requests,
+ * The bypass never applies to requests with a proxy's headers. It also never applies to cross-origin requests,
  * even from `--allowed-origins`, because a website must not gain the privileges of its visitor.
  *
  * Keep the bypass disabled on a shared host, where every user can connect through loopback.
@@ -18,11 +18,11 @@ export interface LoopbackRequest {
 
 export class LoopbackAuthBypass {
   constructor(
-    /** Whether requests on loopback connections may skip authentication. It can be changed at runtime. */
+    /** Whether requests on the loopback port may skip authentication. It can be changed at runtime. */
     public isEnabled: boolean,
   ) {}
 
-  allows(isLoopback: boolean, requestOrigin: LoopbackRequest): boolean {
-    return this.isEnabled && isLoopback && !requestOrigin.isForwarded && !isCrossOrigin(requestOrigin);
+  allows(isLoopbackPort: boolean, requestOrigin: LoopbackRequest): boolean {
+    return this.isEnabled && isLoopbackPort && !requestOrigin.isForwarded && !isCrossOrigin(requestOrigin);
   }
 }

@@ -14,34 +14,44 @@ import type { Socket } from 'node:net';
 /** Maximum number of requests on one connection that have been received but not completed. */
 const openRequestsMax = 16;
 /** Maximum total size of the complete responses that one server buffers for clients that read slowly. */
-const unsentBytesMax = 16 * 1024 * 1024;
+const defaultUnsentBytesMax = 16 * 1024 * 1024;
 
 const openRequests = new WeakMap<Socket, number>();
 
 /**
  * Creates an HTTP server that handles one request at a time per connection. It closes connections that pipeline
- * too many requests, and those with the oldest unread responses when its buffers are full.
+ * too many requests, and those with the oldest unread responses when its buffers are full. It then emits `limit`
+ * with the name of the limit.
  */
-export function createNodeServer(options: ServerOptions, handle: RequestListener): Server {
-  const trackUnsent = createUnsentTracker();
-  return createServer({ ...options, IncomingMessage: CountedRequest }, (request, response) => {
-    const { socket } = request;
-    const start = () => {
-      if (socket.writable) handle(request, response);
-    };
-    response.once('prefinish', () => response.once('close', trackUnsent(socket)));
-    response.once('finish', () => addOpenRequests(socket, -1));
-    // A response is assigned the socket once the previous response has been sent.
-    if (response.socket === null) response.once('socket', () => process.nextTick(start));
-    else start();
-  });
+export function createNodeServer(
+  options: ServerOptions,
+  handle: RequestListener,
+  unsentBytesMax = defaultUnsentBytesMax,
+): Server {
+  const trackUnsent = createUnsentTracker(unsentBytesMax, () => server.emit('limit', 'unread_status'));
+  const server: Server = createServer(
+    { ...options, IncomingMessage: CountedRequest },
+    (request, response) => {
+      const { socket } = request;
+      const start = () => {
+        if (socket.writable) handle(request, response);
+      };
+      response.once('prefinish', () => response.once('close', trackUnsent(socket)));
+      response.once('finish', () => addOpenRequests(socket, -1));
+      // A response is assigned the socket once the previous response has been sent.
+      if (response.socket === null) response.once('socket', () => process.nextTick(start));
+      else start();
+    },
+  );
+  return server;
 }
 
 /** Counts requests as they are parsed, which includes those that Node.js rejects without calling the handler. */
 class CountedRequest extends IncomingMessage {
-  constructor(socket: Socket & { parser?: { onIncoming(): number } | null }) {
+  constructor(socket: Socket & { server?: Server; parser?: { onIncoming(): number } | null }) {
     super(socket);
     if (addOpenRequests(socket, 1) <= openRequestsMax) return;
+    socket.server?.emit('limit', 'pipelining');
     socket.destroy();
     // The parser would still allocate thousands of requests for the bytes that it has already read. No public
     // API stops it, but an error code from this callback does.
@@ -59,7 +69,7 @@ function addOpenRequests(socket: Socket, change: number): number {
  * Returns a function that counts a socket's write buffer toward `unsentBytesMax`, and closes older connections
  * to make room. That function returns the callback that releases the bytes.
  */
-function createUnsentTracker(): (socket: Socket) => () => void {
+function createUnsentTracker(unsentBytesMax: number, onEvicted: () => void): (socket: Socket) => () => void {
   const held = new Set<{ socket: Socket; bytes: number }>();
   let total = 0;
   return (socket) => {
@@ -73,6 +83,7 @@ function createUnsentTracker(): (socket: Socket) => () => void {
       if (total <= unsentBytesMax) break;
       release(oldest);
       oldest.socket.destroy();
+      onEvicted();
     }
     held.add(entry);
     return release;

@@ -6,9 +6,8 @@
  * cluster omits this process's identity. A connection that is only a liveness probe is closed after the
  * reply.
  */
-import { createServer, type Server, type Socket } from 'node:net';
 import { listenOnAddress } from '../listen.js';
-import { acceptPeer } from './transport.js';
+import { clusterKeyTls, explainErrors } from './transport.js';
 import { FramedStream } from './framed-stream.js';
 import {
   encodeRedactedHandshakeHello,
@@ -21,13 +20,15 @@ import {
 import { HandshakeTimer } from './handshake-timer.js';
 import type { HandshakeHello } from '../../core/protocol/messages/peer-message.js';
 import type { Address, DialerOptions } from './stream-dialer.js';
+import type { Admission } from '../admission/admission.js';
+import { Listener, type ListenerOptions } from '../admission/listener.js';
 
 /**
  * Options for accepting connections from other cluster processes. They are the options for outgoing
  * connections, without the connect timeout. The handshake timeout (`helloTimeoutMs`) starts when a connection
  * is accepted.
  */
-export type StreamServerOptions = Omit<DialerOptions, 'connectTimeoutMs'>;
+export type StreamServerOptions = Omit<DialerOptions, 'connectTimeoutMs'> & Pick<ListenerOptions, 'faults'>;
 
 export interface StreamServerHandler {
   /**
@@ -46,25 +47,27 @@ export interface StreamServerHandler {
   opened(stream: FramedStream, hello: HandshakeHello): void;
 }
 
-const maxConnections = 2_048;
-
 export class StreamServer {
-  private readonly server: Server;
+  private readonly listener: Listener;
   private readonly handshaking = new Set<FramedStream>();
 
   constructor(
     private readonly options: StreamServerOptions,
     private readonly handler: StreamServerHandler,
   ) {
-    this.server = createServer({ noDelay: true }, (socket) => this.connected(socket));
-    this.server.maxConnections = maxConnections;
-    this.server.on('drop', () => options.metrics.countRejected('too_many_connections'));
+    this.listener = new Listener({
+      limits: { idleMs: options.helloTimeoutMs },
+      faults: options.faults,
+      tls: clusterKeyTls(options.keys),
+      onTls: (admission) => this.accepted(admission),
+      onPlaintext: (admission) => this.rejectPlaintext(admission),
+    });
   }
 
   /** Starts listening and resolves with the bound port. Rejects if the address cannot be bound. */
   async listen(address: Address): Promise<number> {
-    const port = await listenOnAddress(this.server, address.host, address.port);
-    this.server.on('error', (error) => {
+    const port = await listenOnAddress(this.listener.server, address.host, address.port);
+    this.listener.server.on('error', (error) => {
       this.options.logger.error('failed to accept peer connection', { reason: error.message });
     });
     return port;
@@ -72,22 +75,26 @@ export class StreamServer {
 
   /** Stops accepting connections and aborts handshakes in progress. Established connections stay open. */
   close(): void {
-    this.server.close();
+    this.listener.stopListening();
+    this.listener.closeNew();
     for (const stream of this.handshaking) stream.close('stopped');
   }
 
-  private connected(socket: Socket): void {
-    const { keys, helloTimeoutMs, logger, metrics } = this.options;
-    const onPlaintext = () => {
-      metrics.countRejected('no_cluster_key');
+  private rejectPlaintext(admission: Admission): void {
+    this.options.metrics.countRejected('no_cluster_key');
+    admission.socket.pause();
+    // The queue limits the rate of warnings.
+    admission.takeTurn(() => {
       const reason = 'the peer did not use a cluster key';
-      logger.warn('peer connection rejected', { from: socket.remoteAddress, reason });
-      socket.destroy();
-    };
-    acceptPeer(socket, keys, helloTimeoutMs, (transport) => this.accepted(transport), onPlaintext);
+      this.options.logger.warn('peer connection rejected', { from: admission.address, reason });
+      admission.socket.destroy();
+    });
   }
 
-  private accepted(socket: Socket): void {
+  private accepted(admission: Admission): void {
+    const { socket } = admission;
+    explainErrors(socket, 'the peer does not have the cluster key');
+    socket.once('secure', () => admission.markAuthenticated());
     const { settings, helloTimeoutMs, metrics } = this.options;
     const timer = new HandshakeTimer((detail) => stream.close('idle_timeout', detail));
     timer.start(helloTimeoutMs, 'handshake timed out');
@@ -101,7 +108,7 @@ export class StreamServer {
         done();
         metrics.countClosed(reason);
         if (reason === 'ended' || reason === 'stopped') return;
-        const fields = { from: socket.remoteAddress, reason, detail };
+        const fields = { from: admission.address, reason, detail };
         this.options.logger.warn('peer connection closed during handshake', fields);
       },
     });

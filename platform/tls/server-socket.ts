@@ -5,27 +5,26 @@
 import type { Socket } from 'node:net';
 import { TLSSocket, type SecureContext } from 'node:tls';
 
-export interface HandshakeOptions {
-  context: SecureContext;
+export interface ServerTls {
+  /** The context for the next handshake, or null if TLS is unavailable. */
+  readonly context: SecureContext | null;
   /**
    * Returns the pre-shared key for a TLS PSK identity, or null if the identity is unknown. The processes of a
    * cluster authenticate each other with such a key instead of a certificate.
    */
   secretOf: (identity: string) => Buffer | null;
-  /** Handshake timeout, after which the socket emits `timeout`. */
-  timeoutMs: number;
 }
 
 export class ServerTlsSocket extends TLSSocket {
   constructor(
     private readonly transport: Socket,
-    { context, secretOf, timeoutMs }: HandshakeOptions,
+    context: SecureContext,
+    tls: ServerTls,
   ) {
     super(transport, {
       isServer: true,
       secureContext: context,
-      handshakeTimeout: timeoutMs,
-      pskCallback: (_socket: unknown, identity: string) => secretOf(identity),
+      pskCallback: (_socket: unknown, identity: string) => tls.secretOf(identity),
     } as ConstructorParameters<typeof TLSSocket>[1]);
     // Node reports later TLS errors only through this internal event, which only its own servers handle.
     this.on('_tlsError', () => this.destroy());

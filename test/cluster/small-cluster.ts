@@ -114,7 +114,7 @@ export class SmallCluster {
     const program = `
       for (let i = 0; i < ${keyCount}; i += 1) {
         const options = '${method}' === 'PUT' ? { method: 'PUT', body: 'value-' + i } : {};
-        const response = await fetch('http://localhost:8080/v1/kv/kept/' + i, options);
+        const response = await fetch('http://127.0.0.1:8081/v1/kv/kept/' + i, options);
         const text = await response.text();
         if (!response.ok || ('${method}' === 'GET' && text !== 'value-' + i))
           throw new Error('key ' + i + ': ' + response.status + ' ' + text);

@@ -16,7 +16,7 @@ const usage = `Usage: npm run kind:demo -- [options]
   --outage SECONDS     Time until the killed worker may restart (default: 20)
   --timeout SECONDS    Maximum time to wait for the recovery (default: 300)`;
 
-const clientPort = 8080;
+const loopbackPort = 8081;
 
 await main(async () => {
   const options = parseOptions(usage, { rate: 100, outage: 20, timeout: 300 });
@@ -35,7 +35,7 @@ await main(async () => {
   try {
     const forwards = [];
     for (const pod of others) {
-      const forward = await forwardPort(namespace, `pod/${pod.metadata.name}`, clientPort);
+      const forward = await forwardPort(namespace, `pod/${pod.metadata.name}`, loopbackPort);
       cleanups.push(forward.close);
       forwards.push(forward);
     }

@@ -48,7 +48,7 @@ await main(async () => {
     `Kvorum is running in the kind cluster '${clusterName}' as the Helm release '${release}'.`,
     ...monitoring,
     `Write and read a key:
-  kubectl port-forward svc/${cluster.metadata.name} 8080:80 &
+  kubectl port-forward statefulset/${cluster.metadata.name}-worker 8080:8081 &
   curl --retry 9 --retry-connrefused -X PUT --data-binary hello localhost:8080/v1/kv/greeting
   curl localhost:8080/v1/kv/greeting`,
     `Use the kubectl plugin:\n  ${[...linkPlugin(root), 'kubectl kvorum status'].join('\n  ')}`,

@@ -46,7 +46,7 @@ function Standby() {
         To open the active status page, run:
       </p>
       <pre tabindex={0} role="region" aria-label="Command that shows the page of the active operator">
-        kubectl port-forward pod/{active === '' ? 'POD' : active} 7400:8080
+        kubectl port-forward pod/{active === '' ? 'POD' : active} 7400:8081
       </pre>
     </section>
   );

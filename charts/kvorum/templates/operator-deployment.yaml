@@ -105,7 +105,7 @@ spec:
               value: none
             {{- end }}
             {{- range .Values.operator.extraEnv }}
-            {{- if regexMatch "^KVORUM_(MODE|CLUSTER|NAMESPACE|POD_NAME|PORT)$" .name }}
+            {{- if regexMatch "^KVORUM_(MODE|CLUSTER|NAMESPACE|POD_NAME|PORT|LOOPBACK_PORT)$" .name }}
             {{- fail (printf "operator.extraEnv cannot set %s, because the chart depends on its value" .name) }}
             {{- end }}
             {{- toYaml (list .) | nindent 12 }}

@@ -9,6 +9,7 @@ import {
 } from './cluster-selection.js';
 import { createPodFetch } from './pod-fetch.js';
 import { connectToPod } from './port-forward.js';
+import { podLoopbackPort } from '../../../core/address.js';
 
 /** Connection details of a cluster in Kubernetes. */
 export interface ClusterConnection {
@@ -59,9 +60,7 @@ export function appendClusterFlags(options: ClusterSelectionOptions, command: st
 function listPodUrls(pods: readonly Pod[]): string[] {
   const active = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   const ready = active.filter((pod) => hasCondition(pod, 'Ready'));
-  return (ready.length > 0 ? ready : active).flatMap(({ metadata, spec }) => {
-    const ports = spec.containers.flatMap((container) => container.ports ?? []);
-    const port = ports.find(({ name }) => name === 'http')?.containerPort;
-    return port === undefined ? [] : `http://${metadata.name}:${port}`;
-  });
+  return (ready.length > 0 ? ready : active).map(
+    ({ metadata }) => `http://${metadata.name}:${podLoopbackPort}`,
+  );
 }

@@ -36,7 +36,6 @@ interface Condition {
 export interface Pod extends NamedObject {
   spec: {
     serviceAccountName?: string;
-    containers: { ports?: { name?: string; containerPort: number }[] }[];
   };
   status?: {
     conditions?: Condition[];

@@ -1,5 +1,5 @@
 /**
- * Implements `fetch` for URLs whose host is a pod name, such as `http://kv-worker-0:8080`. If a pod is gone,
+ * Implements `fetch` for URLs whose host is a pod name, such as `http://kv-worker-0:8081`. If a pod is gone,
  * the client fails over to the next one, as with any other endpoint.
  */
 import { Agent, request, type ClientRequestArgs } from 'node:http';

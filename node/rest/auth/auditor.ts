@@ -14,7 +14,7 @@ export interface AuditSink {
 }
 
 export interface AccessDenial {
-  /** The missing permission, or null if the client is unauthenticated. */
+  /** The missing permission, or null if the client is unauthenticated or has no permissions. */
   permission: RequiredPermission | null;
   status: number;
   /** Whether the request was allowed despite the denial, because the authentication mode is `permissive`. */

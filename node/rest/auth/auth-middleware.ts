@@ -1,12 +1,12 @@
 /** Authorization for requests served by Express. */
 import type { Express, Request } from 'express';
 import { KvorumError } from '../../../core/errors.js';
-import { isLoopback } from '../../../platform/http/origin-guard.js';
 import type { LoopbackAuthBypass } from '../../../platform/http/loopback-auth-bypass.js';
 import { requestIdHeader } from '../../../platform/http/response.js';
 import { sanitizeRequestId } from '../request-id.js';
 import type { ApiRequest } from '../request-types.js';
 import type { RequestAuthorizer, AuthContext } from './authorizer.js';
+import { isOnLoopbackPort } from '../../../platform/admission/http-protocol.js';
 
 /**
  * Authorizes an Express request and charges it to the client's rate limit. The request is audited when its
@@ -44,10 +44,11 @@ export function authorizeRequest(
  * routes.
  */
 export function installLoopbackDetection(app: Express, loopbackBypass: LoopbackAuthBypass): void {
-  app.use(({ socket, headers }, { locals }, next) => {
+  app.use((request, { locals }, next) => {
+    const { headers } = request;
     const { host = null, origin = null } = headers;
     const isForwarded = headers.forwarded !== undefined || headers['x-forwarded-for'] !== undefined;
-    locals.isLocal = loopbackBypass.allows(isLoopback(socket), { isForwarded, host, origin });
+    locals.isLocal = loopbackBypass.allows(isOnLoopbackPort(request), { isForwarded, host, origin });
     next();
   });
 }

@@ -24,6 +24,7 @@ import {
 } from './authorizer.js';
 import { ClientRateLimiter } from './token-bucket.js';
 import { overloadedError } from '../../../core/rejections.js';
+import { FairQueue } from '../../../platform/admission/fair-queue.js';
 
 export interface AuthenticatorOptions {
   /** Returns whether an `Authorization` header carries this cluster's internal token. */
@@ -40,6 +41,7 @@ export interface AuthenticatorOptions {
 
 const maxCachedClients = 10_000;
 const maxCachedFailures = 1_000;
+const waitingTokensMax = 400;
 const secondMs = 1_000;
 /**
  * Delay between an overflow of the token cache and a new authorization check of all open requests, in
@@ -63,7 +65,7 @@ export class Authenticator {
   private readonly rateLimiters = new Map<string, ClientRateLimiter>();
   /** Errors from failed token verifications, keyed by token hash. */
   private readonly failures = new Map<string, unknown>();
-  private readonly verificationLimiter = new VerificationLimiter();
+  private readonly verificationQueue = new FairQueue(0.5);
   /** Cached wall-clock time, updated every second so that requests need not read the clock. */
   private now: number;
   private nextExpiry = Infinity;
@@ -152,15 +154,17 @@ export class Authenticator {
     } catch (error) {
       this.reject(error);
     }
-    this.verificationLimiter.acquire(address);
-    const verification = this.verifier
-      .verify(token, this.now)
+    const { waiting } = this.verificationQueue;
+    // An address must leave as much of the queue free as it uses.
+    if (waiting.size + waiting.countOf(address) >= waitingTokensMax)
+      throw overloadedError('token_verifications');
+    const verification = new Promise<void>((start) => void this.verificationQueue.add(address, start))
+      .then(() => this.verifier.verify(token, this.now))
       .then((signed) => {
         // The signing key may have been removed in the meantime.
         if (this.verifier.isValid(signed)) this.cache(hash, this.clientForClaims(signed));
       })
       .catch((error: unknown) => {
-        this.verificationLimiter.failed(address);
         if (this.failures.size >= maxCachedFailures) this.failures.clear();
         this.failures.set(hash, error);
       })
@@ -178,7 +182,6 @@ export class Authenticator {
   }
 
   private tick(): void {
-    this.verificationLimiter.tick();
     this.now = this.options.wall();
     if (this.now < this.nextExpiry) return;
     this.nextExpiry = Infinity;
@@ -289,43 +292,4 @@ export function unauthenticatedSubject(authorization: string | null): string {
  */
 function tokenName(hash: string): string {
   return `the token with the hash ${hash.slice(0, 8)}…`;
-}
-
-const verificationsPerSecondMax = 200;
-/**
- * Number of failed token verifications after which an IP address is blocked. Legitimate clients cause no such
- * failures.
- */
-const failuresPerAddressMax = 20;
-const blockSeconds = 10;
-
-/**
- * Rate limiter for token signature verification, which costs as much as several requests. An address that
- * sends forged tokens is blocked before it can exhaust the budget that all clients share.
- */
-class VerificationLimiter {
-  private started = 0;
-  private readonly forged = new Map<string, number>();
-  private seconds = 0;
-
-  /**
-   * Counts one signature verification against the rate limit. Throws `overloaded` if the limit is reached or
-   * the address is blocked.
-   */
-  acquire(address: string): void {
-    if (this.started >= verificationsPerSecondMax || (this.forged.get(address) ?? 0) >= failuresPerAddressMax)
-      throw overloadedError('token_verifications');
-    this.started += 1;
-  }
-
-  failed(address: string): void {
-    this.forged.set(address, (this.forged.get(address) ?? 0) + 1);
-  }
-
-  /** Advances the rate limit windows. Must be called once per second. */
-  tick(): void {
-    this.started = 0;
-    this.seconds += 1;
-    if (this.seconds % blockSeconds === 0) this.forged.clear();
-  }
 }

@@ -51,7 +51,7 @@ export interface AuthContext {
   /** The `Authorization` header, or null if it is absent. */
   authorization: string | null;
   /**
-   * Whether the request may skip authentication because it arrived on the pod's loopback address, as with
+   * Whether the request may skip authentication because it arrived on the pod's loopback port, as with
    * `kubectl port-forward`. Kubernetes has already authorized such access.
    */
   isLocal?: boolean;
@@ -108,8 +108,11 @@ export interface RequestAuthorizer {
   complete(auth: AuthContext, request: ApiRequest, status: number | undefined, responseBytes?: number): void;
   /** Authenticates the client at `address`. Throws `KvorumError` if the credential is not accepted. */
   identify(authorization: string | null, address: string): ClientIdentity;
-  /** Resolves once any pending signature verification of the token has finished. Never rejects. */
-  awaitVerification(authorization: string | null, address: string): Promise<void>;
+  /**
+   * Returns whether the caller has any permission or needs none, and sets `auth.client`. While its token is being
+   * verified, returns a promise instead, after which the call must be repeated. The promise never rejects.
+   */
+  recognize(auth: AuthContext): boolean | Promise<void>;
   /** Registers a callback that runs whenever permissions may have changed. */
   onChange(changed: () => void): void;
 }

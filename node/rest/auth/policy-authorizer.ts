@@ -100,8 +100,10 @@ export class PolicyAuthorizer implements RequestAuthorizer {
     }
     auth.client = client;
     const permission = client.permissions.findMissing(requiredPermissions(apiRequest));
-    if (permission === null) return;
-    const detail = `Permission denied: ${client.subject} may not ${formatPermission(permission)}.`;
+    // The permissions that a batch requires are not known until its body has been read.
+    if (permission === null && !(client.permissions.isEmpty && this.mode === 'enforce')) return;
+    const reason = permission === null ? 'has no permissions' : `may not ${formatPermission(permission)}`;
+    const detail = `Permission denied: ${client.subject} ${reason}.`;
     const error = new KvorumError('forbidden', detail);
     const isPermissive = this.mode === 'permissive';
     const denial = { permission, status: error.kind.status, isPermissive };
@@ -182,12 +184,15 @@ export class PolicyAuthorizer implements RequestAuthorizer {
     return this.authenticate({ authorization, requestId: '', address });
   }
 
-  async awaitVerification(authorization: string | null, address: string): Promise<void> {
+  recognize(auth: AuthContext): boolean | Promise<void> {
+    if (this.mode === 'disabled') return true;
     try {
-      this.identify(authorization, address);
+      auth.client = this.authenticate(auth);
+      if (!auth.client.permissions.isEmpty) return true;
     } catch (error) {
-      if (error instanceof VerificationPendingError) await error.verification;
+      if (error instanceof VerificationPendingError) return error.verification;
     }
+    return this.mode === 'permissive';
   }
 }
 

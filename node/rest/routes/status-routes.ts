@@ -33,7 +33,6 @@ import { addImportRoute, importParameters, importPath, type ImportServices } fro
 import { sanitizeRequestId } from '../request-id.js';
 import { localStatusOnlyHeader, type StatusProviders } from '../../telemetry/status/status-view.js';
 import type { RequestServices } from '../server/connection-context.js';
-import { overloadedError } from '../../../core/rejections.js';
 
 export interface StatusAppOptions
   extends ProbeOptions, RequestServices, Pick<ImportServices, 'requestMetrics'> {
@@ -81,15 +80,6 @@ export function createStatusApp(options: StatusAppOptions): Express {
     if (query !== '') parseQuery(query, parametersOf(path));
     next();
   });
-  const throttle = new StatusRequestLimiter(() => performance.now());
-  app.use((request, _response, next) => {
-    if (unthrottledPaths.has(request.path)) next();
-    else if (!throttle.take(next)) throw overloadedError('status_requests');
-  });
-  app.use(async ({ headers, socket }, _response, next) => {
-    await options.authorizer?.awaitVerification(headers.authorization ?? null, socket.remoteAddress ?? '');
-    next();
-  });
   addImportRoute(app, options);
   addRoutes(app, options);
   addDataBrowser(app, options.statusPageUrl ?? null);
@@ -102,9 +92,6 @@ function parametersOf(path: string): string[] {
   if (path === importPath) return importParameters;
   return explainPath.test(path) ? ['key'] : [];
 }
-
-/** Paths exempt from the status rate limiter. Probes must not be delayed, and an import is a data request. */
-const unthrottledPaths = new Set(['/livez', '/readyz', '/startupz', importPath]);
 
 function addRoutes(app: Express, options: StatusAppOptions): void {
   const { statusProviders, authorizer } = options;
@@ -170,38 +157,4 @@ function parseTimeSlot(text = '0'): number {
 function requireRing<T>(value: T | null): T {
   if (value === null) throw new KvorumError('unavailable', 'This worker has not received a ring yet.');
   return value;
-}
-
-const waitingMax = 256;
-
-/**
- * Rate limiter that keeps requests for cluster status from using more than half of a worker's time. It runs
- * them one at a time, and after each one waits for as long as that request took.
- */
-export class StatusRequestLimiter {
-  private readonly waiting: (() => void)[] = [];
-  private isBusy = false;
-
-  constructor(private readonly now: () => number) {}
-
-  /**
-   * Runs the request handler `run`, immediately or after earlier requests. Returns false without running it
-   * if too many requests are waiting.
-   */
-  take(run: () => void): boolean {
-    if (this.waiting.length >= waitingMax) return false;
-    this.waiting.push(run);
-    if (!this.isBusy) this.next();
-    return true;
-  }
-
-  private next(): void {
-    const run = this.waiting.shift();
-    this.isBusy = run !== undefined;
-    if (run === undefined) return;
-    const startedAt = this.now();
-    run();
-    // Also count the work that the handler deferred to the end of this event loop iteration.
-    setImmediate(() => setTimeout(() => this.next(), this.now() - startedAt));
-  }
 }

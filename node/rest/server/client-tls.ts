@@ -19,9 +19,6 @@ import { ServerCertificate } from '../../../platform/tls/server-certificate.js';
 import type { Logger } from '../../../platform/logger.js';
 import type { ConfigRejectionTracker } from '../../telemetry/status/rejected-configuration.js';
 
-/** First byte of a TLS handshake record. No HTTP request starts with it. */
-export const tlsHandshakeByte = 0x16;
-
 const clusterKeyTlsOptions = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
 const addressesMax = 20;
 

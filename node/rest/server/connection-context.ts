@@ -1,5 +1,4 @@
 /** Shared state and callbacks that the HTTP server provides to its connections. */
-import type { Socket } from 'node:net';
 import type { OriginGuard } from '../../../platform/http/origin-guard.js';
 import type { LoopbackAuthBypass } from '../../../platform/http/loopback-auth-bypass.js';
 import type { RequestErrorBoundary } from '../../../platform/http/request-error-boundary.js';
@@ -13,6 +12,7 @@ import type { HttpLimits } from './limits.js';
 import type { UnsentResponseLimiter, ResponseWriter } from './response-writer.js';
 import type { StreamLimiter } from './response-stream.js';
 import type { RequestAuthorizer } from '../auth/authorizer.js';
+import type { Admission } from '../../../platform/admission/admission.js';
 
 /**
  * The services needed to handle any HTTP request. They are shared by the built-in server for data routes and
@@ -46,11 +46,6 @@ export interface ConnectionContext<Connection> extends ConnectionOptions {
   now(): number;
   isLeaving(): boolean;
   /** Hands the socket to the fallback HTTP server, which must process `unread` first. */
-  handOver(socket: Socket, unread: Buffer): void;
-  /**
-   * Starts the server side of a TLS handshake on `socket`. `unread` contains the bytes that the client has
-   * already sent.
-   */
-  secure(socket: Socket, unread: Buffer): void;
+  handOver(admission: Admission, unread: Buffer): void;
   closed(connection: Connection): void;
 }

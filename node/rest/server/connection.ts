@@ -1,19 +1,18 @@
 /**
  * HTTP/1.1 connection for data routes. Reads requests sequentially and responds in order. On the first
- * request for any other route, hands the socket and its unread bytes to the Node.js HTTP server. On a TLS
- * handshake, hands the socket to the TLS layer, which creates a new `Connection` for the decrypted stream.
+ * request for any other route, hands the socket and its unread bytes to the Node.js HTTP server.
  *
  *   head --> body --> performing --> writing --> head ...
  *     \________\___________\______________\____> closing --> closed
  *
- * A streamed response uses the state `streaming` between `performing` and the next `head`.
+ * A streamed response uses the state `streaming` between `performing` and the next `head`. A request that has
+ * not been authenticated may be `waiting` for admission before its body is read.
  *
  * A request is executed only after it has been fully received, and only one at a time. Pipelined requests
  * wait in a bounded buffer. When it is full, backpressure is applied to the client.
  */
 import { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
-import { TLSSocket } from 'node:tls';
 import { KvorumError } from '../../../core/errors.js';
 import { subscribeToSocketData, type SocketSubscription } from '../../../platform/socket-read-buffer.js';
 import { SocketWriter } from '../../../platform/socket-write.js';
@@ -27,7 +26,6 @@ import {
 } from '../../../platform/http/response.js';
 import { BodyReader } from './body.js';
 import { costOf } from './bulk-scheduler.js';
-import { tlsHandshakeByte } from './client-tls.js';
 import type { ConnectionContext } from './connection-context.js';
 import { ConnectionTraffic } from './connection-traffic.js';
 import { CurrentRequest } from './current-request.js';
@@ -41,8 +39,9 @@ import { ResponseStream } from './response-stream.js';
 import type { RequestHead } from './request-head.js';
 import { notAppliedError } from '../../service/json-fields.js';
 import { overloadedError } from '../../../core/rejections.js';
+import type { Admission } from '../../../platform/admission/admission.js';
 
-type State = 'head' | 'body' | 'performing' | 'writing' | 'streaming' | 'closing' | 'closed';
+type State = 'head' | 'waiting' | 'body' | 'performing' | 'writing' | 'streaming' | 'closing' | 'closed';
 
 const nothing = Buffer.alloc(0);
 const emptyValue = new Uint8Array(0);
@@ -53,14 +52,16 @@ const continueLine = 'HTTP/1.1 100 Continue\r\n\r\n';
  * Above it, the connection stops reading from the socket.
  */
 const pipelinedBytesMax = 64 * 1024;
+/** Maximum number of empty lines before a request. RFC 9112 asks servers to accept one. */
+const emptyLinesMax = 8;
 const discardedBytesMax = 8 * 1024 * 1024;
 
 export class Connection {
   private state: State = 'head';
   private unread: Buffer = nothing;
   private deadline: number;
-  /** Whether the client has sent a request on this connection. */
-  isUsed = false;
+  private emptyLines = 0;
+  private readonly socket: Socket;
   private readonly request: CurrentRequest;
   private keepAlive = true;
   private isVersion11 = true;
@@ -75,21 +76,20 @@ export class Connection {
   private readonly output: SocketWriter;
 
   constructor(
-    private readonly socket: Socket,
+    private readonly admission: Admission,
     private readonly context: ConnectionContext<Connection>,
-    /** Whether this connection exceeds the connection limit. If so, data requests are rejected. */
-    private readonly isOverLimit: boolean,
   ) {
+    const socket = (this.socket = admission.socket);
+    admission.idleSince = () => (this.isIdle ? this.deadline - context.httpLimits.idleMs : Infinity);
     this.deadline = context.now() + context.httpLimits.idleMs;
     this.traffic = new ConnectionTraffic(context.bulk);
     this.body = new BodyReader(context.bodyMemory);
-    this.request = new CurrentRequest(context, socket, this);
+    this.request = new CurrentRequest(context, admission, this);
     this.bytes = subscribeToSocketData(socket, this.onData);
     this.output = new SocketWriter(socket);
     socket.on('end', this.onEnd);
     socket.on('close', this.onClose);
     socket.on('drain', this.onDrain);
-    socket.on('error', ignoreError);
     socket.on('timeout', this.onWriteTimeout);
   }
 
@@ -101,11 +101,6 @@ export class Connection {
   /** Whether the client has half-closed the connection or the connection is closed. */
   get isGone(): boolean {
     return this.isHalfClosed || this.state === 'closed';
-  }
-
-  /** Time at which the idle timeout expires. Meaningful only while `isIdle`. */
-  get idleUntil(): number {
-    return this.deadline;
   }
 
   /**
@@ -159,7 +154,7 @@ export class Connection {
     else this.socket.destroy();
   }
 
-  private readonly onData = (chunk: Buffer): void => {
+  readonly onData = (chunk: Buffer): void => {
     if (this.state === 'closing') {
       this.discarded += chunk.length;
       if (this.discarded > discardedBytesMax) this.socket.destroy();
@@ -167,7 +162,7 @@ export class Connection {
     }
     this.unread = this.unread.length === 0 ? chunk : Buffer.concat([this.unread, chunk]);
     if (this.state === 'head' || this.state === 'body') this.advance();
-    else if (this.unread.length > pipelinedBytesMax) this.socket.pause();
+    else if (this.state === 'waiting' || this.unread.length > pipelinedBytesMax) this.socket.pause();
     // Copy the remainder, because the receive buffer is reused across all connections.
     if (this.unread.length > 0 && this.unread.buffer === chunk.buffer) this.unread = Buffer.from(this.unread);
   };
@@ -175,9 +170,7 @@ export class Connection {
   private readonly onEnd = (): void => {
     this.isHalfClosed = true;
     this.keepAlive = false;
-    // There is no response to flush, and a client that exits can close thousands of connections at once.
-    if (this.isIdle && !this.isUsed) this.socket.destroy();
-    else if (this.isIdle) this.close();
+    if (this.isIdle) this.close();
     else if (this.state === 'head' || this.state === 'body')
       this.rejectAndClose(
         notAppliedError('malformed-request', 'the connection closed before the request was complete'),
@@ -227,14 +220,13 @@ export class Connection {
   }
 
   private readHead(): boolean {
-    while (this.unread.length >= 2 && this.unread[0] === 0x0d && this.unread[1] === 0x0a)
+    while (this.unread.length >= 2 && this.unread[0] === 0x0d && this.unread[1] === 0x0a) {
       this.unread = this.unread.subarray(2);
-    if (this.unread.length === 0) return false;
-    const { httpLimits, tls } = this.context;
-    if (this.unread[0] === tlsHandshakeByte && tls.context !== null && !(this.socket instanceof TLSSocket)) {
-      this.detach((socket, unread) => this.context.secure(socket, unread));
-      return false;
+      this.emptyLines += 1;
+      if (this.emptyLines > emptyLinesMax) this.rejectAndClose(notHttpError());
     }
+    if (this.unread.length === 0) return false;
+    const { httpLimits } = this.context;
     const end = this.unread.indexOf(headEnd);
     if (end > httpLimits.headBytesMax || (end < 0 && this.unread.length > httpLimits.headBytesMax)) {
       this.rejectAndClose(headTooLargeError(this.unread, httpLimits.headBytesMax));
@@ -257,16 +249,18 @@ export class Connection {
 
   private route(head: RequestHead, keepAlive: boolean, headLength: number): boolean {
     if (head.method === 'CONNECT') throw new KvorumError('method-not-allowed', 'CONNECT is not supported.');
-    this.isUsed = true;
     this.request.enter(head);
     const target = splitRequestTarget(head.target);
     const route = this.context.routes.find(target.path);
-    if (route === null) {
-      this.detach((socket, unread) => this.context.handOver(socket, unread));
+    if (route !== null) this.request.begin(head, route);
+    if (!this.request.admit(head, this.onAdmitted)) {
+      this.state = 'waiting';
       return false;
     }
-    this.request.begin(head, route);
-    if (this.isOverLimit) throw overloadedError('connections');
+    if (route === null) {
+      this.handOver();
+      return false;
+    }
     const rejection = this.context.guard.rejectionReason(head, this.request.isLoopback);
     if (rejection !== '') throw new KvorumError('origin-not-allowed', `Nothing was applied: ${rejection}`);
     this.unread = this.unread.subarray(headLength);
@@ -293,6 +287,15 @@ export class Connection {
     if (value !== null) this.perform(route, value);
     return true;
   }
+
+  /** Processes the head of a waiting request again, because the access policy may have changed. */
+  private readonly onAdmitted = (): void => {
+    if (this.state !== 'waiting') return;
+    this.state = 'head';
+    this.socket.resume();
+    this.advance();
+    if (this.isHalfClosed) this.onEnd();
+  };
 
   private beginBody(head: RequestHead, { endpoint }: Route): void {
     if (head.expect !== null) {
@@ -403,9 +406,11 @@ export class Connection {
     const { socket, isVersion11: isChunked } = this;
     this.keepAlive &&= isChunked && !this.context.isLeaving();
     this.state = 'streaming';
+    this.admission.release();
     socket.write(this.context.writer.streamHead(response, isChunked, !this.keepAlive), 'latin1');
     this.stream = new ResponseStream(socket, source, isChunked, this.context, (writtenBytes) => {
       this.stream = null;
+      this.admission.markAuthenticated();
       if (!source.isEndless) this.traffic.completed(costOf(writtenBytes));
       this.afterResponse(!this.keepAlive, !socket.writableNeedDrain);
     });
@@ -420,6 +425,7 @@ export class Connection {
   private nextRequest(): void {
     this.state = 'head';
     this.request.end();
+    this.emptyLines = 0;
     this.deadline = this.context.now() + this.context.httpLimits.idleMs;
     if (this.socket.isPaused()) this.socket.resume();
   }
@@ -440,24 +446,17 @@ export class Connection {
     if (this.socket.isPaused()) this.socket.resume();
   }
 
-  /**
-   * Stops handling the socket without closing it. Passes it to its new owner, `reader`, together with the
-   * bytes that were received but not yet processed.
-   */
-  private detach(reader: (socket: Socket, unread: Buffer) => void): void {
+  /** Passes the socket and its unprocessed bytes to the Node.js HTTP server. */
+  private handOver(): void {
     const { socket, unread } = this;
     this.bytes.release();
     socket.off('end', this.onEnd);
     socket.off('close', this.onClose);
     socket.off('drain', this.onDrain);
-    socket.off('error', ignoreError);
     socket.off('timeout', this.onWriteTimeout);
     this.state = 'closed';
     this.unread = nothing;
     this.context.closed(this);
-    reader(socket, Buffer.from(unread));
+    this.context.handOver(this.admission, Buffer.from(unread));
   }
 }
-
-/** A no-op listener for socket errors. They need no handling, because a `close` event always follows. */
-const ignoreError = (): void => undefined;

@@ -2,19 +2,13 @@
  * State of the request that a connection is processing: the parsed request, its authorization and its request
  * ID.
  */
-import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { KvorumError } from '../../../core/errors.js';
 import { isLoopback } from '../../../platform/http/origin-guard.js';
 import { randomId } from '../../../platform/random.js';
 import { errorResponse, requestIdHeader, type HttpResponse } from '../../../platform/http/response.js';
 import type { TypeTaggedValue } from '../../service/operation.js';
-import {
-  VerificationPendingError,
-  type AuthenticationCache,
-  type AuthenticatedClient,
-  type AuthContext,
-} from '../auth/authorizer.js';
+import type { AuthenticationCache, AuthenticatedClient, AuthContext } from '../auth/authorizer.js';
 import { basicToBearer } from '../auth/authenticator.js';
 import { isWriteRequest } from '../auth/required-permissions.js';
 import type { ApiRequest } from '../request-types.js';
@@ -24,6 +18,8 @@ import { clientNameOf } from './bulk-scheduler.js';
 import type { ConnectionOptions } from './connection-context.js';
 import type { RequestHead } from './request-head.js';
 import type { EnclosedRequest, HttpCaller, RespondCallback, Route } from '../endpoint.js';
+import type { Admission } from '../../../platform/admission/admission.js';
+import { overloadedError } from '../../../core/rejections.js';
 
 export class CurrentRequest implements AuthContext, HttpCaller {
   method = '';
@@ -52,11 +48,8 @@ export class CurrentRequest implements AuthContext, HttpCaller {
    * The current request as parsed by its route's handler, or null if it has not been parsed and accepted yet.
    */
   private apiRequest: ApiRequest | null = null;
-  /**
-   * Resolves when the signature of the request's bearer token has been verified. The request is not executed
-   * before then. Null if no verification is pending.
-   */
-  private verification: Promise<void> | null = null;
+  /** Whether the request has already waited for admission. */
+  private hasWaited = false;
   /**
    * Whether this request's route uses `KvService.execute`, which writes its own audit record. If so, {@link
    * record} does not write a second one.
@@ -72,14 +65,14 @@ export class CurrentRequest implements AuthContext, HttpCaller {
   /** @param enclosing - The request in whose body this request arrived, if any. */
   constructor(
     private readonly context: ConnectionOptions,
-    private readonly socket: Socket,
+    private readonly admission: Admission,
     private readonly connection: { readonly isGone: boolean },
     enclosing?: CurrentRequest,
   ) {
     this.authCache = enclosing?.authCache ?? { authorization: null, client: null };
-    this.isLoopback = enclosing?.isLoopback ?? isLoopback(socket);
-    this.isSecure = socket instanceof TLSSocket;
-    this.address = enclosing?.address ?? socket.remoteAddress ?? '';
+    this.isLoopback = enclosing?.isLoopback ?? isLoopback(admission.socket);
+    this.isSecure = admission.socket instanceof TLSSocket;
+    this.address = admission.address;
   }
 
   get isGone(): boolean {
@@ -114,18 +107,45 @@ export class CurrentRequest implements AuthContext, HttpCaller {
   enter(head: RequestHead): void {
     const { loopbackBypass, tls } = this.context;
     this.method = head.method;
-    this.isLocal = loopbackBypass.allows(this.isLoopback, head);
-    if (!this.isSecure && !this.isLocal && tls.mode !== 'none') tls.admitPlaintext(this.socket);
+    this.isLocal = loopbackBypass.allows(this.admission.isLoopbackPort, head);
+    this.authorization = head.authorization;
+    if (this.isSecure || this.isLocal || tls.mode === 'none') return;
+    if (!this.hasWaited || tls.mode === 'required') tls.admitPlaintext(this.admission.socket);
   }
 
   begin(head: RequestHead, route: Route): void {
     this.route = route;
     this.requestId = sanitizeRequestId(head.requestId);
     this.origin = head.origin;
-    const { authorization } = head;
-    this.authorization =
-      route.endpoint.acceptsBasicAuth === true ? basicToBearer(authorization) : authorization;
+    if (route.endpoint.acceptsBasicAuth === true) this.authorization = basicToBearer(head.authorization);
     this.traceparent = head.traceparent;
+  }
+
+  /**
+   * Authenticates the caller before any body is read, and moves the connection to the corresponding pool.
+   *
+   * @returns False if the request must wait until `retry` is called.
+   * @throws KvorumError `overloaded` if the client has too many connections.
+   */
+  admit(head: RequestHead, retry: () => void): boolean {
+    const { admission, route, hasWaited } = this;
+    const isAuthenticated = this.context.authorizer?.recognize(this) ?? true;
+    if (isAuthenticated === true) {
+      // Probes and status requests can use the allowance for unauthenticated callers.
+      if (admission.markAuthenticated(this.clientName) || (route === null && head.method === 'GET'))
+        return true;
+      throw overloadedError('connections');
+    }
+    this.hasWaited = true;
+    if (isAuthenticated !== false) {
+      void isAuthenticated.then(retry);
+      return false;
+    }
+    admission.markUnauthenticated();
+    // The other routes are paced by their own server, and the rejection of a body closes the connection.
+    if (hasWaited || route === null || head.isChunked || (head.contentLength ?? 0) > 0) return true;
+    admission.takeTurn(retry);
+    return false;
   }
 
   end(): void {
@@ -138,7 +158,7 @@ export class CurrentRequest implements AuthContext, HttpCaller {
     this.apiRequest = null;
     this.authorized = null;
     this.isExecuted = false;
-    this.verification = null;
+    this.hasWaited = false;
     this.client = null;
     this.endWaiting = null;
     this.isInterrupted = false;
@@ -147,36 +167,13 @@ export class CurrentRequest implements AuthContext, HttpCaller {
   /** Parses and authorizes the request head. Throws `KvorumError` to reject it before the body is read. */
   accept(route: Route, head: RequestHead, target: PathAndQuery): void {
     const apiRequest = route.accept(head, target);
-    this.verification = this.authorize(apiRequest);
+    this.context.service.authorize(this, apiRequest);
     this.apiRequest = apiRequest;
-  }
-
-  /**
-   * Checks the client's permissions and rate limit for a request.
-   * @returns Null if the request may run. If the signature of its token must be verified first, a promise
-   *   that resolves after the verification.
-   * @throws KvorumError if the request is rejected.
-   */
-  private authorize(apiRequest: ApiRequest): Promise<void> | null {
-    try {
-      this.context.service.authorize(this, apiRequest);
-      return null;
-    } catch (error) {
-      if (error instanceof VerificationPendingError) return error.verification;
-      throw error;
-    }
   }
 
   perform(route: Route, body: Uint8Array, respond: RespondCallback): void {
     let { apiRequest } = this;
     if (apiRequest === null) throw new Error('the connection has no accepted request to execute');
-    if (this.verification !== null) {
-      const pending = apiRequest;
-      this.verification
-        .then(() => this.performVerified(route, pending, body, respond))
-        .catch((error: unknown) => this.abort(error));
-      return;
-    }
     this.apiRequest = null;
     this.bodyBytes = body.length;
     const { endpoint } = route;
@@ -198,7 +195,7 @@ export class CurrentRequest implements AuthContext, HttpCaller {
   }
 
   dispatch(route: Route, { head, target, body, isFirst }: EnclosedRequest, respond: RespondCallback): void {
-    const request = new CurrentRequest(this.context, this.socket, this.connection, this);
+    const request = new CurrentRequest(this.context, this.admission, this.connection, this);
     request.method = head.method;
     request.isLocal = this.isLocal;
     request.requestId = this.requestId;
@@ -229,26 +226,10 @@ export class CurrentRequest implements AuthContext, HttpCaller {
     }
   }
 
-  /** Authorizes and executes a request that had to wait until the signature of its token was verified. */
-  private performVerified(
-    route: Route,
-    apiRequest: ApiRequest,
-    body: Uint8Array,
-    respond: RespondCallback,
-  ): void {
-    try {
-      this.verification = this.authorize(apiRequest);
-    } catch (error) {
-      this.apiRequest = null;
-      return respond(this.rejectionResponse(this.containError(error)));
-    }
-    this.perform(route, body, respond);
-  }
-
   /** Reauthorizes the request. Returns the error if it is no longer allowed, and null otherwise. */
   reauthorize(): KvorumError | null {
     const rejection = this.isSecure || this.isLocal ? null : this.context.tls.plaintextRejection;
-    if (rejection !== null || this.apiRequest === null || this.verification !== null) return rejection;
+    if (rejection !== null || this.apiRequest === null) return rejection;
     try {
       this.context.service.authorize(this, this.apiRequest);
       return null;
@@ -268,7 +249,7 @@ export class CurrentRequest implements AuthContext, HttpCaller {
    */
   abort(error: unknown): void {
     this.containError(error);
-    this.socket.destroy();
+    this.admission.socket.destroy();
   }
 
   rejectionResponse(error: KvorumError): HttpResponse {

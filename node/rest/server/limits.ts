@@ -1,10 +1,8 @@
 /** Resource limits and timeouts of the HTTP server. Every wait and every buffer is bounded. */
+import { defaultListenerLimits, type ListenerLimits } from '../../../platform/admission/admission.js';
 
-export interface HttpLimits {
-  /** Maximum combined size of the request line and header fields. */
-  headBytesMax: number;
+export interface HttpLimits extends ListenerLimits {
   fieldsMax: number;
-  connectionsMax: number;
   /**
    * Maximum number of open streaming responses, such as watches and exports. Their connections do not count
    * toward `connectionsMax`.
@@ -29,20 +27,8 @@ export interface HttpLimits {
    * data are paused.
    */
   sendQueueBytesMax: number;
-  /** Timeout from the first byte of a request to the end of its headers. */
-  headMs: number;
-  /**
-   * Timeout for receiving a request body, in milliseconds. It is extended as long as data arrives at a rate
-   * of at least `bodyBytesPerSecondMin`.
-   */
-  bodyMs: number;
+  /** Minimum rate at which a body must arrive to extend `bodyMs`. */
   bodyBytesPerSecondMin: number;
-  /**
-   * Keep-alive timeout between requests. It is longer than that of common clients (Go 90 s, curl 118 s), so
-   * that the client closes an idle connection first. If the server closed it, a request could already be in
-   * transit.
-   */
-  idleMs: number;
   /** Timeout for a client to read more of a response. Any progress restarts it. */
   writeMs: number;
   /** How long a closing connection keeps reading, so that a TCP reset does not discard the final response. */
@@ -50,7 +36,8 @@ export interface HttpLimits {
 }
 
 export const defaultHttpLimits: HttpLimits = {
-  headBytesMax: 16 * 1024,
+  ...defaultListenerLimits,
+  unauthenticatedMax: 512,
   fieldsMax: 64,
   connectionsMax: 4_096,
   streamsMax: 16_384,
@@ -60,10 +47,7 @@ export const defaultHttpLimits: HttpLimits = {
   waitingBytesMax: 24 * 1024 * 1024,
   blockedStreamBytesMax: 32 * 1024 * 1024,
   sendQueueBytesMax: 32 * 1024 * 1024,
-  headMs: 10_000,
-  bodyMs: 30_000,
   bodyBytesPerSecondMin: 1_024,
-  idleMs: 150_000,
   writeMs: 30_000,
   lingerMs: 1_000,
 };

@@ -151,14 +151,9 @@ export class StreamLimiter {
   constructor(
     private readonly limits: Pick<HttpLimits, 'streamsMax' | 'sendQueueBytesMax' | 'blockedStreamBytesMax'>,
     timers: Timers,
-    private readonly changed: (count: number) => void,
   ) {
     this.sendQueues = new SendQueueLimiter(this.open, limits.sendQueueBytesMax, timers);
     this.blocked = new BlockedStreamLimiter(limits.blockedStreamBytesMax, timers);
-  }
-
-  get count(): number {
-    return this.open.size;
   }
 
   get isFull(): boolean {
@@ -167,13 +162,12 @@ export class StreamLimiter {
 
   add(stream: LimitedStream): void {
     this.open.add(stream);
-    this.changed(this.count);
   }
 
   /** Unregisters a stream. Idempotent. */
   remove(stream: LimitedStream & BlockedStream): void {
     this.blocked.remove(stream);
     this.sendQueues.remove(stream);
-    if (this.open.delete(stream)) this.changed(this.count);
+    this.open.delete(stream);
   }
 }

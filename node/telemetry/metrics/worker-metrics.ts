@@ -40,12 +40,6 @@ export const requestMetrics = {
   ),
   watches: gauge('kvorum_watches', 'Active client watches on this worker.'),
   connections: gauge('kvorum_connections', 'Open client connections.'),
-  droppedConnections: counter(
-    'kvorum_connections_dropped_total',
-    'Client connections dropped at the connection limit. evicted: an idle connection ' +
-      'was closed; rejected: a new connection was not accepted because none was idle.',
-    { action: ['evicted', 'rejected'] },
-  ),
   plaintextRequests: counter(
     'kvorum_plaintext_requests_total',
     'Plaintext requests received while TLS is optional or required. The log lists the client ' +

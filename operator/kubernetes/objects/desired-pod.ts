@@ -26,6 +26,7 @@ import { buildPod, temporaryDirectory } from './pod-builder.js';
 import type { RestoreSource } from './restore-source.js';
 import { clusterKeyMounts } from './cluster-key-volume.js';
 import { veleroExcludeLabels } from './velero.js';
+import { podLoopbackPort } from '../../../core/address.js';
 
 const dataDir = '/data';
 /**
@@ -155,6 +156,7 @@ function workerVariables(cluster: KvorumCluster): Record<string, string> {
     KVORUM_PORT: String(clientPort),
     KVORUM_PEER_PORT: String(peerPort),
     KVORUM_OPS_PORT: String(opsPort),
+    KVORUM_LOOPBACK_PORT: String(podLoopbackPort),
     // The access policy, including the authentication mode, is delivered at runtime and needs no restart.
     KVORUM_WAIT_FOR_ACCESS_POLICY: 'true',
     KVORUM_SHUTDOWN_DELAY: `${shutdownDelaySeconds}s`,

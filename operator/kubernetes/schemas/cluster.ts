@@ -156,8 +156,8 @@ const clients = z
     allowUnauthenticatedLoopback: z
       .boolean()
       .describe(
-        "If true (default), requests to a pod's loopback address, such as those of kubectl port-forward, " +
-          'need neither a token nor TLS. Set it to false if a service mesh forwards traffic to that address.',
+        'If true (default), requests to 127.0.0.1:8081 in a worker pod, the port for kubectl port-forward, ' +
+          'need neither a token nor TLS.',
       ),
   })
   .partial()

@@ -72,9 +72,13 @@ export function pastedCommands(trial: Trial): Promise<void> {
   return recordScenario(trial, 'port-forward and curl', '', async (row) => {
     const { namespace, release } = trial.kubernetes;
     const port = '18080';
-    const forward = spawn('kubectl', ['-n', namespace, 'port-forward', `svc/${release}`, `${port}:80`], {
-      stdio: 'ignore',
-    });
+    const forward = spawn(
+      'kubectl',
+      ['-n', namespace, 'port-forward', `statefulset/${release}-worker`, `${port}:8081`],
+      {
+        stdio: 'ignore',
+      },
+    );
     try {
       await waitFor('the port-forward', 20_000, async () => {
         return (await fetch(`http://localhost:${port}/readyz`)).ok ? true : undefined;

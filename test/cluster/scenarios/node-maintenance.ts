@@ -248,7 +248,7 @@ async function accessKeys(kubernetes: Kubernetes, method: 'PUT' | 'GET', failedN
     await Promise.all(Array.from({ length: 16 }, async (_, first) => {
       for (let i = first; i < 2048; i += 16) {
         const body = '${method}' === 'PUT' ? 'value-' + i : undefined;
-        const response = await fetch('http://localhost:8080/v1/kv/maintenance/' + i, { method: '${method}', body });
+        const response = await fetch('http://127.0.0.1:8081/v1/kv/maintenance/' + i, { method: '${method}', body });
         const text = await response.text();
         if (!response.ok || (!body && text !== 'value-' + i)) throw new Error('key ' + i + ': ' + text);
       }

@@ -95,8 +95,12 @@ async function installAndBackUp(trial: Trial, row: Row): Promise<void> {
     'put',
     'key',
     'value',
-    '--endpoint=http://localhost:8080',
+    '--endpoint=http://127.0.0.1:8081',
   ]);
+  // A service mesh proxy delivers the traffic of the Service in this way.
+  const script = `fetch('http://127.0.0.1:8080/v1/kv/key').then((r) => console.log(r.status))`;
+  const proxied = await kubernetes.kubectl(['exec', 'kv-worker-0', '--', 'node', '-e', script]);
+  if (!/^40[13]/.test(proxied)) row.problems.push(`the client port responded without a token: ${proxied}`);
   await checkPolicyIsEnforced(trial, row);
 
   await helm(['upgrade', ...chart, '--reuse-values', ...backupValues]);

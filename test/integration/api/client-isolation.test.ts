@@ -169,13 +169,11 @@ describe('while the capacity for bulk work is in use', () => {
 });
 
 it('at the connection limit, a connection that was never used is evicted before an older one in use', async () => {
-  const { api, clock } = await start({ httpLimits: { connectionsMax: 2 } });
+  const { api } = await start({ httpLimits: { connectionsMax: 1 } });
   const used = await api.accept();
   used.connection.send('GET /v1/kv/a HTTP/1.1\r\nHost: a\r\n\r\n');
   await used.connection.untilReceived('404');
-  clock.advance(1);
   const leaked = await api.accept();
-  clock.advance(1_000);
   const newest = await api.accept();
   const sockets = [used, leaked, newest].map(({ serverSocket }) => serverSocket);
   expect(sockets.map(({ destroyed }) => destroyed)).toEqual([false, true, false]);

@@ -204,7 +204,12 @@ describe('the HTTP server at its connection limit', () => {
 
   it('closes the connection that has been idle the longest to serve a health probe', async () => {
     const idle = [];
-    while (idle.length < connectionsMax) idle.push((await api.accept()).connection);
+    while (idle.length < connectionsMax) {
+      const connection = api.connect();
+      connection.send(get('/v1/kv/a'));
+      await connection.untilReceived('404');
+      idle.push(connection);
+    }
     const [first, second] = idle;
     first?.send(put('/v1/kv/a', 'one'));
     await first?.untilReceived('201 Created');

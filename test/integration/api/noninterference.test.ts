@@ -97,7 +97,6 @@ class Subject {
     };
     const identify = () => ({ subject: '', access: [], rules: [] });
     const nothing = () => undefined;
-    const awaitVerification = () => Promise.resolve();
     const unlimited = {
       admit: nothing,
       start: nothing,
@@ -108,7 +107,7 @@ class Subject {
       isOpen: false,
       check,
       identify,
-      awaitVerification,
+      recognize: () => true,
       ...unlimited,
       complete: nothing,
       onChange: nothing,

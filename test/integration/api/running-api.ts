@@ -71,9 +71,9 @@ export class RunningApi {
     });
   }
 
-  async start(): Promise<this> {
-    await new Promise<void>((resolve) => this.api.server.listen(0, '127.0.0.1', resolve));
-    this.port = (this.api.server.address() as AddressInfo).port;
+  async start(name: 'server' | 'loopbackServer' = 'server'): Promise<this> {
+    await new Promise<void>((resolve) => this.api[name].listen(0, '127.0.0.1', resolve));
+    this.port = (this.api[name].address() as AddressInfo).port;
     return this;
   }
 

@@ -135,10 +135,10 @@ it('a worker closes the watches of unauthenticated clients when it starts to enf
   expect(api.store.watches[0]?.isStopped).toBe(true);
 });
 
-it('a worker limits the number of new tokens verified per second', async () => {
+it('a worker limits the number of new tokens that wait for verification', async () => {
   const accounts = Array.from({ length: 230 }, (_, index) => `shop/a${index}`);
   const created = await Promise.all(accounts.map((account) => tokenIssuer.token(account)));
-  // All checks run synchronously, so they fall into the same one-second window.
+  // All checks run synchronously, so no verification finishes in between.
   const requested = created.map((token) => {
     try {
       gate.check({ authorization: `Bearer ${token}`, requestId: '', address: '' }, { type: 'view' });
@@ -161,9 +161,9 @@ it('a worker that receives many forged tokens throttles token verification only 
       return (error as { code: string }).code;
     }
   };
-  for (let index = 0; index < 20; index += 1)
-    await gate.awaitVerification(`Bearer ${await forger.token(`shop/a${index}`)}`, '10.0.0.7');
+  const forged = await Promise.all(Array.from({ length: 200 }, (_, index) => forger.token(`shop/a${index}`)));
   const fresh = await tokenIssuer.token('shop/cart');
+  for (const token of forged) codeOf(token, '10.0.0.7');
   expect([codeOf(fresh, '10.0.0.7'), codeOf(fresh, '10.0.0.8')]).toEqual(['overloaded', 'unauthenticated']);
 });
 

@@ -32,7 +32,9 @@ async function started(mode: TlsMode, options: ConstructorParameters<typeof Runn
   const certificate = new ServerCertificate(certificates.files, keys);
   certificate.read();
   const tls = new ClientTls(mode, certificate, keys);
-  const api = await new RunningApi({}, { tls, ...options }).start();
+  const api = await new RunningApi({}, { tls, ...options }).start(
+    options.loopbackBypass ? 'loopbackServer' : 'server',
+  );
   apis.push(api);
   return { api, tls, certificate };
 }
@@ -205,7 +207,7 @@ describe('requests between cluster processes', () => {
   });
 });
 
-describe('a request from localhost when unauthenticated loopback access is enabled', () => {
+describe('a request on the loopback port when unauthenticated loopback access is enabled', () => {
   it('requires neither TLS nor authentication, unless the request was proxied', async () => {
     const { api } = await started('required', { loopbackBypass: new LoopbackAuthBypass(true) });
     expect(await plainStatus(api)).toBe(404);

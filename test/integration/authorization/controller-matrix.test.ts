@@ -68,7 +68,7 @@ function controllerWith(options: { backups?: BackupRoutesOptions; isLoopbackOnly
   const write = (line: string) => void logLines.push(line);
   const logger = createLogger({ level: 'info', format: 'json', fields: {}, write });
   const settings = () => ({ id: 'c', source, metrics: new Metrics(), logger, viewers, ...options });
-  return { server: createStatusServer(settings()), app: createControllerApp(settings()) };
+  return { listener: createStatusServer(settings()), app: createControllerApp(settings()) };
 }
 
 const local = { mode: 'local', ...controllerWith({ backups }), port: 0 };
@@ -76,10 +76,11 @@ const kubernetes = { mode: 'Kubernetes', ...controllerWith({ isLoopbackOnly: tru
 
 beforeAll(async () => {
   await Promise.all([secured.api.start(), open.start()]);
-  for (const one of [local, kubernetes]) one.port = await listenOnAddress(one.server, '127.0.0.1', 0);
+  local.port = await listenOnAddress(local.listener.server, '127.0.0.1', 0);
+  kubernetes.port = await listenOnAddress(kubernetes.listener.loopbackServer, '127.0.0.1', 0);
 });
 afterAll(async () => {
-  for (const { server } of [local, kubernetes]) server.close().closeAllConnections();
+  for (const { listener } of [local, kubernetes]) listener.close();
   await Promise.all([secured.api.stop(), open.stop()]);
   rmSync(directory, { recursive: true });
 });
@@ -109,14 +110,12 @@ describe.each([
   });
 });
 
-it('on Kubernetes, the controller serves only probes and metrics to other hosts', async () => {
-  const { server } = controllerWith({ isLoopbackOnly: true });
-  // The test host may have no other address than the loopback address.
-  server.on('connection', (socket) => Object.defineProperty(socket, 'localAddress', { value: '10.0.0.7' }));
-  const port = await listenOnAddress(server, '127.0.0.1', 0);
+it('on Kubernetes, the controller serves only probes and metrics on its network port, even to a proxy in the pod', async () => {
+  const { listener } = controllerWith({ isLoopbackOnly: true });
+  const port = await listenOnAddress(listener.server, '127.0.0.1', 0);
   const served: string[] = [];
   for (const view of views) if ((await send(port, view, null)).status !== 403) served.push(view.target);
-  server.close().closeAllConnections();
+  listener.close();
   expect(served).toEqual(['/livez', '/readyz', '/startupz', '/metrics']);
 });
 

@@ -3,7 +3,6 @@
  * slow viewers.
  */
 import { connect, type AddressInfo, type Socket } from 'node:net';
-import type { Server } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import type { ClusterSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
 import { applySnapshotDelta, type SnapshotDelta } from '../../../core/status-snapshot/snapshot-delta.js';
@@ -16,6 +15,7 @@ import { SystemTimers } from '../../../operator/system-timers.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { until } from '../../support/until.js';
+import type { Listener } from '../../../platform/admission/listener.js';
 
 jest.setTimeout(120_000);
 
@@ -73,7 +73,7 @@ class Viewer {
   }
 }
 
-let server: Server;
+let listener: Listener;
 let viewers: SseClients;
 let feed: StatusSnapshotFeed;
 let log: EventLog;
@@ -102,20 +102,19 @@ beforeEach(async () => {
     pidOf: () => null,
     notReady: () => null,
   };
-  server = createStatusServer({
+  listener = createStatusServer({
     id: 'controller-1',
     source: status,
     metrics: new Metrics(),
     logger,
     viewers,
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  await new Promise<void>((resolve) => listener.server.listen(0, '127.0.0.1', resolve));
+  url = `http://127.0.0.1:${(listener.server.address() as AddressInfo).port}`;
 });
-afterEach(async () => {
+afterEach(() => {
   for (const viewer of open.splice(0)) viewer.close();
-  server.closeAllConnections();
-  await new Promise((resolve) => server.close(resolve));
+  listener.close();
 });
 
 function never(): never {
@@ -181,7 +180,7 @@ describe('the static files of the status page', () => {
     for (const path of ['page', 'page/', 'page/ui/tsconfig.json', 'page/..%2f..%2fpackage.json']) {
       expect([path, (await fetch(`${url}/${path}`)).status]).toEqual([path, 404]);
     }
-    const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+    const socket = connect((listener.server.address() as AddressInfo).port, '127.0.0.1');
     socket.write('GET /page/../../package.json HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n');
     const reply = await new Promise<string>((resolve) => {
       let text = '';
@@ -236,7 +235,7 @@ describe('the event stream', () => {
   it('limits the number of viewers', async () => {
     for (let count = 0; count < viewersMax; count += 1) await view();
     const rejected = await fetch(`${url}/page/stream`);
-    expect(rejected.status).toBe(503);
+    expect(rejected.status).toBe(429);
     expect(rejected.headers.get('retry-after')).toBe('1');
     open.pop()?.close();
     await until('room', () => viewers.count < viewersMax);
@@ -246,7 +245,7 @@ describe('the event stream', () => {
 
   it('drops a viewer that stops reading, without affecting others', async () => {
     const reader = await view();
-    const stuck: Socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+    const stuck: Socket = connect((listener.server.address() as AddressInfo).port, '127.0.0.1');
     let closed = false;
     stuck.on('close', () => (closed = true));
     stuck.on('error', () => undefined);

@@ -1,5 +1,5 @@
 /** Tests the controller's connections to workers over real sockets. */
-import { createServer, type Socket } from 'node:net';
+import { createServer } from 'node:net';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { healthyReport } from '../../support/healthy-report.js';
 import { workerReportCodec, type WorkerReport } from '../../../core/protocol/messages/control-message.js';
@@ -9,7 +9,7 @@ import { TcpWorkerConnections } from '../../../operator/network/tcp-worker-conne
 import { SystemClock } from '../../../platform/time/clock.js';
 import { EndOfTickScheduler } from '../../../platform/time/end-of-tick.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
-import { acceptPeer } from '../../../platform/stream/transport.js';
+import { clusterKeyTls } from '../../../platform/stream/transport.js';
 import { preamble } from '../../../platform/stream/frame-parser.js';
 import { createStreamSettings } from '../../../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../../../platform/stream/stream-metrics.js';
@@ -25,6 +25,7 @@ import {
 } from '../peers/peer-fixture.js';
 import { testKeys } from '../../support/cluster-keys.js';
 import { until } from '../../support/until.js';
+import { Listener } from '../../../platform/admission/listener.js';
 
 afterEach(closeAll);
 
@@ -117,11 +118,12 @@ describe('connections between the controller and workers', () => {
   async function slowWorker(id: string, answerMs: number) {
     const seen = { id, port: 0, taken: 0 };
     const response = Buffer.concat([preamble('stream'), framed(encode(helloCodec, helloOf({ id })))]);
-    const server = createServer((socket) => {
-      seen.taken += 1;
-      const respond = (secured: Socket) => setTimeout(() => secured.write(response), answerMs);
-      acceptPeer(socket, testKeys, 5_000, respond, () => socket.destroy());
+    const { server } = new Listener({
+      tls: clusterKeyTls(testKeys),
+      onTls: ({ socket }) => setTimeout(() => socket.write(response), answerMs),
+      onPlaintext: ({ socket }) => socket.destroy(),
     });
+    server.on('connection', () => (seen.taken += 1));
     await new Promise<void>((resolve) => server.listen(0, host, resolve));
     closeLater(() => server.close());
     const address = server.address();

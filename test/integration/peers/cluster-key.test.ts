@@ -121,6 +121,18 @@ describe('a worker that requires the cluster key from its peers', () => {
     expect(worker.inbox.connected).toEqual([]);
   });
 
+  it('keeps its peers and accepts new ones during a flood of incomplete handshakes', async () => {
+    const [a, b, c] = [await startWorker('a'), await startWorker('b'), await startWorker('c')];
+    join(a, c);
+    await until('the first peer', () => c.inbox.connected.length === 1);
+    const hello = Buffer.from('16030100ff01', 'hex');
+    const flood = Array.from({ length: 200 }, () => dialPlaintext(c.port, hello).resume());
+    join(a, b, c);
+    await until('the end of the flood', () => flood.every(({ closed }) => closed));
+    await until('the second peer', () => c.inbox.connected.length >= 2);
+    expect(c.inbox.disconnected).toEqual([]);
+  });
+
   it('does not reveal its cluster ID or local store ID to a peer that has the key but the wrong cluster ID', async () => {
     const worker = await startWorker('b');
     const response = await responseTo(dial, worker.port, 'guessed');

@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import type { IncomingMessage, Server } from 'node:http';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { podLoopbackPort } from '../../../core/address.js';
 
 export interface Forwarding {
   /** Returns the local port on which a pod listens, or undefined if the pod does not exist. */
@@ -27,7 +28,7 @@ export function servePortForwards(server: Server, forwarding: Forwarding): (pod:
   server.on('upgrade', (request: IncomingMessage, socket: Duplex) => {
     socket.on('error', () => undefined);
     const [, pod = '', port = ''] = podPath.exec(request.url ?? '') ?? [];
-    const target = forwarding.portOf(pod);
+    const target = Number(port) === podLoopbackPort ? forwarding.portOf(pod) : undefined;
     const status = forwarding.refusal ?? (target === undefined ? 404 : 101);
     const offered = (request.headers['sec-websocket-protocol'] ?? '').split(/, ?/);
     if (status !== 101 || target === undefined || !offered.includes(protocol)) {

@@ -1,5 +1,4 @@
 /** Tests the status page of a standby operator, and of an active operator that has no cluster yet. */
-import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser } from 'playwright-core';
@@ -10,6 +9,7 @@ import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { launchChromium, WatchedPage } from './chromium.js';
 import { describeWith } from '../../support/conditional-tests.js';
+import type { Listener } from '../../../platform/admission/listener.js';
 
 jest.setTimeout(180_000);
 
@@ -17,7 +17,7 @@ const controller = 'kv-operator-7d9f-abcde';
 const other = 'kv-operator-7d9f-fghij';
 const nothingSeen = { safety: () => null, dataBrowser: () => null };
 let browser: Browser;
-let server: Server;
+let listener: Listener;
 let active = other;
 let url = '';
 
@@ -31,21 +31,20 @@ beforeAll(async () => {
   const status = () => {
     throw new Error('not asked for here');
   };
-  server = createStatusServer({
+  listener = createStatusServer({
     id: controller,
     source: { status, ring: () => null, ...nothingSeen, pidOf: () => null, notReady: () => null },
     metrics: new Metrics(),
     logger: createLogger({ level: 'silent', format: 'json', fields: {} }),
     viewers: page.viewers,
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  await new Promise<void>((resolve) => listener.server.listen(0, '127.0.0.1', resolve));
+  url = `http://127.0.0.1:${(listener.server.address() as AddressInfo).port}/`;
   browser = await launchChromium();
 });
 afterAll(async () => {
   await browser.close();
-  server.closeAllConnections();
-  server.close();
+  listener.close();
 });
 
 describeWith('chromium')('the status page of an operator without a cluster', () => {
@@ -59,7 +58,7 @@ describeWith('chromium')('the status page of an operator without a cluster', () 
       });
       const { page } = watched;
       await page.getByRole('heading', { name: 'This operator is on standby' }).waitFor();
-      await page.getByText(`kubectl port-forward pod/${other} 7400:8080`).waitFor();
+      await page.getByText(`kubectl port-forward pod/${other} 7400:8081`).waitFor();
       expect(await page.getByRole('slider').count()).toBe(0);
       expect(await watched.axeViolations()).toEqual([]);
       active = controller;

@@ -46,10 +46,9 @@ async function authenticated(policy: CompiledPolicy): Promise<number> {
   gate.adopt({ ...policy, mode: 'enforce' });
   let count = 0;
   for (const authorization of [`Bearer ${token}`, `Bearer ${signed}`]) {
-    // A new address each time, so that failed verifications are not throttled.
-    const address = String(Math.random());
+    const address = '10.0.0.7';
     try {
-      await gate.awaitVerification(authorization, address);
+      await gate.recognize({ authorization, address, requestId: '' });
       gate.identify(authorization, address);
       count += 1;
     } catch (error) {

@@ -151,6 +151,12 @@ describe('an unsafe override', () => {
     expect(names.filter((name) => problemsOf({ extraEnv: [{ name, value: 'x' }] }) === '')).toEqual([]);
   });
 
+  it('does not declare the loopback port, to which a service mesh could then forward', () => {
+    const { env, ports } = containerOf(podsOf({}).worker);
+    expect(env).toContainEqual({ name: 'KVORUM_LOOPBACK_PORT', value: '8081' });
+    expect(ports).not.toContainEqual(expect.objectContaining({ containerPort: 8_081 }));
+  });
+
   it('cannot enable unauthenticated access through extraEnvFrom', () => {
     const { env } = containerOf(podsOf({ clients: { allowUnauthenticatedLoopback: false } }).worker);
     expect(env).toContainEqual({ name: 'KVORUM_ALLOW_UNAUTHENTICATED_LOOPBACK', value: 'false' });
