@@ -55,15 +55,16 @@ export interface StreamSettings {
   now: () => number;
   endOfTick: EndOfTickScheduler;
   keepalive: KeepaliveTimer;
-  /**
-   * Total bytes sent and received. All connections that use this settings object add to the same counters.
-   */
+  /** Totals of all connections that use this settings object. */
   traffic: TrafficCounters;
 }
 
 export interface TrafficCounters {
+  /** Bytes in each direction. */
   sent: number;
   received: number;
+  messages: number;
+  writes: number;
 }
 
 /**
@@ -74,7 +75,7 @@ export function createStreamSettings(
   limits: Pick<Limits, 'maxPeerQueueBytes' | 'peerIdleTimeoutMs'>,
   clock: { now(): number },
   endOfTick: EndOfTickScheduler,
-  traffic: TrafficCounters = { sent: 0, received: 0 },
+  traffic: TrafficCounters = { sent: 0, received: 0, messages: 0, writes: 0 },
 ): StreamSettings {
   const { maxPeerQueueBytes: maxQueueBytes, peerIdleTimeoutMs: idleTimeoutMs } = limits;
   const now = () => clock.now();
@@ -180,6 +181,7 @@ export class FramedStream {
   sendFrame(payload: Uint8Array): void {
     if (!this.checkCapacity()) return;
     this.outgoing.frame(payload);
+    this.settings.traffic.messages += 1;
     this.scheduleFlush();
   }
 
@@ -208,6 +210,7 @@ export class FramedStream {
   sendMessage<T>(codec: Codec<T>, message: T): void {
     if (!this.checkCapacity()) return;
     this.outgoing.message(codec, message, messageBytesMax);
+    this.settings.traffic.messages += 1;
     this.scheduleFlush();
   }
 
@@ -242,6 +245,7 @@ export class FramedStream {
     this.sentAt = this.settings.now();
     this.outgoing.take((bytes, release) => {
       this.settings.traffic.sent += bytes.length;
+      this.settings.traffic.writes += 1;
       this.socket.write(bytes, release);
     });
     // No `drain` event follows a write that the kernel accepted completely.

@@ -24,10 +24,12 @@ export const streamMetrics = {
   bytes: counter('kvorum_peer_bytes_total', 'Bytes transferred between cluster processes.', {
     direction: ['sent', 'received'],
   }),
+  messages: counter('kvorum_peer_messages_sent_total', 'Messages sent to other cluster processes.'),
+  writes: counter('kvorum_peer_writes_total', 'Socket writes that carried messages to other processes.'),
 };
 
 export class StreamMetrics {
-  readonly traffic: TrafficCounters = { sent: 0, received: 0 };
+  readonly traffic: TrafficCounters = { sent: 0, received: 0, messages: 0, writes: 0 };
   private readonly opened: CounterMetric;
   private readonly closed: CounterMetric;
   private readonly refused: CounterMetric;
@@ -40,6 +42,8 @@ export class StreamMetrics {
       [{ direction: 'sent' }, this.traffic.sent],
       [{ direction: 'received' }, this.traffic.received],
     ]);
+    metrics.total(streamMetrics.messages, () => this.traffic.messages);
+    metrics.total(streamMetrics.writes, () => this.traffic.writes);
   }
 
   countOpened(): void {

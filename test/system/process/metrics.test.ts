@@ -142,6 +142,8 @@ describe('metric values', () => {
     expect(grown('kvorum_forwards_total')).toBeGreaterThan(0);
     expect(grown('kvorum_event_loop_flushes_total')).toBeGreaterThan(64);
     expect(grown('kvorum_peer_bytes_total{direction="sent"}')).toBeGreaterThan(64 * 2 * value.length);
+    expect(grown('kvorum_peer_writes_total')).toBeGreaterThan(0);
+    expect(grown('kvorum_peer_messages_sent_total')).toBeGreaterThan(grown('kvorum_peer_writes_total'));
     const slowest = total(after[0] ?? new Map<string, number>(), 'kvorum_quorum_write_duration_seconds_sum');
     expect(slowest).toBeGreaterThan(0);
   });
