@@ -1,10 +1,11 @@
 /** Entry point of `npm run bench`. Each scenario is a subcommand. See README.md. */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { Harness } from './harness/harness.js';
 import { integer, text, type OptionSpec, type OptionValues, type Scenario } from './harness/scenario.js';
-import { writeSection } from './report/document.js';
 import { describeHost, hostWarnings } from './report/host.js';
+import { publish, type Results } from './report/publish.js';
 import { renderCharts } from './report/svg.js';
 import { formatTables, hasMissedTarget } from './report/table.js';
 import { backup } from './scenarios/backup.js';
@@ -22,6 +23,7 @@ import { scan } from './scenarios/scan.js';
 import { sustained } from './scenarios/sustained.js';
 import { throughput } from './scenarios/throughput.js';
 import { massExpiry } from './scenarios/mass-expiry.js';
+import { distDirectory } from './systems/build.js';
 
 const scenarios: Scenario[] = [
   compare,
@@ -44,9 +46,8 @@ const scenarios: Scenario[] = [
 
 const commonOptions = {
   port: integer('first of the 40 ports that the servers may use', 17_400),
-  json: text('write the results as JSON to this file'),
+  json: text('save the results to this file instead of dist/.results/SCENARIO.json'),
   svg: text('write the charts to this file'),
-  markdown: text('insert or update the results in this Markdown file'),
 };
 
 /** Runs a scenario and writes its report. Exits with code 1 if a target was missed. */
@@ -60,12 +61,13 @@ async function run(scenario: Scenario, options: OptionValues<typeof commonOption
   const tables = [report.summary ?? [], formatTables(report.tables)].flat().join('\n\n');
   const svg = report.charts === undefined ? null : renderCharts(report.charts);
   console.log(`\n${tables}`);
-  if (options.json !== '')
-    writeFileSync(options.json, `${JSON.stringify({ host, options, ...report }, null, 1)}\n`);
+  const file = options.json || path.join(distDirectory, '.results', `${scenario.name}.json`);
+  const results: Results = { scenario: scenario.name, host, ...report };
+  mkdirSync(path.dirname(file), { recursive: true });
+  writeFileSync(file, `${JSON.stringify({ ...results, options }, null, 1)}\n`);
+  console.log(`\nThe results are saved in ${file}.`);
   if (options.svg !== '' && svg !== null) writeFileSync(options.svg, svg);
   if (options.svg !== '' && svg === null) console.log(`warning: ${scenario.name} has no charts to write`);
-  if (options.markdown !== '')
-    writeSection(options.markdown, { name: scenario.name, text: `${host}\n\n${tables}`, svg });
   process.exit(hasMissedTarget(report.tables) ? 1 : 0);
 }
 
@@ -94,6 +96,13 @@ for (const scenario of scenarios) {
     command.addOption(toCommanderOption(name, spec));
   command.action((options: OptionValues<typeof commonOptions>) => run(scenario, options));
 }
+program
+  .command('publish <files...>')
+  .description('regenerate the tables and charts of the documentation from saved results')
+  .action((files: string[]) => {
+    for (const file of files)
+      publish(JSON.parse(readFileSync(file, 'utf8')) as Results, path.dirname(distDirectory));
+  });
 // Exit through `process.exit`, so that the exit handlers kill the servers and remove their data.
 process.once('SIGINT', () => process.exit(130));
 process.once('SIGTERM', () => process.exit(143));

@@ -3,6 +3,7 @@
  * their protocols itself, so a bug in it would invalidate the comparison.
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import type { Comparison } from '../../../tools/bench/comparison/results.js';
 import { Harness } from '../../../tools/bench/harness/harness.js';
 import { retry } from '../../../tools/bench/harness/timing.js';
 import { Keyspace } from '../../../tools/bench/harness/keyspace.js';
@@ -116,12 +117,14 @@ it('a short run of the throughput benchmark produces complete results and counts
 
 itWith('etcd')('a short run of the comparison measures both sides of every benchmark', async () => {
   const harness = await createHarness();
+  const sizes = { keys: 2_000, largeKeys: 2_000, workers: 3, watchers: 50 };
   // The results are not evaluated, so any etcd version and any baseline revision will do.
   const peers = { allowOldEtcd: true, baseline: 'HEAD' };
   const durations = { rounds: 1, duration: 0.3, warmUp: 0, isolationDuration: 1 };
-  const options = { ...peers, ...durations, rows: parseRows('all'), keys: 2_000, workers: 3, watchers: 50 };
-  const { tables } = await compare.run(options, harness).finally(() => harness.close());
-  const rows = tables.flatMap((table) => table.rows).filter((row) => 'ratio' in row);
-  expect(rows).toHaveLength(options.rows.length);
-  expect(rows.filter(({ ratio }) => ratio === null)).toEqual([]);
+  const options = { ...peers, ...durations, ...sizes, rows: parseRows('all') };
+  const { samples } = await compare.run(options, harness).finally(() => harness.close());
+  expect(samples).toHaveLength(options.rows.length);
+  const isMeasured = ({ own, reference, leader = reference }: Comparison) =>
+    [own, reference, leader].every(([reading]) => Number.isFinite(reading?.value));
+  expect((samples as Comparison[]).filter((comparison) => !isMeasured(comparison))).toEqual([]);
 });

@@ -25,18 +25,34 @@ describe('a benchmark comparison', () => {
   it('is evaluated by the median of the per-round ratios', () => {
     expect(comparisonRow(comparison([200, 600, 100], [100, 200, 100]))).toMatchObject({
       Kvorum: 200,
-      etcd: 100,
+      reference: 100,
       ratio: { median: 2, min: 1, max: 3 },
       result: 'met',
     });
   });
 
-  it('names the better system independently of the target', () => {
-    const row = (own: number, changes: Partial<Benchmark>) =>
-      comparisonRow(comparison([own], [100], changes));
-    expect(row(150, {})).toMatchObject({ better: 'Kvorum', result: 'MISSED' });
-    expect(row(70, { target: { atLeast: 0.6 } })).toMatchObject({ better: 'etcd', result: 'met' });
-    expect(row(70, { unit: 'ms', target: undefined })).toMatchObject({ better: 'Kvorum', result: null });
+  it('names Kvorum as faster only if it beats both ways of connecting to etcd', () => {
+    const report = (own: number, changes: Partial<Benchmark> = {}) =>
+      reportComparisons(
+        [{ ...comparison([own], [100], changes), leader: comparison([200], []).own }],
+        'etcd',
+      );
+    expect(report(150).tables[0]?.rows).toMatchObject([
+      { '÷ leader': { median: 0.75 }, '÷ any member': { median: 1.5 }, faster: 'etcd' },
+    ]);
+    expect(report(150).charts).toMatchObject([{ bars: [{ ratio: 0.75 }] }]);
+    expect(report(250).tables[0]?.rows).toMatchObject([{ faster: 'Kvorum' }]);
+    expect(report(70, { unit: 'ms' }).tables[0]?.rows).toMatchObject([{ faster: 'Kvorum' }]);
+  });
+
+  it.each([
+    [false, 'met'],
+    [true, 'MISSED'],
+  ])('with a target on the leader (%p) is %s if only the leader is fast', (isTargetOnLeader, result) => {
+    const leader = comparison([200], []).own;
+    expect(comparisonRow({ ...comparison([300], [100], { isTargetOnLeader }), leader })).toMatchObject({
+      result,
+    });
   });
 
   it.each(['own', 'reference'] as const)('misses its target if requests failed on the %s side', (side) => {
@@ -83,11 +99,13 @@ describe('a benchmark comparison', () => {
   });
 });
 
-it('benchmarks are selected by name, by prefix or by having a target', () => {
+it('benchmarks are selected by name, by prefix or as a set', () => {
   expect(parseRows('get,cpu-*')).toEqual(['get', 'cpu-get', 'cpu-put', 'cpu-mixed']);
-  expect(parseRows('targets')).toContain('watchers');
-  expect(parseRows('targets')).toEqual(expect.arrayContaining(parseRows('txn-*')));
-  expect(parseRows('targets')).not.toContain('renew');
+  expect(parseRows('default')).toContain('watchers');
+  expect(parseRows('default')).toEqual(
+    expect.arrayContaining(parseRows('ycsb-*,p99,list-writes,txn-etcd,txn-contended')),
+  );
+  expect(parseRows('default')).not.toContain('renew');
   expect(parseRows('all')).toContain('renew');
   expect(() => parseRows('get,puts')).toThrow('Unknown benchmark puts');
 });

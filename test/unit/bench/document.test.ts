@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it } from '@jest/globals';
 import { withSection, writeSection } from '../../../tools/bench/report/document.js';
+import { publish } from '../../../tools/bench/report/publish.js';
+import { check } from '../../../tools/bench/report/table.js';
 
 const document =
   'before\n<!-- measured: one -->\nold\n<!-- end of one -->\nafter\n<!-- measured: two --><!-- end of two -->\n';
@@ -37,5 +39,22 @@ it('the benchmark chart is written next to the document', () => {
     expect(readFileSync(path.join(directory, 'speed', 'one.svg'), 'utf8')).toBe('<svg/>');
   } finally {
     rmSync(directory, { recursive: true, force: true });
+  }
+});
+
+it('published results keep the targets out of the benchmark page, and host warnings on it', () => {
+  const root = mkdtempSync(path.join(tmpdir(), 'kvorum-document-'));
+  try {
+    const tables = [
+      { title: 'Rates', rows: [{ rate: 5 }] },
+      { title: 'Targets', rows: [check('rate', 5, { atLeast: 6 })] },
+    ];
+    publish({ scenario: 'one', host: 'warning: busy', tables }, root);
+    const page = readFileSync(path.join(root, 'docs/reference/benchmarks.md'), 'utf8');
+    expect(page).toContain('warning: busy\n\n### Rates');
+    expect(page).not.toContain('Targets');
+    expect(readFileSync(path.join(root, 'tools/bench/README.md'), 'utf8')).toContain('MISSED');
+  } finally {
+    rmSync(root, { recursive: true, force: true });
   }
 });

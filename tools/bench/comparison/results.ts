@@ -11,9 +11,11 @@ export interface Benchmark {
   title: string;
   /** Higher is better for `ops/s`, and lower is better for the other units. */
   unit: 'ops/s' | 'ms' | 'CPU µs';
-  /** Benchmarks without a target run only on request, unless `runsByDefault` is set. */
   target?: Target;
-  runsByDefault?: boolean;
+  /** Whether the target refers to etcd with clients on its leader, as opposed to on any member. */
+  isTargetOnLeader?: boolean;
+  /** Whether the benchmark runs only if `--rows` selects it. */
+  isOptional?: boolean;
   /** Whether the clients compete for keys. Each of them must then make progress in every round. */
   isContended?: boolean;
 }
@@ -34,6 +36,8 @@ export interface Comparison {
   isAgainstEtcd: boolean;
   own: Reading[];
   reference: Reading[];
+  /** etcd with clients on its leader. In `reference`, they are on any member. */
+  leader?: Reading[];
 }
 
 /** Returns the reading of a measurement that threw `error`. */
@@ -44,12 +48,12 @@ export function failedReading(error: unknown): Reading {
 /** Returns the result tables, and a chart of the throughput relative to etcd. */
 export function reportComparisons(comparisons: readonly Comparison[], etcdName: string): Report {
   const againstEtcd = comparisons.filter(({ isAgainstEtcd }) => isAgainstEtcd);
-  const others = comparisons.filter(({ isAgainstEtcd }) => !isAgainstEtcd);
+  const withTarget = comparisons.filter(({ benchmark }) => benchmark.target !== undefined);
   const chart = ratioChart(againstEtcd, etcdName);
   return {
     tables: [
-      { title: `Kvorum ÷ ${etcdName}`, rows: againstEtcd.map(comparisonRow) },
-      { title: 'Kvorum under different conditions', rows: others.map(comparisonRow) },
+      { title: `Kvorum and ${etcdName}`, rows: againstEtcd.map(etcdRow) },
+      { title: 'Targets', rows: withTarget.map(comparisonRow) },
       { title: 'Progress under contention', rows: comparisons.flatMap(progressRows) },
     ],
     charts: chart.bars.length > 0 ? [chart] : undefined,
@@ -57,23 +61,39 @@ export function reportComparisons(comparisons: readonly Comparison[], etcdName: 
   };
 }
 
-/** Returns the table row of a comparison. An error on either side distorts the ratio, so it misses the target. */
-export function comparisonRow(comparison: Comparison): Row {
-  const { benchmark, isAgainstEtcd, own, reference } = comparison;
-  const { title, unit, target } = benchmark;
-  const referenceName = isAgainstEtcd ? 'etcd' : 'reference';
-  const ratio = pairedRatio(comparison);
-  const errors = [...describeErrors('Kvorum', own), ...describeErrors(referenceName, reference)];
-  const isMet = errors.length === 0 && (target === undefined || meets(ratio, target));
+/** Compares Kvorum with both ways of connecting to etcd. An error fails the run, even without a target. */
+function etcdRow({ benchmark: { title, unit }, own, reference, leader = [] }: Comparison): Row {
+  const [toLeader, toAnyMember] = [pairedRatio(own, leader), pairedRatio(own, reference)];
+  const errors = [...describeErrors('Kvorum', own), ...describeErrors('etcd', [...leader, ...reference])];
   return {
     benchmark: title,
+    unit,
     Kvorum: median(own),
-    [referenceName]: median(reference),
+    'etcd, leader': median(leader),
+    'etcd, any member': median(reference),
+    '÷ leader': toLeader,
+    '÷ any member': toAnyMember,
+    faster: errors.length > 0 ? null : winner([toLeader ?? [], toAnyMember ?? []].flat(), unit),
+    ...(errors.length > 0 && { result: 'MISSED', errors: errors.join('; ') }),
+  };
+}
+
+/** Evaluates a comparison against its target. An error on either side distorts the ratio, so it is a miss. */
+export function comparisonRow(comparison: Comparison): Row {
+  const { benchmark, isAgainstEtcd, own } = comparison;
+  const { title, unit, target, isTargetOnLeader = false } = benchmark;
+  const reference = isTargetOnLeader ? (comparison.leader ?? []) : comparison.reference;
+  const ratio = pairedRatio(own, reference);
+  const errors = [...describeErrors('Kvorum', own), ...describeErrors('reference', reference)];
+  const isMet = errors.length === 0 && (target === undefined || meets(ratio, target));
+  return {
+    benchmark: isAgainstEtcd ? `${title} ÷ etcd (${isTargetOnLeader ? 'leader' : 'any member'})` : title,
+    Kvorum: median(own),
+    reference: median(reference),
     unit,
     ratio,
-    ...(isAgainstEtcd && { better: ratio === null ? null : winner(ratio.median, unit) }),
     target: target === undefined ? null : formatTarget(target),
-    result: isMet ? (target === undefined ? null : 'met') : 'MISSED',
+    result: isMet ? 'met' : 'MISSED',
     ...(errors.length > 0 && { errors: errors.join('; ') }),
   };
 }
@@ -85,11 +105,14 @@ function progressRows({ benchmark, own }: Comparison): Row[] {
   return [check(`${benchmark.title}: fewest completed by a client in a round`, fewest, { atLeast: 1 })];
 }
 
-function winner(ratio: number, unit: Benchmark['unit']): string {
-  return (unit === 'ops/s' ? ratio >= 1 : ratio <= 1) ? 'Kvorum' : 'etcd';
+/** Names the faster system. Kvorum must be faster than every way of connecting to etcd. */
+function winner(ratios: readonly Summary[], unit: Benchmark['unit']): string {
+  return ratios.every((ratio) => (unit === 'ops/s' ? ratio.median > 1 : ratio.median < 1))
+    ? 'Kvorum'
+    : 'etcd';
 }
 
-function pairedRatio({ own, reference }: Comparison): Summary | null {
+function pairedRatio(own: Reading[], reference: Reading[]): Summary | null {
   const values = (readings: Reading[]) => readings.map(({ value }) => value);
   if (![...values(own), ...values(reference)].every(Number.isFinite)) return null;
   return summarizeRatios(values(own), values(reference));
@@ -109,15 +132,11 @@ function describeErrors(side: string, readings: readonly Reading[]): string[] {
 }
 
 function ratioChart(comparisons: readonly Comparison[], etcdName: string): RatioChart {
-  const bars = comparisons.flatMap((comparison) => {
-    const { title, unit, target } = comparison.benchmark;
-    const ratio = pairedRatio(comparison);
-    if (unit !== 'ops/s' || ratio === null) return [];
-    return {
-      label: title,
-      ratio: ratio.median,
-      target: target && 'atLeast' in target ? target.atLeast : null,
-    };
+  const bars = comparisons.flatMap(({ benchmark: { title, unit }, own, reference, leader }) => {
+    const ratios = [reference, leader ?? reference].map((other) => pairedRatio(own, other)?.median ?? NaN);
+    const ratio = Math.min(...ratios);
+    return unit === 'ops/s' && Number.isFinite(ratio) ? { label: title, ratio } : [];
   });
-  return { kind: 'ratios', title: `Throughput of Kvorum ÷ ${etcdName}`, sides: ['etcd', 'Kvorum'], bars };
+  const title = `Throughput of Kvorum ÷ ${etcdName} (leader or any member, whichever is faster)`;
+  return { kind: 'ratios', title, sides: ['etcd', 'Kvorum'], bars };
 }

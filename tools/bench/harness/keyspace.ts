@@ -128,7 +128,7 @@ export class Keyspace {
 }
 
 /** Returns a stride near 0.618 × `keys` (golden ratio) that is coprime to `keys`, so it visits every key. */
-function coprimeStride(keys: number): number {
+export function coprimeStride(keys: number): number {
   const gcd = (a: number, b: number): number => (b === 0 ? a : gcd(b, a % b));
   let stride = Math.max(1, Math.round(keys * 0.618));
   while (gcd(stride, keys) !== 1) stride += 1;

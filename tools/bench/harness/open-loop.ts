@@ -1,5 +1,6 @@
 /** Open-loop load generators, which send requests at a fixed rate to measure the latency that clients see. */
 import { HttpConnection } from '../wire/http-connection.js';
+import type { Load } from './closed-loop.js';
 import { randomIndex, roundRobin, times } from './indexing.js';
 import { sleep } from './timing.js';
 import { LatencyHistogram } from './latency-histogram.js';
@@ -64,15 +65,46 @@ export class PacedWriter {
       return connection.request('PUT', `/v1/kv/${this.nextKey()}`, value);
     };
     for (let dueAt = performance.now() + offsetMs; !this.isStopped; dueAt += intervalMs) {
-      const earlyMs = dueAt - performance.now();
-      if (earlyMs > 0) await sleep(earlyMs / 1_000);
-      // Measure a delayed write from its scheduled time, to avoid coordinated omission.
-      const startedAt = earlyMs > 0 ? performance.now() : dueAt;
+      const startedAt = await waitUntilDue(dueAt);
       const { status } = await put().catch(() => ({ status: 0 }));
       this.responses.add(status, performance.now() - startedAt);
     }
     connection.close();
   }
+}
+
+/** Returns the start time of a request. A delayed one counts from `dueAt`, to avoid coordinated omission. */
+async function waitUntilDue(dueAt: number): Promise<number> {
+  const earlyMs = dueAt - performance.now();
+  if (earlyMs <= 0) return dueAt;
+  await sleep(earlyMs / 1_000);
+  return performance.now();
+}
+
+/**
+ * Runs `perSecond` steps of `load` per second. Every scheduled step runs, even if that takes longer than
+ * `seconds`. Of the steps in the lead-in, only the failures are reported.
+ */
+export async function measureAtRate<Client extends { close(): void }>(
+  load: Load<Client>,
+  perSecond: number,
+  { seconds, leadInSeconds }: { seconds: number; leadInSeconds: number },
+): Promise<{ latencies: LatencyHistogram; failed: number; firstError: string | null }> {
+  const clients = await Promise.all(times(load.clients, (index) => load.connect(index)));
+  const steps = await Promise.all(clients.map(async (client, index) => load.prepare(client, index)));
+  const latencies = new LatencyHistogram();
+  const errors: string[] = [];
+  const origin = performance.now();
+  const runClient = async (step: () => Promise<void>, client: number) => {
+    for (let index = client; index < perSecond * (leadInSeconds + seconds); index += load.clients) {
+      const startedAt = await waitUntilDue(origin + (1_000 * index) / perSecond);
+      await step().catch((error: unknown) => errors.push(String(error)));
+      if (index >= perSecond * leadInSeconds) latencies.add(performance.now() - startedAt);
+    }
+  };
+  await Promise.all(steps.map(runClient));
+  for (const client of clients) client.close();
+  return { latencies, failed: errors.length, firstError: errors[0] ?? null };
 }
 
 /**

@@ -2,6 +2,8 @@
 import { statfsSync } from 'node:fs';
 import { cpus, loadavg, release, tmpdir, totalmem } from 'node:os';
 
+/** The major version of Node.js in the container image. */
+const imageNodeVersion = 24;
 const tmpfsMagic = 0x01021994;
 
 /** Returns one line with the time, hardware, software versions and load average. */
@@ -19,5 +21,9 @@ export function hostWarnings(): string[] {
       `warning: ${tmpdir()} is on tmpfs, where fsync is free. Set TMPDIR to a directory on disk.`,
     );
   if ((loadavg()[0] ?? 0) > 1) warnings.push('warning: the host is busy. Repeat the run when it is idle.');
+  if (!process.version.startsWith(`v${imageNodeVersion}.`))
+    warnings.push(
+      `warning: the container image uses Node.js ${imageNodeVersion}, so its results will differ.`,
+    );
   return warnings;
 }

@@ -9,7 +9,7 @@ export interface RatioChart {
   title: string;
   /** Names of the systems that are faster below and above a ratio of 1. */
   sides: [below: string, above: string];
-  bars: { label: string; ratio: number; target: number | null }[];
+  bars: { label: string; ratio: number }[];
 }
 
 const plot = { left: 360, top: 56, width: 450 };
@@ -18,7 +18,7 @@ const colors = { below: '#e07b39', above: '#2f6fde' };
 
 /** Returns the SVG elements of the chart and their total height, in pixels. */
 export function drawRatioChart({ title, sides, bars }: RatioChart): { body: string; height: number } {
-  const exponents = bars.flatMap(({ ratio, target }) => [ratio, target ?? 1]).map(Math.log2);
+  const exponents = bars.map(({ ratio }) => Math.log2(ratio));
   const lowest = Math.floor(Math.min(-2, ...exponents));
   const highest = Math.ceil(Math.max(1, ...exponents));
   const x = (ratio: number) =>
@@ -33,14 +33,13 @@ export function drawRatioChart({ title, sides, bars }: RatioChart): { body: stri
     (ratio) =>
       line('grid', x(ratio), plot.top, bottom) + text('middle', x(ratio), bottom + 16, abbreviate(ratio)),
   );
-  const rows = bars.map(({ label, ratio, target }, index) => {
+  const rows = bars.map(({ label, ratio }, index) => {
     const top = plot.top + index * rowHeight;
     const [left, right] = [Math.min(x(1), x(ratio)), Math.max(x(1), x(ratio))];
     const fill = ratio < 1 ? colors.below : colors.above;
     return [
       text('end', plot.left - 8, top + 16, label),
       `<rect x="${left}" y="${top + 5}" width="${Math.max(1, right - left)}" height="14" fill="${fill}"/>`,
-      target === null ? '' : line('target', x(target), top + 2, top + rowHeight - 2),
       text('end', plot.left + plot.width + 42, top + 16, abbreviate(ratio)),
     ].join('');
   });
@@ -50,12 +49,7 @@ export function drawRatioChart({ title, sides, bars }: RatioChart): { body: stri
     text('start', x(1) + 8, plot.top - 10, `${sides[1]} is faster →`),
     ...grid,
     ...rows,
-    text(
-      'middle',
-      plot.left + plot.width / 2,
-      bottom + 36,
-      'Logarithmic scale. Vertical marks show the targets.',
-    ),
+    text('middle', plot.left + plot.width / 2, bottom + 36, 'Logarithmic scale'),
   ];
   return { body: body.join('\n'), height: bottom + 46 };
 }

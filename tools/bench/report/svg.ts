@@ -108,8 +108,7 @@ function drawChartGrid(charts: readonly GridChart[]): { body: string; height: nu
 const style = [
   'text{font:12px system-ui,sans-serif;fill:#24292f}.title{font-weight:600;font-size:13px}',
   '.grid{stroke:#d0d7de;stroke-width:1}.end{text-anchor:end}.middle{text-anchor:middle}',
-  '.target{stroke:#24292f;stroke-width:2}',
-  '@media(prefers-color-scheme:dark){text{fill:#d7dde3}.grid{stroke:#3d444d}.target{stroke:#d7dde3}}',
+  '@media(prefers-color-scheme:dark){text{fill:#d7dde3}.grid{stroke:#3d444d}}',
 ].join('');
 
 function drawChart(chart: GridChart, colorByName: ReadonlyMap<string, string>): string {

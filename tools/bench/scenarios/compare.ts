@@ -1,11 +1,12 @@
-/** The default scenario. Measures every performance target, and produces the results on the benchmark page. */
+/** The default scenario. Measures the performance targets, and produces the results on the benchmark page. */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { baselineOption, compareCpuTime, cpuBenchmarks, defaultCpuLimit } from '../comparison/cpu-time.js';
 import { isolationBenchmarks, type IsolationBenchmark } from '../comparison/isolation.js';
 import { failedReading, reportComparisons, type Benchmark, type Comparison } from '../comparison/results.js';
 import { runRounds } from '../comparison/rounds.js';
-import { workloadBenchmarks, type WorkloadBenchmark } from '../comparison/workloads.js';
+import type { WorkloadBenchmark } from '../comparison/workload.js';
+import { workloadBenchmarks } from '../comparison/workloads.js';
 import { measure } from '../harness/closed-loop.js';
 import type { Harness } from '../harness/harness.js';
 import { Keyspace } from '../harness/keyspace.js';
@@ -26,16 +27,17 @@ const allIds = allBenchmarks.map(({ id }) => id);
 
 const options = {
   rows: {
-    help: `benchmarks to run: targets, all, or a list of ${allIds.join(', ')}. A trailing * matches any suffix`,
-    defaultText: 'targets',
+    help: `benchmarks to run: default, all, or a list of ${allIds.join(', ')}. A trailing * matches any suffix`,
+    defaultText: 'default',
     parse: parseRows,
   },
-  rounds: integer('number of rounds', 3),
+  rounds: integer('number of rounds', 5),
   duration: duration('duration of each measurement', '3s'),
   // A write costs twice as much in the first 10 seconds as later, until the JIT compiler and caches are warm.
   warmUp: duration('warm-up of each system, or 0s to also skip the lead-ins', '20s'),
   isolationDuration: duration('duration of each phase of the watchers and abusive benchmarks', '20s'),
-  keys: integer('number of keys of each workload', 20_000, 2_000),
+  keys: integer('number of keys in each small key set', 20_000, 2_000),
+  largeKeys: integer('number of keys in the large key set, which YCSB uses', 1_000_000, 2_000),
   workers: integer('number of Kvorum workers; etcd has three members', 3, 3),
   watchers: integer('number of stalled watchers', 10_000),
   baseline: baselineOption,
@@ -45,7 +47,7 @@ type Options = OptionValues<typeof options>;
 
 export const compare = defineScenario({
   name: 'compare',
-  summary: 'all performance targets, compared with etcd 3.6 or later and with a baseline revision',
+  summary: 'the performance targets, compared with etcd 3.6 or later and with a baseline revision',
   options,
   async run(values, harness) {
     const isSelected = ({ id }: Benchmark) => values.rows.includes(id);
@@ -65,7 +67,8 @@ export const compare = defineScenario({
     const summary =
       `Kvorum revision ${describeRevision()} with ${values.workers} workers${peers}. Medians of ` +
       `${values.rounds} × ${values.duration} s after a warm-up of ${values.warmUp} s, with the range in ` +
-      `parentheses. Each p99 is from one run of ${values.isolationDuration} s.`;
+      `parentheses. The large key set has ${values.largeKeys.toLocaleString('en-US')} keys, and the others ` +
+      `have ${values.keys.toLocaleString('en-US')}.`;
     return { ...report, summary, tables: [...report.tables, { title: 'Worker memory', rows: memory }] };
   },
 });
@@ -74,10 +77,8 @@ export const compare = defineScenario({
 export function parseRows(list: string): string[] {
   return list.split(',').flatMap((name) => {
     if (name === 'all') return allIds;
-    if (name === 'targets')
-      return allBenchmarks.flatMap(({ id, target, runsByDefault }) =>
-        target !== undefined || runsByDefault === true ? id : [],
-      );
+    if (name === 'default')
+      return allBenchmarks.flatMap(({ id, isOptional }) => (isOptional === true ? [] : id));
     const ids = allIds.filter((id) => (name.endsWith('*') ? id.startsWith(name.slice(0, -1)) : id === name));
     if (ids.length === 0) throw new Error(`Unknown benchmark ${name}. Expected ${allIds.join(', ')}.`);
     return ids;

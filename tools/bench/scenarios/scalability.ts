@@ -4,26 +4,32 @@
  */
 import { partitionOf } from '../../../core/ring/hash.js';
 import { planPlacement } from '../../../core/ring/placement.js';
-import { measure } from '../harness/closed-loop.js';
+import { ClosedLoop } from '../harness/closed-loop.js';
 import type { Harness } from '../harness/harness.js';
 import { times } from '../harness/indexing.js';
-import { retry, secondsSince } from '../harness/timing.js';
+import { retry, secondsSince, sleep } from '../harness/timing.js';
 import { Keyspace } from '../harness/keyspace.js';
-import { defineScenario, duration, integers } from '../harness/scenario.js';
-import { fitLine } from '../harness/statistics.js';
+import { increase, scrape } from '../harness/metrics.js';
+import { defineScenario, duration, flag, integer, integers } from '../harness/scenario.js';
+import { fitLine, sum } from '../harness/statistics.js';
 import { lineChart } from '../report/svg.js';
 import { check, formatCell, type Row, type Table } from '../report/table.js';
-import { anyWorker, Cluster } from '../systems/kvorum.js';
+import { describeRevision } from '../systems/build.js';
+import { anyWorker, Cluster, isReplicated } from '../systems/kvorum.js';
 
 const preloadClients = 256;
+const idleSeconds = 4;
 
 export const scalability = defineScenario({
   name: 'scalability',
   summary: 'planning, failover, write cost and startup at several cluster sizes',
   options: {
-    plannedWorkers: integers('worker counts for the planning time', '10,100,300,1000'),
+    plannedWorkers: integers('worker counts for the planning time', '4,16,64'),
     partitions: integers('partition counts for the failover time', '32,256,1024'),
-    workers: integers('worker counts for the write cost', '4,6,8'),
+    workers: integers('worker counts for the write cost', '4,8,16'),
+    clientsPerWorker: integer('number of writing clients per worker', 16),
+    duration: duration('duration of each measurement of the write cost', '12s'),
+    writesOnly: flag('measure only the write cost'),
     keys: integers('key counts for the startup time', '10000,100000,1000000'),
     // With more workers on the same cores, each receives less load and needs longer to warm up.
     warmUp: duration('warm-up before measuring the write cost', '40s'),
@@ -35,17 +41,24 @@ export const scalability = defineScenario({
         rows.push(harness.logRow(await measureSize(size)));
       return rows;
     };
+    const writes = await collect(options.workers, (count) => measureWrites(harness, count, options));
+    const writeCost = {
+      title: `Cost of a PUT with ${options.clientsPerWorker} clients per worker`,
+      rows: writes,
+    };
+    const summary = `Kvorum revision ${describeRevision()}. All workers share the cores of one host.`;
+    if (options.writesOnly) return { summary, tables: [writeCost] };
     const planning = options.plannedWorkers.map((workers) => harness.logRow(measurePlanning(workers)));
     const failover = await collect(options.partitions, (count) => measureFailover(harness, count));
-    const writes = await collect(options.workers, (count) => measureWrites(harness, count, options.warmUp));
     const startup = await collect(options.keys, (count) => measureStartup(harness, count));
     const chart = (title: string, rows: Row[], x: string, ...ys: string[]) =>
       lineChart(title, rows, { x, ys, xScale: 'log' });
     return {
+      summary,
       tables: [
+        writeCost,
         { title: 'Placement planning', rows: planning },
         { title: 'Failover after killing one worker', rows: failover },
-        { title: 'Writes from 64 clients', rows: writes },
         { title: 'Startup', rows: startup },
         ...extrapolate(startup),
         { title: 'Targets', rows: [checkPlanning(planning)] },
@@ -54,7 +67,7 @@ export const scalability = defineScenario({
         chart('Placement planning', planning, 'workers', 'initial ms', 'after a worker loss ms'),
         chart('Failover', failover, 'partitions', 'first writable s', 'all writable s'),
         chart('Startup', startup, 'keys', 'startup s'),
-        chart('Write cost on the same cores', writes, 'workers', 'server CPU µs/op'),
+        chart('Cost of a PUT', writes, 'workers', 'syncs', 'peer writes', 'messages'),
       ],
     };
   },
@@ -141,14 +154,59 @@ function keyInPartition(partition: number, partitions: number): string {
   }
 }
 
-async function measureWrites(harness: Harness, workers: number, warmUpSeconds: number): Promise<Row> {
+/** Counts the work of all workers per PUT, including their periodic messages. */
+async function measureWrites(
+  harness: Harness,
+  workers: number,
+  options: { clientsPerWorker: number; warmUp: number; duration: number },
+): Promise<Row> {
   const args = ['--workers', String(workers)];
-  const { processes, endpoint } = await Cluster.start(harness, { name: `workers-${workers}`, args });
-  const keyspace = new Keyspace(20_000);
-  await keyspace.preload(endpoint, { clients: preloadClients });
-  const sample = await measure(processes, keyspace.load(endpoint, 64), 4, warmUpSeconds);
+  const cluster = await Cluster.start(harness, { name: `workers-${workers}`, args });
+  const { processes, endpoint, urls } = cluster;
+  const primaries = await retry(() => settledPrimaries(cluster), { timeoutSeconds: 300 });
+  const idle = await countDuring(urls, idleSeconds);
+  const load = new Keyspace(workers * 5_000).load(endpoint, workers * options.clientsPerWorker);
+  const loop = await ClosedLoop.start(processes, load);
+  await sleep(options.warmUp);
+  loop.sample();
+  const busy = await countDuring(urls, options.duration);
+  const { perSecond, serverCpuMicros, failed } = loop.sample();
+  await loop.stop();
+  const moved = (await cluster.primaries()).filter((id, partition) => id !== primaries[partition]).length;
   await processes.stop();
-  return { workers, 'PUT/s': sample.perSecond, 'server CPU µs/op': sample.serverCpuMicros };
+  // Each PUT is one entry on three replicas. Unlike the clients' count, this covers exactly the same interval.
+  const puts = busy('kvorum_log_commit_entries_sum') / 3;
+  return {
+    workers,
+    partitions: primaries.length,
+    'PUT/s': perSecond,
+    'CPU µs': serverCpuMicros,
+    syncs: busy('kvorum_log_fsync_duration_seconds_count') / puts,
+    'peer writes': busy('kvorum_peer_writes_total') / puts,
+    messages: busy('kvorum_peer_messages_sent_total') / puts,
+    'idle messages/s per worker': idle('kvorum_peer_messages_sent_total') / idleSeconds / workers,
+    ...(failed + moved > 0 && { result: 'MISSED', errors: `${failed} failed, ${moved} primaries moved` }),
+  };
+}
+
+/** Returns a function that reports by how much a counter of the workers increased in `seconds`. */
+async function countDuring(urls: readonly URL[], seconds: number): Promise<(name: string) => number> {
+  const before = await scrape(urls);
+  await sleep(seconds);
+  const after = await scrape(urls);
+  return (name) => sum(increase(before, after, name).values());
+}
+
+/** Returns the primary of each partition. Throws unless they are balanced and no replica or primary moves. */
+async function settledPrimaries(cluster: Cluster): Promise<string[]> {
+  const before = await cluster.primaries();
+  await sleep(2);
+  const [primaries, status] = [await cluster.primaries(), await cluster.status()];
+  const counts = cluster.workers.map(({ id }) => primaries.filter((primary) => primary === id).length);
+  const isStable =
+    isReplicated(status) && status.partitions.moving === 0 && before.join() === primaries.join();
+  if (isStable && Math.max(...counts) - Math.min(...counts) <= 1) return primaries;
+  throw new Error(`the cluster has not settled: the workers have ${counts.join(', ')} primaries`);
 }
 
 /** Grows a data directory that all calls share to `keys` keys, then measures the restart time and memory. */

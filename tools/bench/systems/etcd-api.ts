@@ -1,17 +1,49 @@
 /** Multi-key, watch and TTL operations for etcd. Uses gRPC, because the JSON gateway doubles etcd's cost. */
-import { roundRobin } from '../harness/indexing.js';
+import { roundRobin, times } from '../harness/indexing.js';
 import type { ProcessGroup } from '../harness/process-group.js';
 import * as messages from '../wire/etcd-messages.js';
 import { GrpcConnection, type GrpcStream } from '../wire/grpc-connection.js';
-import { clientPorts, grpcKeyValue, host } from './etcd.js';
+import { clientPorts, clientUrls, findLeader, grpcKeyValue, host, sharedConnections } from './etcd.js';
 import type { Api, ApiConnection } from './system.js';
 
 const rpcPath = (method: string) => `/etcdserverpb.${method}`;
 
-/** @param port - The first port of the running etcd cluster. */
-export function etcdApi(processes: ProcessGroup, port: number): Api {
+/** etcd accepts 128 operations in a transaction by default. */
+const keysPerTransaction = 125;
+
+/**
+ * Returns the two ways of connecting to etcd: one connection per client to any member, and a few shared
+ * connections to the leader. Watches always have their own connection to any member.
+ *
+ * @param port - The first port of the running etcd cluster.
+ */
+export function etcdApis(processes: ProcessGroup, port: number): { anyMember: Api; leader: Api } {
   const leaseByKey = new Map<string, number>();
   const open = (client: number) => GrpcConnection.open(host, roundRobin(clientPorts(port), client));
+  const anyMember = dedicatedApi(processes, open, leaseByKey);
+  const openShared = async () => {
+    const leader = await processes.waitUntilReady('etcd', () => findLeader(clientUrls(port)));
+    return Promise.all(times(sharedConnections, () => open(leader)));
+  };
+  // The connections close with their last client, so that each measurement finds the current leader.
+  let shared: Promise<GrpcConnection[]>;
+  let clients = 0;
+  const connect = async (client: number) => {
+    if (clients++ === 0) shared = openShared();
+    const connections = await shared;
+    const close = () => {
+      if (--clients === 0) for (const connection of connections) connection.close();
+    };
+    return { ...apiConnection(roundRobin(connections, client), leaseByKey), close };
+  };
+  return { anyMember, leader: { ...anyMember, name: 'etcd leader', connect } };
+}
+
+function dedicatedApi(
+  processes: ProcessGroup,
+  open: (client: number) => Promise<GrpcConnection>,
+  leaseByKey: Map<string, number>,
+): Api {
   return {
     name: 'etcd',
     processes,
@@ -37,14 +69,22 @@ export function etcdApi(processes: ProcessGroup, port: number): Api {
 function apiConnection(connection: GrpcConnection, leaseByKey: Map<string, number>): ApiConnection {
   const call = (method: string, message: Buffer) => connection.call(rpcPath(method), message);
   const keepAlive = new KeepAliveStream(connection);
+  const putTransaction = async (keys: readonly string[], value: Buffer) => {
+    if (!messages.hasSucceeded(await call('KV/Txn', messages.encodePuts(keys, value))))
+      throw new Error('the transaction did not succeed');
+  };
   return {
     ...grpcKeyValue(connection),
     async putBatch(keys, value) {
       await Promise.all(keys.map((key) => call('KV/Put', messages.encodePut(Buffer.from(key), value))));
     },
-    async putTransaction(keys, value) {
-      if (!messages.hasSucceeded(await call('KV/Txn', messages.encodePuts(keys, value))))
-        throw new Error('the transaction did not succeed');
+    putTransaction,
+    async load(keys, value) {
+      for (let from = 0; from < keys.length; from += keysPerTransaction)
+        await putTransaction(keys.slice(from, from + keysPerTransaction), value);
+    },
+    async scan(start, end, limit) {
+      return messages.countRows(await call('KV/Range', messages.encodeList(start, end, limit, false)));
     },
     async list(prefix, after, limit) {
       const request = messages.encodeList(`${after}\0`, messages.prefixRangeEnd(prefix), limit);

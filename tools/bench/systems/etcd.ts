@@ -14,7 +14,8 @@ import type { Connection, Endpoint, System } from './system.js';
 
 export const host = '127.0.0.1';
 const members = [0, 1, 2];
-const sharedConnections = 4;
+/** Number of connections to the leader that all clients share. */
+export const sharedConnections = 4;
 const installation =
   'Download etcd 3.6 or later from https://github.com/etcd-io/etcd/releases and add it to the PATH.';
 

@@ -59,9 +59,12 @@ function apiConnection(connection: HttpConnection): ApiConnection {
   const post = async (target: string, json: string) => {
     await request('POST', target, Buffer.from(json));
   };
+  const putBatch: ApiConnection['putBatch'] = (keys, value) =>
+    post('/v1/batch', operations('put', keys, valueField(value)));
   return {
     ...keyValueConnection([connection], () => connection),
-    putBatch: (keys, value) => post('/v1/batch', operations('put', keys, valueField(value))),
+    putBatch,
+    load: putBatch,
     putTransaction: (keys, value) => post('/v1/txn', `{"do":${operations('put', keys, valueField(value))}}`),
     async putWithTtl(key, value, ttl) {
       await request('PUT', `/v1/kv/${key}?ttl=${ttl}`, value);
@@ -69,6 +72,10 @@ function apiConnection(connection: HttpConnection): ApiConnection {
     async list(prefix, after, limit) {
       const range = `prefix=${encodeURIComponent(prefix)}&after=${encodeURIComponent(after)}`;
       return countRows(await request('GET', `/v1/keys?${range}&limit=${limit}`, null));
+    },
+    async scan(start, end, limit) {
+      const range = `start=${encodeURIComponent(start)}&end=${encodeURIComponent(end)}`;
+      return countRows(await request('GET', `/v1/keys?${range}&limit=${limit}&values=true`, null));
     },
     async renew(keys, ttl) {
       if (keys.length > 1) return post('/v1/batch', operations('renew', keys, `"ttl":${ttl},"ifMatch":"*"`));

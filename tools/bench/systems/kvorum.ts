@@ -19,7 +19,7 @@ import type { Connection, Endpoint, System } from './system.js';
 export interface Status {
   controller: { pid: number };
   workers: { id: string; url: string; pid: number; state: string; suspect?: string }[];
-  partitions: { total: number; fullyReplicated: number };
+  partitions: { total: number; fullyReplicated: number; moving: number };
   ringStore?: { reservedEpochs: number };
 }
 

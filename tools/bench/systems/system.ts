@@ -56,10 +56,14 @@ export interface Api {
 export interface ApiConnection extends Connection {
   /** Writes the keys independently, not atomically. Resolves when all are durable. */
   putBatch(keys: readonly string[], value: Buffer): Promise<void>;
+  /** Writes up to 1,000 keys in the system's fastest way. */
+  load(keys: readonly string[], value: Buffer): Promise<void>;
   /** Writes the keys atomically. */
   putTransaction(keys: readonly string[], value: Buffer): Promise<void>;
   /** Lists the keys with `prefix` that sort after `after`, without values, and returns their count. */
   list(prefix: string, after: string, limit: number): Promise<number>;
+  /** Reads keys and values from `start` (inclusive) to `end` (exclusive), and returns their count. */
+  scan(start: string, end: string, limit: number): Promise<number>;
   /** Writes a value that expires. */
   putWithTtl(key: string, value: Buffer, ttlSeconds: number): Promise<void>;
   /** Renews the TTLs of keys written by `putWithTtl`. */

@@ -124,12 +124,12 @@ export function hasSucceeded(message: Buffer): boolean {
 }
 
 /** RangeRequest: key = 1, range_end = 2 (not included), limit = 3, keys_only = 8. Linearizable. */
-export function encodeList(start: string, end: string, limit: number): Buffer {
+export function encodeList(start: string, end: string, limit: number, keysOnly = true): Buffer {
   return Buffer.concat([
     bytesField(1, Buffer.from(start)),
     bytesField(2, Buffer.from(end)),
     numberField(3, limit),
-    numberField(8, 1),
+    numberField(8, Number(keysOnly)),
   ]);
 }
 
