@@ -1,4 +1,5 @@
 /** Defines and validates the controller's settings. */
+import { maxWorkerCount } from '../core/ring/worker-count.js';
 import { isPartitionCount } from '../core/ring/hash.js';
 import { limitSettings, limitsFromSettings } from '../platform/configuration/limit-settings.js';
 import { backupSettings } from '../platform/configuration/backup-settings.js';
@@ -126,6 +127,8 @@ export function validateControllerSettings(values: ControllerSettingValues): str
   const cronProblem = validateCronExpression(values.backupSchedule);
   if (cronProblem !== '') problems.push(`--backup-schedule: ${cronProblem}`);
   if (values.workers.length === 0) problems.push('--workers must list at least one worker');
+  if (values.workers.length > maxWorkerCount)
+    problems.push(`--workers must list at most ${maxWorkerCount} workers`);
   const ids = values.workers.map(({ id }) => id);
   if (new Set(ids).size < ids.length) problems.push('--workers contains a duplicate worker ID');
   if (values.partitions > 0 && !isPartitionCount(values.partitions))

@@ -2,6 +2,7 @@
  * The launcher's settings: the topology of the local cluster, and the limits that it forwards to the
  * processes.
  */
+import { maxWorkerCount } from '../../core/ring/worker-count.js';
 import { isPartitionCount } from '../../core/ring/hash.js';
 import { validatePolicyFile } from '../../platform/access/policy-file-watcher.js';
 import {
@@ -31,13 +32,12 @@ import { packageVersion } from '../../platform/metrics/process-collector.js';
 
 /** Default offset of the peer ports from the client ports. */
 export const peerPortOffset = 100;
-const maxWorkers = 64;
 
 export const launcherSettings = {
   workers: integerSetting({
     description: 'number of workers; if omitted, at least as many as the data directory contains',
     default: 4,
-    range: { min: 1, max: maxWorkers },
+    range: { min: 1, max: maxWorkerCount },
   }),
   replicationFactor: integerSetting({
     description: 'number of replicas per partition, saved for later starts; 0 means one per worker, up to 3',

@@ -5,16 +5,14 @@
 
 const partitionsPerWorker = 8;
 const smallestDefault = 32;
-/** With more partitions, a cursor would be too long to watch a prefix without a hash tag. */
-const largestDefault = 2_048;
 
 /**
  * Returns the default partition count for a cluster that is created with `workers` workers: the power of two
- * that is closest to eight per worker, from 32 to 2,048.
+ * that is closest to eight per worker, and at least 32.
  */
 export function defaultPartitionCount(workers: number): number {
   const closest = 2 ** Math.round(Math.log2(partitionsPerWorker * workers));
-  return Math.min(largestDefault, Math.max(smallestDefault, closest));
+  return Math.max(smallestDefault, closest);
 }
 
 /**

@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '16'
-    kvorum.dev/schema-digest: 590cc75a357cbbbe
+    kvorum.dev/schema-revision: '17'
+    kvorum.dev/schema-digest: d04fc7dd788f0a7b
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -64,7 +64,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 16
+          title: KvorumCluster, schema revision 17
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -91,7 +91,7 @@ spec:
                   format: int32
                   default: 4
                   minimum: 1
-                  maximum: 1000
+                  maximum: 64
                 replicationFactor:
                   type: integer
                   description: Number of replicas of each partition. Defaults to the number of workers, up to 3. It can be raised at any
@@ -1130,6 +1130,8 @@ spec:
                     revision15:
                       type: boolean
                     revision16:
+                      type: boolean
+                    revision17:
                       type: boolean
                 observedGeneration:
                   type: integer

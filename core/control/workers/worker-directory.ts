@@ -2,6 +2,7 @@
  * The controller's state for each worker, collected from the platform, the worker's connection and its
  * reports. It only records observations. The failure detector decides whether a worker is alive.
  */
+import { maxTrackedWorkers } from '../../ring/worker-count.js';
 import type { ConfigurationKind } from '../../protocol/model/configuration-kind.js';
 import type { Delay, HealthReport, Suspect } from '../../protocol/model/degradation.js';
 import type {
@@ -173,8 +174,6 @@ function createWorkerRecord(id: WorkerId, now: number): WorkerRecord {
   };
 }
 
-const workersMax = 1_024;
-
 export class WorkerDirectory {
   private readonly workers = new Map<WorkerId, WorkerRecord>();
 
@@ -186,11 +185,11 @@ export class WorkerDirectory {
     return [...this.workers.values()];
   }
 
-  /** Returns a worker's state, and creates it if necessary. Returns undefined if `workersMax` is reached. */
+  /** Returns a worker's state, and creates it if necessary. Returns undefined if the directory is full. */
   ensure(id: WorkerId, now: number): WorkerRecord | undefined {
     const known = this.workers.get(id);
     if (known !== undefined) return known;
-    if (this.workers.size >= workersMax) return undefined;
+    if (this.workers.size >= maxTrackedWorkers) return undefined;
     const worker = createWorkerRecord(id, now);
     this.workers.set(id, worker);
     return worker;

@@ -1,12 +1,8 @@
 /** Names, labels and ports of a cluster's Kubernetes objects. */
+import { maxTrackedWorkers } from '../../../core/ring/worker-count.js';
 
 export type ObjectNames = ReturnType<typeof clusterObjectNames>;
 
-/**
- * Maximum value of `spec.workers`. Worker counts that are read from other Kubernetes objects are capped at
- * this value too.
- */
-export const maxWorkerCount = 1_000;
 /** Name of the workers' data volume and of its claim template. */
 export const dataVolumeName = 'data';
 /** The field of the cluster key Secret that contains the keys. */
@@ -67,7 +63,7 @@ export function workerName(names: ObjectNames, ordinal: number): string {
 export function parsePodOrdinal(names: ObjectNames, pod: string): number | null {
   if (!pod.startsWith(`${names.workers}-`)) return null;
   const text = pod.slice(names.workers.length + 1);
-  return /^(0|[1-9]\d*)$/.test(text) && Number(text) < maxWorkerCount ? Number(text) : null;
+  return /^(0|[1-9]\d*)$/.test(text) && Number(text) < maxTrackedWorkers ? Number(text) : null;
 }
 
 /** Returns the name of a worker's PVC. */

@@ -2,6 +2,7 @@
  * The observed state of a cluster, from which the operator plans each reconciliation. It consists of the
  * cached Kubernetes objects and the controller's information about workers and partitions.
  */
+import { maxTrackedWorkers } from '../../../core/ring/worker-count.js';
 import {
   emptyPartitionCounts,
   type ClusterStatus,
@@ -34,7 +35,6 @@ import {
   reviewAnnotation,
   workerName,
   workerPvcName,
-  maxWorkerCount,
   type ObjectNames,
 } from './object-names.js';
 
@@ -174,7 +174,7 @@ export interface ObservedCluster {
 export function observeCluster(observation: ObservedState): ObservedCluster {
   const { cluster, statefulSet, pods, claims, controller, findings, wallMs } = observation;
   const names = clusterObjectNames(cluster.name);
-  const currentReplicas = Math.min(statefulSet?.spec?.replicas ?? 0, maxWorkerCount);
+  const currentReplicas = Math.min(statefulSet?.spec?.replicas ?? 0, maxTrackedWorkers);
   const holders = replicaHostOrdinals(names, controller?.ring ?? null);
   const revision = statefulSet === null ? null : latestRevision(statefulSet);
   const count = Math.max(currentReplicas, ...[...holders].map((ordinal) => ordinal + 1));

@@ -2,9 +2,9 @@
 import { z } from 'zod';
 import { defaultLimits } from '../../../core/limits.js';
 import { readModes } from '../../../core/replication/primary/read-lease.js';
+import { maxWorkerCount } from '../../../core/ring/worker-count.js';
 import { auditLevels, authModes } from '../../../platform/access/auth-mode.js';
 import { tlsModes } from '../../../platform/configuration/tls-settings.js';
-import { maxWorkerCount } from '../objects/object-names.js';
 import { clusterBackupSchema, clusterRestoreSchema } from './cluster-backup.js';
 import { customizationFields, intOrString, resourcesSchema, stringMap } from './cluster-pod.js';
 import {

@@ -133,6 +133,7 @@ describe('the schema of the Helm values', () => {
   it.each([
     ['cluster.workers', '4'],
     ['cluster.workers', 0],
+    ['cluster.workers', 65],
     ['cluster.replicationFactor', 2],
     ['cluster.partitions', 100],
     ['cluster.storage.size', 'large'],

@@ -173,6 +173,12 @@ describe('every entry point', () => {
     expect(inTheWay.stdout + inTheWay.stderr).toContain('file cannot be used: the path is not a directory');
   });
 
+  it('rejects more than 64 workers', () => {
+    const list = Array.from({ length: 65 }, (_, index) => `w${index}@host${index}:1:2`).join();
+    expect(run('operator/main.js', ['--workers', list]).stderr).toContain('must list at most 64 workers');
+    expect(run('cli/local/main.js', ['--workers', '65']).stderr).toMatch(/--workers .* 64/);
+  });
+
   it('prints help, and exits with code 2 on invalid options', () => {
     for (const program of ['cli/local/main.js', 'node/main.js', 'operator/main.js']) {
       const help = run(program, ['--help']);

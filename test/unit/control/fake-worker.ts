@@ -216,7 +216,7 @@ export class FakeWorker {
     theirs.grantUntil = this.cluster.now + 800;
   }
 
-  private takeRing(offered: RingRecord): void {
+  takeRing(offered: RingRecord): void {
     if (offered.formatVersion > this.readsFormat) return;
     const known = this.ring;
     const ring =

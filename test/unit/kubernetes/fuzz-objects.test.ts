@@ -120,7 +120,7 @@ it('any fuzzed report of a test restore can be read without an exception', async
 
 it('the operator ignores or caps absurdly high worker counts implied by the StatefulSet, pod names or PVC names', () => {
   const statefulSet = { ...base.statefulSet, spec: { replicas: 2 ** 31 - 1 } };
-  expect(planCluster({ ...base, statefulSet }).expected).toHaveLength(1_000);
+  expect(planCluster({ ...base, statefulSet }).expected).toHaveLength(128);
   const pods = [...base.pods, { metadata: { name: 'kv-worker-999999' } }];
   expect(planCluster({ ...base, pods }).expected).toHaveLength(3);
   const claims = [{ metadata: { name: 'data-kv-worker-999999' } }];

@@ -292,3 +292,8 @@ it('the target of a rollout stays in service while another worker is down', () =
   });
   expect(planCluster(state).expected[0]?.desiredState).toBe('stay');
 });
+
+it('a cluster of the largest size can have a temporary worker', () => {
+  const workers = Array.from({ length: 65 }, () => ({}));
+  expect(planCluster(buildObservedState({ workers, spec: { workers: 64 } })).expected).toHaveLength(65);
+});

@@ -75,7 +75,7 @@ describe('the partition count of a local cluster', () => {
     [12, 128],
     [22, 128],
     [23, 256],
-    [1_000, 2_048],
+    [64, 512],
   ])('defaults for %i workers to %i, and stays when workers are added', (workers, partitions) => {
     const created = agreed(null, { workers });
     expect(created).toMatchObject({ partitions });

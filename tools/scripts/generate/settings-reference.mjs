@@ -101,7 +101,7 @@ export function limitsReference(root, crds) {
     ['Request bodies in progress per worker', size(defaultHttpLimits.bufferedBytesMax), ''],
     ['Unread responses per worker', size(defaultHttpLimits.waitingBytesMax), ''],
     ['Unread watch events per worker', size(defaultHttpLimits.blockedStreamBytesMax), ''],
-    ['Workers', ...topology('workers')],
+    ['Workers', count(clusterSpec.properties.workers.maximum), ''],
     ['Replication factor', ...topology('replicationFactor')],
     ['Partitions (a power of two)', ...topology('partitions')],
   ];
