@@ -18,8 +18,8 @@ import { historyQuotaPerLog, LogAgeTracker, recentHistoryFactor } from '../state
 import { unindexAppliedEntries } from '../state/leader.js';
 import { releaseAppliedEntries, sumEntryBytesUpToSeq, type Replica } from '../state/replica.js';
 import { LogApplySchedule } from './apply-schedule.js';
+import { batchChanges, nextBatchLimit } from './batch-size.js';
 
-const batchChangesMax = 40_000;
 const batchBytesMax = 32 * 1024 * 1024;
 /**
  * Estimated bytes of SQLite pages that are written to the WAL when one log entry is applied to the table, not
@@ -75,6 +75,7 @@ export class LogEntryApplier {
    * lowered when a batch runs out of disk space.
    */
   private walBytesMax = Infinity;
+  private changesMax = batchChanges.min;
   private retryAt = -Infinity;
   private waitingSinceTurn = 0;
   private readonly turns: LogApplySchedule;
@@ -202,7 +203,7 @@ export class LogEntryApplier {
     const walBytesMax = Math.min(this.walBytesMax, this.context.diskPressure.transactionBytesMax);
     const walBytes = () => bytes + count * pageBytesPerEntry;
     const isLargeEnough = () =>
-      changes >= batchChangesMax || bytes >= batchBytesMax || walBytes() >= walBytesMax;
+      changes >= this.changesMax || bytes >= batchBytesMax || walBytes() >= walBytesMax;
     for (const replica of this.waiting) {
       // A stalled replica's memory is ahead of the disk and is about to be reset.
       if (replica.stalled) continue;
@@ -230,7 +231,7 @@ export class LogEntryApplier {
     }
     // If a limit cut the batch short, the remaining entries are due immediately.
     if (isLargeEnough()) this.waitingSince = -Infinity;
-    if (batches.length > 0) this.start(batches, walBytes());
+    if (batches.length > 0) this.start(batches, changes, walBytes());
   }
 
   private resetBatchTimer(): void {
@@ -254,7 +255,8 @@ export class LogEntryApplier {
     );
   }
 
-  private start(batches: Batch[], walBytes: number): void {
+  private start(batches: Batch[], changes: number, walBytes: number): void {
+    const startedAt = this.context.now;
     this.isApplying = true;
     const { formatVersion = oldestDataFormat, partitionCount = 1 } = this.context.ring ?? {};
     this.context.emit({
@@ -264,6 +266,7 @@ export class LogEntryApplier {
       done: (outcome) => {
         if (outcome === 'applied') {
           this.walBytesMax *= 2;
+          this.changesMax = nextBatchLimit(this.changesMax, changes, this.context.now - startedAt);
           this.finishing = batches;
           return this.run();
         }

@@ -9,6 +9,7 @@ import { put } from './harness.js';
 import { name, Queue, textOf } from './queue-primary.js';
 import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
 import { unpackRows } from '../../../core/protocol/wire/packed-rows.js';
+import { nextBatchLimit } from '../../../core/replication/table/batch-size.js';
 
 afterEach(() => setThresholds());
 
@@ -133,5 +134,14 @@ it('a batch for the table is limited by its number of changes', () => {
   const puts = Array.from({ length: 1_000 }, (_, key) => op('put', String(key)));
   for (let entry = 0; entry < 41; entry += 1) primary.transact(puts);
   primary.applyAll();
-  expect(primary.a.transactions).toEqual([40, 1]);
+  expect(primary.a.transactions).toEqual([1, 2, 4, 8, 16, 10]);
+});
+
+it.each([
+  { after: 'a fast batch', changes: 40_000, elapsedMs: 0, expected: 40_000 },
+  { after: 'a slow batch', changes: 40_000, elapsedMs: 2_500, expected: 16_000 },
+  { after: 'a stall', changes: 40_000, elapsedMs: 60_000, expected: 1_000 },
+  { after: 'a small batch', changes: 100, elapsedMs: 1, expected: 20_000 },
+])('the limit of a batch is $expected changes after $after', ({ changes, elapsedMs, expected }) => {
+  expect(nextBatchLimit(40_000, changes, elapsedMs)).toBe(expected);
 });
