@@ -88,6 +88,7 @@ export class HttpConnection {
     this.received = found.end === bytes.length ? empty : Buffer.from(bytes.subarray(found.end));
     const { waiting } = this;
     this.waiting = null;
+    if (found.isLast) this.close();
     waiting?.resolve({ status: found.status, body: Buffer.from(found.body) });
   }
 
@@ -98,7 +99,7 @@ export class HttpConnection {
   }
 }
 
-function parseResponse(bytes: Buffer): (ParsedBody & { status: number }) | null {
+function parseResponse(bytes: Buffer): (ParsedBody & { status: number; isLast: boolean }) | null {
   const headEnd = bytes.indexOf(endOfHead);
   if (headEnd < 0) return null;
   const head = bytes.toString('latin1', 0, headEnd);
@@ -107,7 +108,8 @@ function parseResponse(bytes: Buffer): (ParsedBody & { status: number }) | null 
   const parsed = isChunked
     ? parseChunks(bytes, headEnd + 4)
     : parseSized(bytes, headEnd + 4, Number(length ?? 0));
-  return parsed === null ? null : { status: Number(head.slice(9, 12)), ...parsed };
+  const isLast = head.includes('\r\nConnection: close');
+  return parsed === null ? null : { status: Number(head.slice(9, 12)), isLast, ...parsed };
 }
 
 interface ParsedBody {
