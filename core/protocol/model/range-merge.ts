@@ -130,8 +130,8 @@ export class RangeMerge {
     this.lastAt = output.length;
     this.lastPrefix = prefix;
     if (prefix === '') {
-      output.append(times.bytes, times.start, times.kindAt);
-      output.append(row.bytes, row.kindAt, row.end);
+      if (times !== row) output.append(times.bytes, times.start, times.kindAt);
+      output.append(row.bytes, times === row ? row.start : row.kindAt, row.end);
     } else {
       packMarker(output, 'prefix', prefix);
     }

@@ -15,8 +15,10 @@ import { groupLength } from '../../../core/protocol/model/range-query.js';
 import { ByteBuilder } from '../../../core/protocol/wire/byte-builder.js';
 import { packRow, RowCursor, type RangeChunk } from '../../../core/protocol/wire/packed-rows.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
-import { headColumnsSql, parseHeadColumns, type HeadColumns } from '../../../platform/row-columns.js';
 import type { ReplicaPositions } from './replica-positions.js';
+import type { Row } from '../../../core/protocol/model/operation.js';
+import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
+import { readLatin1 } from '../../../core/protocol/wire/wire.js';
 
 const noBytes = new Uint8Array(0);
 
@@ -27,48 +29,42 @@ const inSlot = `rows WHERE slot = ${integer} AND key >= @start AND key < @end`;
 const countSql = `SELECT count(*) FROM (SELECT 1 FROM ${inSlot} LIMIT @limit + 0)`;
 const nextUncountedSql = `SELECT key FROM ${inSlot} ORDER BY key LIMIT 1 OFFSET @limit + 0`;
 
-/** The extra row shows whether the range continues. The outer join reveals an index entry that has no row. */
-function mergeSql(slots: number, isReverse: boolean): string {
+/**
+ * Returns the statement that selects a page. Its parameters are pairs of a slot and its log time, and then the slots.
+ *
+ * An extra row shows whether the range continues, and the outer join reveals an index entry that has no row.
+ * An aggregate cannot stop at a total size, so it packs only the values that are within their share of the limit.
+ */
+function pageSql(slots: number, hasValues: boolean, isReverse: boolean): string {
   const scans = Array.from({ length: slots }, () => `SELECT key, id FROM ${inSlot}`).join(' UNION ALL ');
-  return `(${scans} ORDER BY key ${isReverse ? 'DESC' : 'ASC'} LIMIT @limit + 1) AS page LEFT JOIN rows USING (id)`;
-}
-
-/** Selects {@link KeyColumns}. Its first parameters are pairs of a slot and its log time. */
-function keysSql(slots: number, isReverse: boolean): string {
   const logTime = `CASE slot ${`WHEN ? THEN ${integer} `.repeat(slots)} END`;
-  return `SELECT count(*), count(slot), CAST(group_concat(concat(
-      iif(expires_at, max(0, expires_at - ${logTime}), NULL), ',,,', octet_length(page.key), ',',
-      octet_length(content_type), ',,', epoch, '-', seq, ',', page.key, content_type), '') AS BLOB)
-    FROM ${mergeSql(slots, isReverse)}`;
+  const ifPacked = (sql: string) =>
+    hasValues
+      ? `iif(octet_length(value) <= @share AND release_at = 0 AND job IS NULL, ${sql}, NULL)`
+      : 'NULL';
+  const row = `concat(iif(expires_at, max(0, expires_at - ${logTime}), NULL), ',,,',
+    octet_length(page.key), ',', octet_length(content_type), ',', ${ifPacked('octet_length(value)')}, ',',
+    epoch, '-', seq, ',', page.key, content_type, ${ifPacked('value')})`;
+  const checks = `group_concat(format('%d,%d,%d,%d,%d', slot, checksum, epoch, seq, expires_at))`;
+  return `SELECT count(*), count(slot), CAST(group_concat(${row}, '') AS BLOB), ${hasValues ? checks : 'NULL'}
+    FROM (${scans} ORDER BY key ${isReverse ? 'DESC' : 'ASC'} LIMIT @limit + 1) AS page LEFT JOIN rows USING (id)`;
 }
-type KeyColumns = [indexed: number, count: number, packed: Uint8Array | null];
-
-function valuesSql(slots: number, isReverse: boolean): string {
-  return `SELECT slot, id, page.key, value, checksum, ${headColumnsSql} FROM ${mergeSql(slots, isReverse)}`;
-}
-type ValueColumns = [
-  slot: number,
-  id: number,
-  key: Uint8Array,
-  value: Uint8Array | null,
-  checksum: number,
-  ...HeadColumns,
-];
+/** `checks` lists the numbers that are needed to verify the rows. */
+type PageColumns = [indexed: number, count: number, packed: Uint8Array | null, checks: string | null];
 
 export class TableRangeScanner {
   private readonly countStatement;
   private readonly nextUncountedStatement;
-  private readonly largeValueStatement;
   private readonly merges = new Map<string, Database.Statement>();
 
   constructor(
     private readonly database: Database.Database,
     private readonly positions: ReplicaPositions,
+    private readonly readRow: (partition: number, key: Uint8Array) => Row | null | 'corrupt',
   ) {
     const prepare = <Column>(sql: string) => database.prepare<unknown[], Column>(sql).pluck();
     this.countStatement = prepare<number>(countSql);
     this.nextUncountedStatement = prepare<Uint8Array>(nextUncountedSql);
-    this.largeValueStatement = prepare<Uint8Array>('SELECT value FROM large_values WHERE id = ?');
   }
 
   /** Implements `KeyValueTable.readRange`. Must be called inside a read transaction. */
@@ -77,12 +73,7 @@ export class TableRangeScanner {
     const slots = positions.map(({ slot }) => slot);
     // Padding with slot 0, which has no rows, limits the number of prepared statements.
     while (slots.length > 16 && slots.length % 16 !== 0) slots.push(0);
-    const chunk =
-      read.wanted === 'count'
-        ? this.count(slots, read)
-        : read.wanted === 'keys'
-          ? this.readKeys(slots, read)
-          : this.readValues(partitions, slots, read);
+    const chunk = read.wanted === 'count' ? this.count(slots, read) : this.readPage(partitions, slots, read);
     if (chunk === 'corrupt') return chunk;
     const { packed, count, next } = chunk;
     return { packed, count, next, appliedSeqs: positions.map(({ appliedSeq }) => appliedSeq) };
@@ -90,8 +81,8 @@ export class TableRangeScanner {
 
   private mergeStatement(slots: number, { wanted, isReverse }: PartitionRangeRead): Database.Statement {
     const name = `${wanted} ${slots} ${isReverse}`;
-    const sql = wanted === 'keys' ? keysSql : valuesSql;
-    const statement = this.merges.get(name) ?? this.database.prepare(sql(slots, isReverse)).raw();
+    const statement =
+      this.merges.get(name) ?? this.database.prepare(pageSql(slots, wanted === 'values', isReverse)).raw();
     this.merges.set(name, statement);
     return statement;
   }
@@ -103,49 +94,74 @@ export class TableRangeScanner {
     return { packed: noBytes, count, next: next ?? null };
   }
 
-  private readKeys(slots: number[], read: PartitionRangeRead): RangeChunk | 'corrupt' {
+  private readPage(
+    partitions: readonly number[],
+    slots: number[],
+    read: PartitionRangeRead,
+  ): RangeChunk | 'corrupt' {
     const { limit, isReverse, logTimes } = read;
     const times: (number | null)[] = [];
     slots.forEach((slot, at) => times.push(slot, logTimes?.[at] ?? null));
     const statement = this.mergeStatement(slots.length, read);
-    const [indexed, count, packed] = statement.get(times, slots, boundsOf(read)) as KeyColumns;
+    const [indexed, count, packed, checks] = statement.get(times, slots, boundsOf(read)) as PageColumns;
     if (indexed !== count) return 'corrupt';
+    if (packed !== null && checks !== null)
+      return this.completeValues(packed, checks, partitions, slots, read);
     if (packed === null || count <= limit) return { packed: packed ?? noBytes, count, next: null };
     const last = new RowCursor(packed);
     for (let left = limit; left > 0; left -= 1) last.advance();
     return { packed: packed.subarray(0, last.end), count: limit, next: resumeBound(last.key, isReverse) };
   }
 
-  /** Steps through the merge, to verify the checksum of each row and to stop at the size limit. */
-  private readValues(
+  /** Verifies the packed values and reads the others, up to the size limit. */
+  private completeValues(
+    packed: Uint8Array,
+    checks: string,
     partitions: readonly number[],
     slots: number[],
     read: PartitionRangeRead,
   ): RangeChunk | 'corrupt' {
+    const numbers = (JSON.parse(`[${checks}]`) as number[]).values();
+    const nextNumber = () => numbers.next().value ?? 0;
     const output = new ByteBuilder();
+    output.reserve(packed.length);
     let [count, valueBytes] = [0, 0];
-    let lastKey: Uint8Array = noBytes;
-    for (const columns of this.mergeStatement(slots.length, read).iterate(slots, boundsOf(read))) {
+    let key: Uint8Array = noBytes;
+    // Views of a plain array are cheaper than those of a `Buffer`.
+    const bytes = new Uint8Array(packed.buffer, packed.byteOffset, packed.length);
+    for (const row = new RowCursor(bytes); row.advance(); count += 1) {
       if (count >= read.limit || valueBytes >= read.bytesMax)
-        return { packed: output.built, count, next: resumeBound(lastKey, read.isReverse) };
-      const [slot, id, key, smallValue, checksum, ...headColumns] = columns as ValueColumns;
-      const at = slots.indexOf(slot);
+        return { packed: output.built, count, next: resumeBound(key, read.isReverse) };
+      key = row.key;
+      const at = slots.indexOf(nextNumber());
+      const checksum = nextNumber();
+      const contentType = readLatin1(bytes, row.typeAt, row.valueAt - row.typeAt);
+      const head = {
+        key,
+        epoch: nextNumber(),
+        seq: nextNumber(),
+        metadata: createMetadata(nextNumber()),
+        contentType,
+      };
       const partition = partitions[at];
       if (partition === undefined) return 'corrupt';
-      const head = parseHeadColumns(key, headColumns);
-      const isGrouped = groupLength(read, key) > 0;
-      const value = isGrouped ? noBytes : (smallValue ?? this.largeValueStatement.get(id) ?? noBytes);
-      if (!isGrouped && rowChecksum(partition, head, value) !== checksum) return 'corrupt';
-      const { contentType, metadata } = head;
-      packRow(output, key, { version: head, contentType, value, metadata }, read.logTimes?.[at] ?? null);
-      count += 1;
-      valueBytes += value.length;
-      lastKey = key;
+      if (groupLength(read, key) > 0) {
+        output.append(bytes, row.start, row.end);
+      } else if (row.end > row.valueAt) {
+        if (rowChecksum(partition, head, bytes.subarray(row.valueAt, row.end)) !== checksum) return 'corrupt';
+        output.append(bytes, row.start, row.end);
+        valueBytes += row.end - row.valueAt;
+      } else {
+        const stored = this.readRow(partition, key);
+        if (stored === null || stored === 'corrupt') return 'corrupt';
+        packRow(output, key, stored, read.logTimes?.[at] ?? null);
+        valueBytes += stored.value.length;
+      }
     }
     return { packed: output.built, count, next: null };
   }
 }
 
-function boundsOf({ range: { start, end }, limit }: PartitionRangeRead) {
-  return { start, end: end ?? keyspaceEnd, limit };
+function boundsOf({ range: { start, end }, limit, bytesMax }: PartitionRangeRead) {
+  return { start, end: end ?? keyspaceEnd, limit, share: bytesMax / limit };
 }

@@ -48,7 +48,9 @@ export class TableReader {
     this.idempotencyRecords = new IdempotencyReader(database);
     this.jobsOf = prepareJobReads(database);
     this.positions = new ReplicaPositions(database);
-    this.ranges = new TableRangeScanner(database, this.positions);
+    this.ranges = new TableRangeScanner(database, this.positions, (partition, key) =>
+      this.get(partition, key),
+    );
   }
 
   /**

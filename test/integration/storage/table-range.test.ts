@@ -15,6 +15,8 @@ import { unpackRows } from '../../../core/protocol/wire/packed-rows.js';
 import { LocalRangePageReader } from '../../../node/cluster/coordinator/ranges/local-range-page-reader.js';
 import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
 import type { LocalReplicas } from '../../../node/ports.js';
+import { CommittedChanges } from '../../../core/replication/state/committed-changes.js';
+import { mergeUnapplied } from '../../../core/replication/primary/merge-unapplied-entries.js';
 
 const partitions = Array.from({ length: 12 }, (_, partition) => partition);
 const everything: KeyRange = { start: bytesOf(''), end: null };
@@ -142,6 +144,37 @@ describe('reading keys from several partitions', () => {
         expect(plan).toContain('MERGE (UNION ALL)');
         expect(plan).not.toMatch(/TEMP B-TREE|MATERIALIZE|SCAN rows/);
       }
+  });
+
+  it('skips unapplied deletes in large steps, and yields between them', () => {
+    const keys = Array.from({ length: 5_001 }, (_, index) => String(1_000 + index));
+    const table = tableOf(keys.map((key) => [0, key]));
+    const changes = new CommittedChanges(keys.length);
+    for (const key of keys.slice(0, -1))
+      changes.add(entry(5, changes.throughSeq + 1, { key, kind: 'delete', created: false }));
+    const turns: (() => void)[] = [];
+    let reads = 0;
+    let found: string[] = [];
+    const readRange: LocalReplicas['readRange'] = (_group, read, done) => {
+      reads += 1;
+      done({
+        type: 'found',
+        ...mergeUnapplied(readOnce(table, [0], read), [{ changes, logTime: null }], read),
+      });
+    };
+    const request = { partitions: [{ partition: 0, epoch: 5 }], query: keysOnly };
+    new LocalRangePageReader(
+      { readRange },
+      new EventLoopBudget(1_500, (run) => turns.push(run)),
+      request,
+      (page) => {
+        found = unpackRows(page).map(({ key }) => textOf(key));
+      },
+    ).start();
+    expect(found).toEqual([]);
+    while (turns.length > 0) turns.shift()?.();
+    expect(found).toEqual(keys.slice(-1));
+    expect(reads).toBeLessThan(16);
   });
 
   it('reports a value that fails its checksum', () => {

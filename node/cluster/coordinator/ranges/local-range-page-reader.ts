@@ -17,6 +17,7 @@ import { RangeMerge } from '../../../../core/protocol/model/range-merge.js';
 import type { RangeChunk } from '../../../../core/protocol/wire/packed-rows.js';
 import type { LocalReplicas } from '../../../ports.js';
 import type { EventLoopBudget } from '../../event-loop-budget.js';
+import type { RangeQuery } from '../../../../core/protocol/model/range-query.js';
 
 /** Estimated CPU times in microseconds, which limit the listing work in one event loop iteration. */
 const stepCost = 40;
@@ -77,6 +78,7 @@ export class LocalRangePageReader {
     this.local.readRange(group, { ...missing, limit: isCount ? countedKeysMax : rows }, (outcome) => {
       if (outcome.type === 'notApplied') return this.reject(group, outcome);
       budget.spend(isCount ? rowCosts.count * outcome.count : byteCost * outcome.packed.length);
+      if (before === 0 && isWholePage(outcome, missing)) return this.finishGroup(outcome);
       const added = merge.add([outcome]).count - before;
       const wanted = added < outcome.count ? 2 * added + spareRows : 2 * rows;
       this.readRows(group, merge, Math.min(wanted, added === 0 ? skippedKeysMax : missing.limit - added));
@@ -99,4 +101,13 @@ export class LocalRangePageReader {
     const { packed, count, next } = this.page;
     this.done({ packed, count, next, refused: this.refused });
   }
+}
+
+/** Returns true if `chunk` answers `query` as it is, so that it need not be copied. */
+function isWholePage(
+  { packed, count, next }: RangeChunk,
+  { wanted, limit, bytesMax, delimiter }: RangeQuery,
+): boolean {
+  if (wanted === 'count' || delimiter.length > 0 || packed.length > bytesMax) return false;
+  return count === limit || (count < limit && next === null);
 }

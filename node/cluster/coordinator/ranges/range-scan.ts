@@ -33,9 +33,9 @@ const baseTimeoutMs = 1_000;
 /**
  * Number of extra rows that a key listing requests from each worker, measured in standard deviations. The
  * number of a page's keys that one worker stores varies randomly around an average. With this margin, only
- * one page in thousands needs a second request.
+ * one response in hundreds is too short for the page.
  */
-const marginDeviations = 4;
+const marginDeviations = 3;
 
 type Partitions = RangeRequest['partitions'];
 
