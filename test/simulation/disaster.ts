@@ -149,6 +149,9 @@ export class Disaster {
           'unsafe recovery',
           `partition ${partition} was reset without a confirmation of the data loss`,
         );
+      // The confirmation also abandons the local stores that have discarded the partition's log.
+      for (const { disk } of isDataLossConfirmed(record) ? this.world.nodes : [])
+        if (disk.engine.logView(partition)?.lostLog === true) this.world.lostStores.add(disk.engine.storeId);
       // A stale store that was due for quarantine is now the latest replica.
       if (isDataLossConfirmed(record))
         for (const { storeId } of record.voters) this.world.staleStores.delete(storeId);

@@ -267,10 +267,6 @@ export class ScenarioCluster {
     // Confirming the loss also abandons the local stores of workers that are running but unreachable.
     for (const { state, storeId } of status?.workers ?? [])
       if (state !== 'ready') this.cluster.lostStores.add(storeId);
-    // The same applies to local stores that have discarded the log of an affected partition.
-    for (const { engine } of this.cluster.nodes.map(({ disk }) => disk))
-      if (loss.partitions.some((partition) => engine.logView(partition)?.lostLog === true))
-        this.cluster.lostStores.add(engine.storeId);
     this.cluster.disaster.give(loss.token);
     return [`accepted: ${loss.message}`];
   }
