@@ -85,4 +85,4 @@ EXPOSE 8080
 # There is no HEALTHCHECK: probe /livez, /readyz and /startupz over HTTP.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["image-entrypoint.sh"]
-CMD ["node", "--max-semi-space-size=32", "--heap-growing-percent=100", "dist/node/main.js"]
+CMD ["node", "--heap-growing-percent=100", "dist/node/main.js"]

@@ -2,6 +2,7 @@
  * The timeouts and limits that the protocol depends on, with their defaults and a consistency check. Each
  * process builds one `Limits` from its configuration and refuses to start if the check fails.
  */
+import { defaultMemoryLimit, planCaches, planMemory } from './memory/memory-plan.js';
 
 /** Protocol timeouts and limits. Fields that end in `Ms` are in milliseconds. */
 export interface Limits {
@@ -67,6 +68,9 @@ export interface Limits {
    * is kept if disk space is low.
    */
   historyBytes: number;
+  /** Memory of a worker and its child processes, in bytes. See `memory-plan.ts`. */
+  memoryLimit: number;
+  /** Size of the send queue at which a peer connection is closed. Flow control keeps the queue far smaller. */
   maxPeerQueueBytes: number;
   /** Maximum number of uncommitted entries per partition. */
   maxUncommittedEntries: number;
@@ -127,6 +131,15 @@ export function lockWaitMs({ requestDeadlineMs }: Limits): number {
   return 0.4 * requestDeadlineMs;
 }
 
+/** Returns the limits that follow from others. Each queue fits two values of any size that may have been stored. */
+export function derivedLimits(memoryLimit: number, maxValueBytes: number) {
+  return {
+    maxPeerQueueBytes: Math.max(2 * valueBytesUpperBound, 3 * maxValueBytes),
+    maxApplyLagBytes: planMemory(memoryLimit).replication,
+    rowCacheSize: planCaches(memoryLimit).rows,
+  };
+}
+
 export const defaultLimits: Limits = {
   readLeaseDurationMs: 800,
   readLeaseRenewIntervalMs: 200,
@@ -151,13 +164,12 @@ export const defaultLimits: Limits = {
   tickIntervalMs: 50,
   maxLogBytesPerPartition: 512 * 1024 * 1024,
   historyBytes: 64 * 1024 * 1024,
-  maxPeerQueueBytes: 32 * 1024 * 1024,
+  memoryLimit: defaultMemoryLimit,
+  ...derivedLimits(defaultMemoryLimit, 1024 * 1024),
   maxUncommittedEntries: 1_024,
   maxUncommittedBytes: 8 * 1024 * 1024,
   applyDelayMs: 4_000,
   maxApplyLagEntries: 120_000,
-  maxApplyLagBytes: 64 * 1024 * 1024,
-  rowCacheSize: 32 * 1024 * 1024,
   maxSyncBytes: 8 * 1024 * 1024,
   idempotencyTtlMs: 600_000,
   maxIdempotencyKeysPerPartition: 80_000,
@@ -202,7 +214,7 @@ export function validateLimits(limits: Limits): string[] {
   // Keys and values must fit in a peer message.
   require(limits.maxKeyBytes <= keyBytesUpperBound, 'maxKeyBytes must be at most 1024');
   require(limits.maxValueBytes <= valueBytesUpperBound, 'maxValueBytes must be at most 16 MiB');
-  for (const name of ['maxUncommittedBytes', 'maxSyncBytes', 'maxPeerQueueBytes'] as const)
+  for (const name of ['maxUncommittedBytes', 'maxSyncBytes'] as const)
     require(limits[name] > 2 * limits.maxValueBytes, `${name} must be more than twice maxValueBytes`);
   return problems;
 }

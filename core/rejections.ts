@@ -5,7 +5,7 @@
  * both the client and the worker that counts the response, even if another worker rejected the request.
  */
 import { errorKinds, KvorumError, type ErrorCode } from './errors.js';
-import { notAppliedOutcome, type NotAppliedOutcome } from './protocol/model/operation.js';
+import { notAppliedOutcome, type NotAppliedOutcome, type WriteOutcome } from './protocol/model/operation.js';
 
 /** The limits that indicate overload, and the message for each. */
 const limitDescriptions = {
@@ -18,19 +18,10 @@ const limitDescriptions = {
   transaction_reads: 'too many transactions are reading values',
   large_reads: 'too many requests are reading large values',
   quorum_reads: 'too many reads are waiting for a quorum',
-  requests: 'this worker has too many requests in flight',
-  forwarded_requests: 'the primary has too many forwarded requests in flight',
+  request_memory: 'the requests in progress have used up the memory that this client may use',
   peer_send_queue: 'the send queue to another worker is full',
   peer_requests: 'another worker has too many requests from its peers in flight',
   large_writes: 'large values are arriving faster than the disks can store them',
-  listings: 'this worker has too many listings in flight',
-  history_reads: 'this worker has too many history reads in flight',
-  batches: 'this worker has too many large batches in flight',
-  terraform_states: 'too many Terraform states are being processed',
-  exports: 'this worker is running too many exports',
-  imports: 'this worker is running too many imports',
-  request_bodies: 'too many request bodies are being uploaded',
-  response_buffers: 'the response buffers are full because too many clients read slowly',
   status_viewers: 'the status page has too many viewers',
   connections: 'this worker has too many connections',
   streams: 'this worker has too many open streams',
@@ -83,4 +74,9 @@ export function limitOf(code: ErrorCode, detail: string): LimitName | undefined 
   if (byCode !== undefined || errorKinds[code].fault !== 'world') return byCode;
   const name = /\(limit: (\w+)\)/.exec(detail)?.[1];
   return overloadLimits.find((limit) => limit === name) ?? (code === 'overloaded' ? 'other' : undefined);
+}
+
+/** Returns a failure in place of an outcome whose result cannot be kept. */
+export function withoutResult({ type }: WriteOutcome, cause: NotAppliedOutcome): WriteOutcome {
+  return type === 'applied' ? { type: 'unknown', reason: cause.detail } : cause;
 }

@@ -1,4 +1,5 @@
 /** Defines and validates the worker's settings. */
+import { totalmem } from 'node:os';
 import {
   accessSettings,
   allowedOriginSettings,
@@ -20,10 +21,17 @@ import {
 import { logSettings, observabilitySettings } from '../platform/configuration/observability-settings.js';
 import { readSettings } from '../platform/process-lifecycle.js';
 import type { Limits } from '../core/limits.js';
+import { defaultMemoryLimit } from '../core/memory/memory-plan.js';
 
 const port = { min: 0, max: 65_535 };
 const identifier = { pattern: /^[!-~]{1,128}$/, expected: 'at most 128 ASCII characters without spaces' };
 const name = { pattern: /^[\w.-]{1,128}$/, expected: 'at most 128 letters, digits, _ . -' };
+
+/** Returns the memory limit of the process's cgroup in bytes, or null if it has none. */
+function containerMemoryLimit(): number | null {
+  const limit = process.constrainedMemory();
+  return limit > 0 && limit < totalmem() ? limit : null;
+}
 
 export const workerSettings = {
   id: stringSetting({
@@ -96,6 +104,7 @@ export const workerSettings = {
   ...logSettings,
   ...observabilitySettings,
   ...limitSettings,
+  memoryLimit: { ...limitSettings.memoryLimit, default: containerMemoryLimit() ?? defaultMemoryLimit },
 };
 
 export type WorkerSettingValues = SettingValues<typeof workerSettings>;

@@ -77,6 +77,7 @@ import { startTracer } from '../platform/traces/start-tracer.js';
 import type { Tracer } from '../platform/traces/tracer.js';
 import type { RingRecord } from '../core/ring/ring-record.js';
 import { rejectObsoleteFiles, storePaths } from './storage/local-store-directory.js';
+import { planMemory } from '../core/memory/memory-plan.js';
 
 /**
  * Time allowed at shutdown for finishing responses, such as large values to slow clients, in milliseconds.
@@ -188,7 +189,8 @@ async function run(): Promise<void> {
     clock,
     local: tracer === null ? worker : withReplicaTracing(worker, tracer, clock),
     traces: tracer !== null,
-    ...createGatewayTransport(peers),
+    memory: worker.memory,
+    ...createGatewayTransport(peers, planMemory(limits.memoryLimit).sendQueues),
     isDegraded: (peer) => worker.degradedWorkers().some((found) => found.id === peer),
     defer: endOfTick.defer,
     nextSlice: new SliceScheduler(clock).next,
@@ -275,6 +277,7 @@ async function serve(
   registerGatewayMetrics(metrics, gateway);
   const api = createApi({
     workerId: id,
+    memory: worker.memory,
     store: tracer === null ? gateway : withBackendTracing(gateway, tracer, clock),
     statusProviders: createStatusProviders(sources),
     probes: createWorkerProbes(sources),
@@ -304,7 +307,7 @@ async function serve(
   ticker.start();
   monitorFreeSpace(dataDir, worker, store);
   const { storeId, bootCount, replicas } = store.recovered;
-  const found = { storeId, bootCount, replicas: replicas.length };
+  const found = { storeId, bootCount, replicas: replicas.length, memoryLimit: limits.memoryLimit };
   logger.info('worker started', { host, port, peerPort, pid: process.pid, ...found });
   installShutdown(components, listener, api, () => (leaving = true));
 }

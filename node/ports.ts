@@ -300,6 +300,8 @@ export interface WatchRequest {
    * before telling a client that nothing has changed.
    */
   confirmsLazily?: boolean;
+  /** The client whose memory is used to catch up. A watch that has no `since` and never pauses needs none. */
+  client?: string;
 }
 
 /** The receiver of a watch's events. */

@@ -32,7 +32,7 @@ export interface LogCompactionInput {
 }
 
 const downloadConcurrency = 8;
-const cacheKibibytes = 65_536;
+const cacheKibibytes = 16_384;
 
 const schema = `
 CREATE TABLE wanted (partition INTEGER PRIMARY KEY, after_seq INTEGER, through_seq INTEGER, log_time REAL);

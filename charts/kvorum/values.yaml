@@ -41,7 +41,7 @@ cluster:
     whenScaled: Retain
     # Annotations of the workers' PVCs. Changes also apply to existing PVCs.
     annotations: {}
-  # Resource requests and limits of each worker. Keep a memory limit to protect other pods on the node.
+  # Resource requests and limits of each worker. Buffers and caches are sized from the memory limit; allow at least 512Mi.
   resources:
     requests:
       cpu: 100m

@@ -83,11 +83,13 @@ export function planProcesses(
     name,
     role: 'worker',
     url: httpUrl(connectHost, clientPort(index), effectiveTlsMode(values) === 'required'),
-    nodeOptions: workerNodeOptions,
+    nodeOptions: workerNodeOptions(values.memoryLimit),
     program: path.join('node', 'main.js'),
     arguments: [
       ...['--id', name, '--data-dir', data.processDirectory(name), '--read-mode', readMode],
       ...securityArguments(values, certificate),
+      // The workers share any container, so none may assume its whole limit.
+      ...(given.has('memoryLimit') ? [] : ['--memory-limit', String(values.memoryLimit)]),
       ...['--status-page-url', `${controller.url}/`],
       ...['--port', String(clientPort(index)), '--peer-port', String(peerPort(index))],
       ...shared,

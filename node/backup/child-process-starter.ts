@@ -41,7 +41,7 @@ const roleSettings: Record<ChildProcessRole, RoleSettings> = {
   // Restore points wait for this process, so it must not starve on a busy host.
   'log-archive': { execArgv: smallHeap, isLowPriority: false, stopSignal: 'SIGKILL' },
   // SIGTERM lets it delete its decrypted files.
-  'key-reader': { execArgv: [], isLowPriority: true, stopSignal: 'SIGTERM' },
+  'key-reader': { execArgv: ['--max-semi-space-size=4'], isLowPriority: true, stopSignal: 'SIGTERM' },
   loader: { execArgv: ['--enable-source-maps'], isLowPriority: false, stopSignal: 'SIGKILL' },
 };
 

@@ -6,11 +6,6 @@ import { backupFileKinds, backupFileSchemas, schemaVersion } from '../../backup/
 import type { BackupFile } from '../../core/backup/manifest.js';
 import { StorageError } from '../storage/storage-error.js';
 
-/**
- * Uncompressed size at which a backup file is closed, in bytes. The last row can exceed it, but even a value
- * of the maximum size leaves the file below 64 MiB.
- */
-export const dataFileSizeTargetBytes = 32 * 1024 * 1024;
 const pageBytes = 4_096;
 const rowOverheadBytes = 40;
 /** Gzip options for backup files. Higher levels cost more CPU time than they save in upload time. */

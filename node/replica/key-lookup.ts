@@ -23,7 +23,7 @@ import { readQueues } from './queue-lookup.js';
 
 /**
  * Maximum total size of the stored values that one client transaction may load, in bytes. They are loaded
- * synchronously, which blocks the event loop.
+ * synchronously, which blocks the event loop. A small worker allows an eighth of its memory.
  */
 const loadedBytesMax = 128 * 1024 * 1024;
 const noValue = new Uint8Array(0);
@@ -106,11 +106,12 @@ export class KeyLookup {
     const transaction = tryDecodeTransaction(operation);
     if (transaction === null) return false;
     const keys = returnedKeys(transaction);
-    if (keys.length * valueBytesUpperBound <= loadedBytesMax) return false;
+    const bytesMax = Math.min(loadedBytesMax, this.machine.context.limits.memoryLimit / 8);
+    if (keys.length * valueBytesUpperBound <= bytesMax) return false;
     let bytes = 0;
     for (const key of new Map(keys.map((each) => [toKeyString(each), each])).values())
       bytes += this.table.valueBytes(partition, key);
-    return bytes > loadedBytesMax;
+    return bytes > bytesMax;
   }
 
   /** Returns the total size of the values that a transaction can return from a partition, without loading them. */

@@ -29,9 +29,11 @@ export function createTransactionHost(
   table: KeyValueTable,
   lookup: () => KeyLookup,
   resume: TransactionHost['resume'],
+  memory: TransactionHost['memory'],
 ): TransactionHost {
   return {
     resume,
+    memory,
     loadPart: (partition, operation, valueBytesMax) =>
       loadPart(table, lookup(), partition, operation, valueBytesMax),
     findIdempotencyRecord: (partition, recordId) => table.getIdempotencyRecord(partition, recordId),

@@ -48,7 +48,6 @@ import { lookUpIdempotency } from './idempotency-lookup.js';
 import type { LocalReplicas, WorkerNetworkHandlers, WorkerOptions } from '../ports.js';
 import { KeyLookup } from './key-lookup.js';
 import { EventLoopBudget } from '../cluster/event-loop-budget.js';
-import { TransactionMemoryBudget } from './transaction-memory-budget.js';
 import { LockGate } from './lock-gate.js';
 import { corruptRow, createTransactionHost } from './transaction-host.js';
 import { malformedTransaction } from '../../core/replication/transactions/transaction-runtime.js';
@@ -56,6 +55,8 @@ import type { KeyLockState } from '../../core/replication/transactions/lock-tabl
 import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import type { DeadlineScan } from '../../core/replication/primary/deadline-scan.js';
 import { overloadedOutcome } from '../../core/rejections.js';
+import { MemoryBudget, requestOverheadBytes } from '../../core/memory/memory-budget.js';
+import { planMemory } from '../../core/memory/memory-plan.js';
 
 /** Budget for reading large values in one event loop iteration, in bytes. */
 const largeBytesPerIteration = 512 * 1024;
@@ -76,7 +77,8 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
   private readonly lookup: KeyLookup;
   private readonly locks: LockGate;
   private readonly largeReads: EventLoopBudget;
-  private readonly transactionValues: TransactionMemoryBudget;
+  /** The memory of all requests in this process. */
+  readonly memory: MemoryBudget;
   private readonly controllers: ControllerRelay;
   private readonly checkpoints: CheckpointScheduler;
   private notifiedRing: RingRecord | null = null;
@@ -88,12 +90,13 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
 
   constructor(private readonly options: WorkerOptions) {
     this.stats = new ReplicaStats(options.timesWrites ?? true);
+    this.memory = new MemoryBudget(planMemory(options.limits.memoryLimit), options);
     const resume = (continuation: () => void) => {
       if (!this.effects.ended) this.run(this.machine.resume(this.readClocks(), continuation));
     };
     this.machine = new ReplicaStateMachine({
       ...options,
-      transactionHost: createTransactionHost(options.table, () => this.lookup, resume),
+      transactionHost: createTransactionHost(options.table, () => this.lookup, resume, this.memory),
       stats: this.stats,
       position: () => options.log.position,
       heldAccess: options.access?.stored,
@@ -108,7 +111,6 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
       this.run(this.machine.waitForLocks(this.readClocks(), ...request)),
     );
     this.largeReads = new EventLoopBudget(largeBytesPerIteration, options.defer);
-    this.transactionValues = new TransactionMemoryBudget(options.clock, options.defer);
     this.controllers = new ControllerRelay(options, (from, request) => this.controllerRequest(from, request));
     this.checkpoints = new CheckpointScheduler(options.table, options.clock, (positions) => {
       if (!this.effects.ended) this.run(this.machine.checkpointed(this.readClocks(), positions));
@@ -138,6 +140,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
    */
   tick(): void {
     this.run(this.machine.tick(this.readClocks()));
+    this.memory.tick();
     this.checkpoints.tick(this.machine.isFinishing, this.isDiskFull());
   }
 
@@ -283,7 +286,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
       (machine.transactions.hasLocks &&
         this.locks.delaysWrite(partition, epoch, operation, done, arrivedAt ?? this.options.clock.now()));
     if (isDelayed) return;
-    // These writes may load a value that they do not return, so `transactionValues` does not limit them.
+    // These writes may load a value that they do not return.
     const loadsValue = operation.headOnly === true || operation.precondition.type !== 'none';
     if (loadsValue && this.mustWaitToLoad(partition, operation.key))
       return this.waitToLoad(() => this.write(partition, epoch, operation, done), done);
@@ -319,7 +322,9 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     if (!isCrossPartition && this.lookup.isTooLarge(partition, operation))
       return respond(idempotency?.reply ? tooLargeToReplay : tooLargeOutcome);
     const bytes = this.lookup.returnedBytes(partition, operation);
-    const done = this.transactionValues.reserve(partition, bytes, respond);
+    if (bytes >= largeValueThresholdBytes && this.largeReads.isSpent)
+      return this.waitToLoad(() => this.write(partition, epoch, operation, respond), respond);
+    const done = this.holdValues(partition, bytes, respond);
     if (done === null) return respond(tooManyValues);
     if (isCrossPartition) {
       const at = this.readClocks();
@@ -343,7 +348,23 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     const row = this.lookup.row(partition, operation);
     if (row === 'corrupt') return done(corruptRow);
     if (row !== null && row.value.length >= largeValueThresholdBytes) largeReads.spend(row.value.length);
-    this.run(machine.read(this.readClocks(), partition, epoch, operation, row, done));
+    const respond = this.holdValues(partition, row?.value.length ?? 0, done);
+    if (respond === null) return done(tooManyValues);
+    this.run(machine.read(this.readClocks(), partition, epoch, operation, row, respond));
+  }
+
+  /**
+   * Reserves memory for loaded values until the returned callback is called. Returns null if they do not fit. They
+   * are charged to the partition, so that one without a quorum cannot block the others.
+   */
+  private holdValues<T>(partition: number, bytes: number, done: (outcome: T) => void): typeof done | null {
+    if (bytes < requestOverheadBytes) return done;
+    const memory = this.memory.open('values', String(partition));
+    if (!memory.grow(bytes)) return null;
+    return (outcome) => {
+      this.options.defer(() => memory.release());
+      done(outcome);
+    };
   }
 
   readRange(

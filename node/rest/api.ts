@@ -16,7 +16,7 @@ import { ApiMetrics } from './api-metrics.js';
 import { dataRoutes, DataRouteTable, type DataRoute } from './data-routes.js';
 import { withFailStop } from './fail-stop-backend.js';
 import { requestMetrics } from '../telemetry/metrics/worker-metrics.js';
-import { defaultHttpLimits, type HttpLimits } from './server/limits.js';
+import { defaultHttpLimits, type HttpLimits, httpLimitsFor } from './server/limits.js';
 import { BulkScheduler } from './server/bulk-scheduler.js';
 import { ClientTls } from './server/client-tls.js';
 import { HttpServer } from './server/server.js';
@@ -25,10 +25,12 @@ import { KvService } from '../service/kv-service.js';
 import { FailedRequestLog } from './request-id.js';
 import { createStatusApp } from './routes/status-routes.js';
 import type { StatusProviders } from '../telemetry/status/status-view.js';
+import { memoryPools, type MemoryBudget } from '../../core/memory/memory-budget.js';
 
 export interface ApiOptions extends AllowedOrigins {
   workerId: string;
   store: KvBackend;
+  memory: MemoryBudget;
   statusProviders: StatusProviders;
   probes: HealthProbes;
   /** Returns whether clients should use another worker. Defaults to false. */
@@ -80,17 +82,35 @@ export interface Api {
 }
 
 export function createApi(options: ApiOptions): Api {
-  const { limits, clock, logger, metrics, latency, authorizer = null, timers = systemTimers } = options;
+  const {
+    memory,
+    limits,
+    clock,
+    logger,
+    metrics,
+    latency,
+    authorizer = null,
+    timers = systemTimers,
+  } = options;
   const faults = new RequestErrorBoundary(logger, metrics);
   const store = withFailStop(options.store, (error) => faults.fatal(error));
   const { tls = new ClientTls('none', null, null), loopbackBypass = new LoopbackAuthBypass(false) } = options;
   const guard = new OriginGuard(options);
-  const httpLimits = { ...defaultHttpLimits, ...options.httpLimits };
+  const httpLimits = { ...defaultHttpLimits, ...httpLimitsFor(limits.memoryLimit), ...options.httpLimits };
   const failures = new FailedRequestLog(logger, clock);
   const requests = new ApiMetrics(metrics);
-  const service = new KvService({ store, limits, clock, timers, latency, authorizer, metrics: requests });
+  const service = new KvService({
+    store,
+    memory,
+    limits,
+    clock,
+    timers,
+    latency,
+    authorizer,
+    metrics: requests,
+  });
   const bulk = new BulkScheduler(clock, timers);
-  const shared = { faults, guard, authorizer, loopbackBypass, bulk };
+  const shared = { faults, guard, authorizer, loopbackBypass, bulk, memory };
   const http = new HttpServer({
     routes: new DataRouteTable(options.routes ?? dataRoutes, {
       service,
@@ -120,6 +140,9 @@ export function createApi(options: ApiOptions): Api {
     },
   });
   metrics.gauge(requestMetrics.connections, () => http.connectionCount);
+  metrics.gauge(requestMetrics.memoryUtilization, () =>
+    memoryPools.map((pool) => [{ pool }, memory.utilization(pool)] as const),
+  );
   metrics.gauge(requestMetrics.certificateExpiration, () => tls.certificateExpiresAt / 1_000);
   metrics.total(requestMetrics.plaintextRequests, () => [
     [{ result: 'served' }, tls.plaintextCounts.served],

@@ -14,6 +14,10 @@ import type { Caller, OperationContext, TypeTaggedValue } from './operation.js';
 import type { StoreFailure } from './store-operations.js';
 import { ChangeStream, type ChangeSink } from './watch/change-stream.js';
 import { resolveWatchPositions, type WatchCommand, type WatchScope } from './watch/watch-command.js';
+import type { MemoryBudget } from '../../core/memory/memory-budget.js';
+import { largeValueThresholdBytes } from '../../core/limits.js';
+import { overloadedError, withoutResult } from '../../core/rejections.js';
+import { mapEntryBytes, outOfMemory, resultFactor } from './request-memory.js';
 
 /** Enforces the access policy and writes the audit log. Methods throw `KvorumError` to reject a request. */
 export interface Authorizer {
@@ -55,6 +59,7 @@ export interface FormattedResponse {
 
 export interface KvServiceOptions extends Pick<OperationContext, 'limits' | 'clock' | 'timers'> {
   store: KvBackend;
+  memory: MemoryBudget;
   /** Authenticates and authorizes requests; null disables access control. */
   authorizer: Authorizer | null;
   metrics: ServiceMetrics;
@@ -73,7 +78,6 @@ export class KvService {
     this.context = {
       ...{ store, limits, clock, timers },
       claimWaiters: new BlockedClaimRequests({ store, clock, timers }),
-      batchValues: { bytes: 0 },
       write: (caller, operation, done) => this.write(caller, operation, done),
       run: (operation, command, caller, done) => {
         const startedAt = clock.now();
@@ -151,8 +155,11 @@ export class KvService {
    */
   watchScope(caller: Caller, command: WatchCommand): WatchScope {
     if (caller.authorized !== command) this.authorize(caller, command);
-    const { store, clock, timers } = this.options;
-    return { ...resolveWatchPositions(command, store.ring()), store, clock, timers };
+    const { store, clock, timers, memory: budget } = this.options;
+    const resolved = resolveWatchPositions(command, store.ring());
+    if (!caller.memory.grow(resolved.partitions.length * mapEntryBytes))
+      throw overloadedError('request_memory');
+    return { ...resolved, store, clock, timers, budget, caller };
   }
 
   /**
@@ -192,7 +199,7 @@ export class KvService {
       });
     };
     return new FileImporter({
-      ...{ ...settings, clock, limits },
+      ...{ ...settings, clock, limits, memory: caller.memory },
       store: { write, read: (operation, done) => store.read(operation, done) },
       authorize: (row) => this.authorizer?.check(caller, row),
       audit: (row) => this.authorizer?.complete(caller, row, undefined, 0),
@@ -201,7 +208,14 @@ export class KvService {
 
   private write(caller: Caller, operation: WriteOperation, done: WriteCallback): void {
     if (caller.traceparent !== null) operation.trace = caller.traceparent;
-    this.options.store.write(operation, done);
+    const { memory } = caller;
+    operation.isFromLightClient = memory.isLight;
+    if (operation.type !== 'transaction') return this.options.store.write(operation, done);
+    this.options.store.write(operation, (outcome) => {
+      const bytes = 'result' in outcome ? (outcome.result?.length ?? 0) : 0;
+      const fits = bytes < largeValueThresholdBytes || memory.growTo(resultFactor * bytes);
+      done(fits ? outcome : withoutResult(outcome, outOfMemory));
+    });
   }
 
   private measure(access: 'read' | 'write', result: Measurable, tookMs: number): void {

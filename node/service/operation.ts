@@ -4,6 +4,7 @@ import type { Limits } from '../../core/limits.js';
 import type { WriteOperation, WriteCallback } from '../../core/protocol/model/operation.js';
 import type { Clock, KvBackend, Timers } from '../ports.js';
 import type { BlockedClaimRequests } from './blocked-claim-requests.js';
+import type { Reservation } from '../../core/memory/memory-budget.js';
 
 /** A command, a result, or any other value that is discriminated by its `type`. */
 export interface TypeTaggedValue {
@@ -34,6 +35,8 @@ export interface Caller {
   readonly method: string;
   /** The size of the request body, which counts against the client's rate limit. */
   readonly bodyBytes: number;
+  /** The memory of the request. The protocol layer releases it when the response has been sent. */
+  readonly memory: Reservation;
   /** True once the client has disconnected. */
   readonly isGone: boolean;
   /**
@@ -53,8 +56,6 @@ export interface OperationContext {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly claimWaiters: BlockedClaimRequests;
-  /** The total size of the values that unfinished batches have read. */
-  readonly batchValues: { bytes: number };
   /** Submits a write to the store as part of the caller's trace. */
   write(caller: Caller, operation: WriteOperation, done: WriteCallback): void;
   /**

@@ -25,6 +25,7 @@ import { databaseBytes } from './file-growth.js';
 import { freePageBytes } from './vacuum.js';
 import { SharedReadTransaction } from './table/shared-read-transaction.js';
 import type { Deadline, DeadlineRead } from '../../core/replication/primary/deadline-scan.js';
+import { planCaches } from '../../core/memory/memory-plan.js';
 
 export interface TableStoreOptions extends StoreFileOptions {
   path: string;
@@ -59,7 +60,7 @@ export class TableStore implements KeyValueTable {
   private constructor(options: TableStoreOptions, onOpened: () => void, onFailure: (error: Error) => void) {
     const { path, limits, stats, scrubRowsPerSecond = null, vacuumDelayMs } = options;
     this.connection = new Database(path, { readonly: true, fileMustExist: true });
-    this.connection.pragma('cache_size = -16384');
+    this.connection.pragma(`cache_size = -${planCaches(limits.memoryLimit).tableReader / 1024}`);
     this.reader = new TableReader(this.connection);
     this.transaction = new SharedReadTransaction(this.connection, options.endOfTurn);
     const data: TableWriterData = { path, limits, scrubRowsPerSecond, vacuumDelayMs, stats: stats.memory };

@@ -50,7 +50,7 @@
  *   KVORUM_SHUTDOWN_DELAY  5s
  *   KVORUM_WAIT_FOR_ACCESS_POLICY
  *                          true: the operator supplies the access policy
- * Heartbeat and transfer settings come from the spec.
+ * The memory limit and the heartbeat and transfer settings come from the spec.
  */
 import { durationSetting, integerSetting, stringSetting } from '../../platform/configuration/setting.js';
 import { podLoopbackPort } from '../../core/address.js';

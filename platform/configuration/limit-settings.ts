@@ -2,7 +2,13 @@
  * Defines a configuration setting for each field of `Limits` (timeouts, sizes and rates). The controller, the
  * workers and the launcher that starts a local cluster all use the same setting names.
  */
-import { defaultLimits, validateLimits, valueBytesUpperBound, type Limits } from '../../core/limits.js';
+import {
+  defaultLimits,
+  validateLimits,
+  valueBytesUpperBound,
+  type Limits,
+  derivedLimits,
+} from '../../core/limits.js';
 import {
   byteSizeSetting,
   durationSetting,
@@ -10,10 +16,12 @@ import {
   type NumericRange,
   type Setting,
 } from './setting.js';
+import { minMemoryLimit } from '../../core/memory/memory-plan.js';
 
-export type LimitSettings = { [K in keyof Limits]: Setting<number> };
+type LimitKey = Exclude<keyof Limits, keyof ReturnType<typeof derivedLimits>>;
+export type LimitSettings = Record<LimitKey, Setting<number>>;
 
-const descriptions: Record<keyof Limits, string> = {
+const descriptions: Record<LimitKey, string> = {
   readLeaseDurationMs: 'duration of the read lease that a follower grants to its primary',
   readLeaseRenewIntervalMs: 'interval at which a primary renews its read leases',
   readLeaseIdleTimeoutMs: 'time without reads after which a partition stops renewing its read lease',
@@ -44,13 +52,12 @@ const descriptions: Record<keyof Limits, string> = {
     'maximum size of the log retained for lagging replicas, per partition; reduced above 32 partitions',
   historyBytes:
     'size of the log that each worker retains for watches and version history, if disk space permits; the last 90 seconds can use twice as much in addition',
-  maxPeerQueueBytes: 'size of the send queue at which a peer connection is closed; at least 32MiB is used',
   maxUncommittedEntries: 'maximum number of uncommitted writes per partition',
   maxUncommittedBytes: 'maximum size of the uncommitted writes per partition',
   applyDelayMs: 'maximum time that committed writes are batched before they are applied to the table',
-  maxApplyLagBytes: 'maximum size of the unapplied log entries per worker; at least 32MiB is used',
   maxApplyLagEntries: 'maximum number of committed but unapplied log entries per worker',
-  rowCacheSize: 'size of the in-memory cache of keys and values, per worker',
+  memoryLimit:
+    'memory of each worker, from which its buffers and caches are sized; in a container, a worker defaults to the limit of the container',
   maxSyncBytes:
     'maximum size of the log sent to a lagging replica; a replica that needs more receives a snapshot',
   idempotencyTtlMs: 'time for which an idempotency key is retained',
@@ -71,7 +78,7 @@ const descriptions: Record<keyof Limits, string> = {
  * For example, a request could time out before its response can arrive, all writes could be rejected, or the
  * disk could fill up.
  */
-const minimums: Partial<Record<keyof Limits, number>> = {
+const minimums: Partial<Record<LimitKey, number>> = {
   heartbeatIntervalMs: 50,
   probeTimeoutMs: 50,
   degradedLatencyMs: 50,
@@ -82,12 +89,13 @@ const minimums: Partial<Record<keyof Limits, number>> = {
   writePauseTimeoutMs: 100,
   maxLogBytesPerPartition: 1024 * 1024,
   maxApplyLagEntries: 1_000,
+  memoryLimit: minMemoryLimit,
   maxTransferRate: 64 * 1024,
   diskReserveBytes: 16 * 1024 * 1024,
 };
 
 /** Protocol tuning for tests and benchmarks. These settings may change or be removed in any release. */
-const internalLimits = new Set<keyof Limits>([
+const internalLimits = new Set<LimitKey>([
   'readLeaseDurationMs',
   'readLeaseRenewIntervalMs',
   'readLeaseIdleTimeoutMs',
@@ -107,21 +115,20 @@ const internalLimits = new Set<keyof Limits>([
   'maxLogBytesPerPartition',
   'maxUncommittedEntries',
   'applyDelayMs',
-  'maxApplyLagBytes',
   'maxApplyLagEntries',
 ]);
 
 const group = 'Timeouts and limits:';
 
-function limitSetting(key: keyof Limits): Setting<number> {
+function limitSetting(key: LimitKey): Setting<number> {
   const range: NumericRange = { min: minimums[key] ?? 1, max: Number.MAX_SAFE_INTEGER };
   const shared = { description: descriptions[key], group, range };
   if (key.endsWith('Ms')) return durationSetting({ ...shared, defaultMs: defaultLimits[key] });
-  if (/Bytes|Size|Rate/.test(key)) return byteSizeSetting({ ...shared, default: defaultLimits[key] });
+  if (/Bytes|Limit|Rate/.test(key)) return byteSizeSetting({ ...shared, default: defaultLimits[key] });
   return integerSetting({ ...shared, default: defaultLimits[key] });
 }
 
-const limitKeys = Object.keys(defaultLimits) as (keyof Limits)[];
+const limitKeys = Object.keys(descriptions) as LimitKey[];
 
 export const limitSettings = Object.fromEntries(
   limitKeys.map((key): [string, Setting<number>] => [
@@ -131,36 +138,20 @@ export const limitSettings = Object.fromEntries(
 ) as LimitSettings;
 
 /**
- * Minimum for the limits `maxPeerQueueBytes` and `maxApplyLagBytes`, in bytes. It is twice the size of the
- * largest value that any configuration allows, because such a value may have been stored under earlier
- * settings.
- *
- * If these limits were lower, sending that value to a replica would close the connection every time, and the
- * replica could never catch up.
- */
-const minBufferBytes = 2 * valueBytesUpperBound;
-
-/**
  * Command-line options that raise a cluster's size limits far enough to accept any value that a backup can
  * contain.
  */
 export const maxSizeLimitFlags: readonly string[] = [
   ...['--max-value-bytes', String(valueBytesUpperBound)],
-  ...['--max-uncommitted-bytes', '--max-sync-bytes', '--max-peer-queue-bytes'].flatMap((option) => [
+  ...['--max-uncommitted-bytes', '--max-sync-bytes'].flatMap((option) => [
     option,
     String(3 * valueBytesUpperBound),
   ]),
 ];
 
-/**
- * Extracts the `Limits` fields from the parsed settings, and returns them with any validation errors.
- * `maxPeerQueueBytes` and `maxApplyLagBytes` are raised if needed, so that they can accommodate the largest
- * possible stored value.
- */
-export function limitsFromSettings(values: Limits): { limits: Limits; problems: string[] } {
-  const limits = Object.fromEntries(limitKeys.map((key) => [key, values[key]])) as unknown as Limits;
-  const problems = validateLimits(limits);
-  for (const key of ['maxPeerQueueBytes', 'maxApplyLagBytes'] as const)
-    limits[key] = Math.max(limits[key], minBufferBytes);
-  return { limits, problems };
+/** Builds the `Limits` from the parsed settings, and returns them with any validation errors. */
+export function limitsFromSettings(values: Pick<Limits, LimitKey>): { limits: Limits; problems: string[] } {
+  const given = Object.fromEntries(limitKeys.map((key) => [key, values[key]])) as typeof values;
+  const limits = { ...given, ...derivedLimits(values.memoryLimit, values.maxValueBytes) };
+  return { limits, problems: validateLimits(limits) };
 }

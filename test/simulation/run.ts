@@ -28,6 +28,7 @@ import { Random } from './random.js';
 import { SimulationFailure } from './scheduler.js';
 import { World } from './world.js';
 import { earliestDeadline } from '../../core/protocol/model/row-metadata.js';
+import { memoryPools } from '../../core/memory/memory-budget.js';
 
 export interface SeedOptions {
   seed: number;
@@ -133,6 +134,7 @@ class SeedRun {
       this.leftoverRecord(),
     );
     await this.waitForRecovery('transaction cleanup', healBoundMs, () => this.leftoverTransaction());
+    await this.waitForRecovery('the release of memory', healBoundMs, () => this.leftoverReservation());
     // A clock checkpoint can still be in flight, and it leaves no row that the previous wait would see.
     await this.waitForRecovery('the last checkpoint', healBoundMs);
     this.check();
@@ -269,6 +271,14 @@ class SeedRun {
   private leftoverTransaction(): string | undefined {
     const busy = this.world.nodes.find(({ run }) => run?.worker.hasTransactionState === true);
     return busy && `${busy.id} still has a lock, an attempt or an unfinished commit`;
+  }
+
+  private leftoverReservation(): string | undefined {
+    for (const { id, run } of this.world.nodes) {
+      const pool = memoryPools.find((name) => (run?.worker.memory.utilization(name) ?? 0) !== 0);
+      if (pool !== undefined) return `${id} still has a reservation in the ${pool} pool`;
+    }
+    return undefined;
   }
 
   /** Runs more calls on the recovered cluster. Any failed call fails the seed. */

@@ -193,6 +193,7 @@ export class WorkerRun implements Endpoint {
       limits: world.profile.limits,
       clock,
       local: this.worker,
+      memory: this.worker.memory,
       send: (peer, message) => queue(this.peerOutbox, peer, message),
       isConnected: (peer) => this.worker.connectedPeers().includes(peer),
       isDegraded: (peer) => this.worker.degradedWorkers().some(({ id }) => id === peer),

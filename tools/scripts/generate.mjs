@@ -12,7 +12,7 @@ import { customResourcesPage } from './generate/custom-resources-page.mjs';
 import { helmValuesFiles } from './generate/helm-values.mjs';
 import { helmValuesPage } from './generate/helm-values-page.mjs';
 import { metricsReferenceFiles } from './generate/metrics-reference.mjs';
-import { configurationReference, limitsReference } from './generate/settings-reference.mjs';
+import { configurationReference, limitsReference, memoryReference } from './generate/settings-reference.mjs';
 import { renderDefaultManifests } from './generate/default-manifests.mjs';
 
 const root = path.resolve(import.meta.dirname, '../..');
@@ -43,6 +43,7 @@ update([
   cliReference(root),
   clientReference(root),
   configurationReference(root),
+  memoryReference(root),
   limitsReference(root, [...crds.values()]),
 ]);
 // Helm reads the files that were generated above.

@@ -84,3 +84,6 @@ export type HistoryResult =
   | NotAppliedOutcome;
 
 export type LogRangeReadCallback = (outcome: LogRangeReadOutcome) => void;
+
+/** Soft limit on the total size of values in one response. At least one change is always returned. */
+export const historyValueBytesMax = 4 * 1024 * 1024;

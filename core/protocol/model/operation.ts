@@ -64,6 +64,8 @@ export interface WriteOperation {
    * delete. A retry then cannot take effect after a later write. Not supported across partitions.
    */
   recordsNoOp?: boolean;
+  /** Whether the client has few requests in progress. If so, the coordinator retries when a primary is overloaded. */
+  isFromLightClient?: boolean;
 }
 
 /**
@@ -167,6 +169,8 @@ export interface ReadOperation {
   headOnly: boolean;
   /** Cached `toKeyString` of the key, set on the first lookup. */
   keyText?: string;
+  /** See {@link WriteOperation.isFromLightClient}. */
+  isFromLightClient?: boolean;
 }
 
 export type Operation = ReadOperation | WriteOperation;

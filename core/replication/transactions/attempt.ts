@@ -1,5 +1,5 @@
 /** The state of a cross-partition transaction in its coordinator partition. It exists only in memory. */
-import { isValidAcrossPartitions } from '../../operations/registry.js';
+import { isValidAcrossPartitions, returnedKeys } from '../../operations/registry.js';
 import type { Version, WriteOperation, WriteCallback } from '../../protocol/model/operation.js';
 import { splitTransaction, type TransactionPart } from '../../protocol/model/transaction-parts.js';
 import type { AttemptId } from '../../protocol/model/transaction-records.js';
@@ -7,12 +7,15 @@ import {
   transactionPartitionsMax,
   tryDecodeTransaction,
   type Transaction,
+  maxResultValueBytes,
 } from '../../protocol/model/transaction.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import type { LockTicket } from './lock-table.js';
 import type { CombinedResult } from './part-results.js';
 import type { Primary } from './transaction-runtime.js';
-import type { VoteReservation } from './vote-memory.js';
+import type { Reservation } from '../../memory/memory-budget.js';
+import { partResultBytes, type PartResult } from '../../protocol/messages/transaction-message.js';
+import { smallVoteBytesMax } from './participant.js';
 
 /** A transaction, divided between the coordinator partition and the participants. */
 interface TransactionPlan {
@@ -56,7 +59,8 @@ export interface Attempt {
   result: CombinedResult;
   /** The locks on the keys of the coordinator partition, held only while its part is being loaded. */
   ticket: LockTicket | null;
-  memory: VoteReservation;
+  /** The memory for the votes that have been requested. */
+  memory: Reservation;
 }
 
 /** Divides a transaction that was routed to `partition`. Returns null if it is malformed. */
@@ -84,4 +88,21 @@ export function abortTimeOf({ request, stage, workers }: Attempt, waitMs: number
   const { giveUpAt, others } = request;
   const remaining = stage === 'preparing' ? others.length - workers.size : 0;
   return remaining === 0 ? giveUpAt : giveUpAt - ((waitMs / 2) * remaining) / others.length;
+}
+
+/** Extends the memory of an attempt by the largest possible votes of `parts`. Returns false if they do not fit. */
+export function reserveVotes({ memory, request }: Attempt, parts: readonly TransactionPart[]): boolean {
+  // The rows of the conditions and those of the reads are limited separately.
+  if (request.allowsLargeVotes) return memory.growTo(2 * maxResultValueBytes);
+  return memory.grow(parts.filter(returnsValues).length * smallVoteBytesMax);
+}
+
+/** Returns the memory that was reserved for a vote and that it does not use. */
+export function trimVote({ memory, request }: Attempt, part: TransactionPart, result: PartResult): void {
+  if (!request.allowsLargeVotes && returnsValues(part))
+    memory.resize(memory.bytes + Math.min(0, partResultBytes(result) - smallVoteBytesMax));
+}
+
+function returnsValues({ transaction }: TransactionPart): boolean {
+  return returnedKeys(transaction).length > 0;
 }

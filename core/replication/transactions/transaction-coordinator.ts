@@ -36,7 +36,14 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import type { IdempotencyLookup } from '../primary/idempotency.js';
 import { LatestState } from '../primary/latest-state.js';
 import type { LeaderState } from '../state/leader.js';
-import { abortTimeOf, planTransaction, type Attempt, type TransactionRequest } from './attempt.js';
+import {
+  abortTimeOf,
+  planTransaction,
+  type Attempt,
+  type TransactionRequest,
+  reserveVotes,
+  trimVote,
+} from './attempt.js';
 import type { CommitResolver } from './commit-resolver.js';
 import { locksOfTransaction } from './lock-set.js';
 import { CombinedResult, evaluatePart } from './part-results.js';
@@ -47,7 +54,6 @@ import {
   type TransactionRuntime,
 } from './transaction-runtime.js';
 import type { TransactionAbortReason } from './transaction-stats.js';
-import { VoteMemoryBudget } from './vote-memory.js';
 import { overloadedOutcome } from '../../rejections.js';
 
 const timedOut = notAppliedOutcome('blocked', 'the transaction could not lock all of its keys in time');
@@ -65,7 +71,6 @@ const abortReasons: Partial<Record<NotAppliedReason, TransactionAbortReason>> = 
 
 export class TransactionCoordinator {
   private readonly attempts = new Map<AttemptId, Attempt>();
-  private readonly voteMemory = new VoteMemoryBudget();
   /** The number of attempts that each primary has started. */
   private readonly counters = new WeakMap<LeaderState, number>();
 
@@ -122,7 +127,11 @@ export class TransactionCoordinator {
       votes: [],
       result: new CombinedResult(request.transaction),
       ticket: null,
-      memory: { allowsLargeVotes: request.allowsLargeVotes, bytes: 0 },
+      // The client is unknown here, so attempts of the same size share an account.
+      memory: this.runtime.memory.open(
+        'votes',
+        request.allowsLargeVotes ? 'large' : `${others.length} parts`,
+      ),
     };
     this.attempts.set(attempt.id, attempt);
     const isOrdered = waits && isRuleEnabled('waiting-prepares-are-ordered');
@@ -132,7 +141,7 @@ export class TransactionCoordinator {
   /** Sends the prepares for `parts`. Continues with the coordinator partition if no vote is outstanding. */
   private prepare(attempt: Attempt, parts: readonly TransactionPart[]): void {
     const { id, request, result } = attempt;
-    if (!this.voteMemory.reserve(attempt.memory, parts)) return this.fail(attempt, outOfMemory);
+    if (!reserveVotes(attempt, parts)) return this.fail(attempt, outOfMemory);
     for (const { partition, transaction } of parts) {
       const worker = this.runtime.workerOf(partition);
       if (worker === null) return this.fail(attempt, unreachable(partition));
@@ -165,7 +174,7 @@ export class TransactionCoordinator {
     if (attempt === null || part === undefined) return;
     attempt.votes.push({ partition, token, hasChanges: result.hasChanges });
     attempt.result.add(part, result);
-    this.voteMemory.received(attempt.memory, part, result);
+    trimVote(attempt, part, result);
     const next = attempt.workers.size;
     this.prepare(attempt, attempt.request.others.slice(next, next + 1));
   }
@@ -411,7 +420,8 @@ export class TransactionCoordinator {
   }
 
   private end(attempt: Attempt): void {
-    if (this.attempts.delete(attempt.id)) this.voteMemory.release(attempt.memory);
+    this.attempts.delete(attempt.id);
+    attempt.memory.release();
     if (!isRuleEnabled('no-decision-after-abort')) return;
     attempt.stage = 'ended';
     this.unlock(attempt);

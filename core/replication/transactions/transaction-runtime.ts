@@ -23,6 +23,7 @@ import type { ReplicaContext } from '../state/replica-context.js';
 import type { Replica } from '../state/replica.js';
 import { LockTable, stillLoading } from './lock-table.js';
 import type { RangeRow } from '../../protocol/wire/packed-rows.js';
+import type { MemoryBudget } from '../../memory/memory-budget.js';
 
 /** One leadership of one partition. It has ended if `replica.leader` is no longer `leader`. */
 export interface Primary {
@@ -39,6 +40,7 @@ export type LoadedPart =
 
 /** The worker's side of the protocol. Its methods are called only from effects, never within a step. */
 export interface TransactionHost {
+  readonly memory: MemoryBudget;
   /** Runs `run` as a new step of the state machine. */
   resume(run: () => void): void;
   /** Loads the rows for `operation.transaction`, unless its result could exceed `valueBytesMax`. */
@@ -134,6 +136,10 @@ export class TransactionRuntime {
   /** Wraps `run` for use as a callback that the state machine calls from an effect. */
   inStep<T>(run: (value: T) => void): (value: T) => void {
     return (value) => this.dependencies.host.resume(() => run(value));
+  }
+
+  get memory(): MemoryBudget {
+    return this.dependencies.host.memory;
   }
 
   /** Reads from the table, and passes the result to `done` before any other step can run. */

@@ -31,6 +31,7 @@ import { LogTailFileBuilder } from '../log-tail-file.js';
 import { uploadAndVerifyFile, TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { openSerializedTarget } from '../../../backup/targets/open-target.js';
 import { randomId } from '../../../platform/random.js';
+import { backupFileBytes } from '../../../core/memory/memory-plan.js';
 
 export interface LogArchiverOptions {
   location: LogArchiveLocation;
@@ -53,7 +54,6 @@ export interface LogArchiverOptions {
   send: (message: LogArchiverReport) => void;
 }
 
-const defaultFileBytes = 16 * 1024 * 1024;
 const defaultRetryDelayMs = 5_000;
 
 const processIdLength = 6;
@@ -87,7 +87,7 @@ export class LogArchiver {
   private upload: Promise<void> = Promise.resolve();
 
   constructor(private readonly options: LogArchiverOptions) {
-    this.fileBytes = options.fileBytes ?? defaultFileBytes;
+    this.fileBytes = options.fileBytes ?? backupFileBytes;
     this.tail = new LogTailFileBuilder(this.fileBytes);
   }
 

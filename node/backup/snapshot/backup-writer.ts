@@ -11,7 +11,7 @@ import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { unpackEntryGroups } from '../../storage/entry-batch.js';
 import type { BackupLocation, BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
-import { dataFileSizeTargetBytes, type CompressedBackupFile } from '../data-file-builder.js';
+import type { CompressedBackupFile } from '../data-file-builder.js';
 import { writeDataFile } from '../../../backup/format/data-files.js';
 import { CorruptPartitionError, PartitionDumper } from './partition-dump.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
@@ -20,6 +20,7 @@ import type { BackupTarget } from '../../../backup/targets/target.js';
 import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import { openSerializedTarget } from '../../../backup/targets/open-target.js';
 import { randomId } from '../../../platform/random.js';
+import { backupFileBytes } from '../../../core/memory/memory-plan.js';
 
 export interface BackupWriterOptions {
   location: BackupLocation;
@@ -33,7 +34,7 @@ export interface BackupWriterOptions {
   attempt: string;
   /**
    * Size at which a backup file is closed and the next one is started, in bytes. Defaults to
-   * `dataFileSizeTargetBytes`.
+   * `backupFileBytes`.
    */
   fileBytes?: number;
   send: (message: BackupWriterReport) => void;
@@ -91,7 +92,7 @@ export class BackupWriter {
   private readonly dumper: PartitionDumper;
 
   constructor(private readonly options: BackupWriterOptions) {
-    this.fileBytes = options.fileBytes ?? dataFileSizeTargetBytes;
+    this.fileBytes = options.fileBytes ?? backupFileBytes;
     this.dumper = new PartitionDumper(options.tablePath, this.fileBytes);
     this.tail = new LogTailFileBuilder(this.fileBytes);
   }

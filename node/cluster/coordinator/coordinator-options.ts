@@ -3,6 +3,7 @@ import type { Limits } from '../../../core/limits.js';
 import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
+import type { MemoryBudget } from '../../../core/memory/memory-budget.js';
 
 export interface CoordinatorOptions {
   id: WorkerId;
@@ -16,8 +17,9 @@ export interface CoordinatorOptions {
   isConnected: (peer: WorkerId) => boolean;
   /** Returns whether a peer is degraded. Defaults to false. */
   isDegraded?: (peer: WorkerId) => boolean;
-  /** Returns the size of the large read responses that are queued for a peer, in bytes. */
-  bulkBytesTo?: (peer: WorkerId) => number;
+  memory: MemoryBudget;
+  /** Returns whether the send queue to a peer has room for a response of `bytes`. Defaults to true. */
+  canQueue?: (peer: WorkerId, bytes: number) => boolean;
   /**
    * Calls `run` when the connection to a peer has capacity for a large message. It is never called if the
    * connection closes first.
@@ -25,16 +27,6 @@ export interface CoordinatorOptions {
   whenWritable?: (peer: WorkerId, run: () => void) => void;
   /** If true, the trace context of forwarded writes is sent to peers. */
   traces?: boolean;
-  /**
-   * Maximum number of requests in flight. It applies separately to client requests and to requests forwarded
-   * by peers.
-   */
-  maxRequests?: number;
-  /**
-   * Maximum total size of the values in flight, in bytes. It applies separately to client requests and to
-   * requests forwarded by peers.
-   */
-  maxRequestBytes?: number;
 }
 
 /**

@@ -45,19 +45,17 @@ import {
 import { replyToOutcome, toReadOutcome } from './forward-message.js';
 import { ForwardedRequestHandler } from './forwarded-request-handler.js';
 import { RequestForwarder } from './request-forwarder.js';
-import { inFlightByteLimit, LargeWriteLimiter } from './large-write-limiter.js';
+import { LargeWriteLimiter } from './large-write-limiter.js';
 import { StallDetector } from './stall-detector.js';
 import { routeToPrimary, routeToVoter } from './route.js';
 import { RetryQueue } from './retry-queue.js';
 import { overloadedOutcome } from '../../../core/rejections.js';
 
-const defaultMaxRequests = 8_192;
-const defaultMaxRequestBytes = 32 * 1024 * 1024;
 /**
  * A partition counts as stalled while one of its requests has waited for `afterMs`. Its new requests may use only
- * `share` of the in-flight limits, so that the rest remains available to the other partitions.
+ * `share` of the request memory, so that the rest remains available to the other partitions.
  */
-const stalled = { afterMs: 1_000, share: 3 / 4 };
+const stalled = { afterMs: 1_000, share: 1 / 2 };
 
 /** Routes and retries single-key reads and writes. */
 export class Coordinator {
@@ -70,23 +68,13 @@ export class Coordinator {
   private readonly inbound: ForwardedRequestHandler;
   private readonly largeWrites: LargeWriteLimiter;
   private readonly stallDetector: StallDetector;
-  private readonly maxRequests: number;
-  private readonly maxRequestBytes: number;
 
   constructor(private readonly options: CoordinatorOptions) {
-    this.maxRequests = options.maxRequests ?? defaultMaxRequests;
-    this.maxRequestBytes = options.maxRequestBytes ?? defaultMaxRequestBytes;
     this.stallDetector = new StallDetector(options.limits, options.clock.now());
     this.retryQueue = new RetryQueue(options);
     this.outbound = new RequestForwarder(options);
     this.largeWrites = new LargeWriteLimiter(options);
-    this.inbound = new ForwardedRequestHandler({
-      ...options,
-      bulkBytesTo: options.bulkBytesTo ?? (() => 0),
-      maxRequests: this.maxRequests,
-      maxRequestBytes: this.maxRequestBytes,
-      largeWrites: this.largeWrites,
-    });
+    this.inbound = new ForwardedRequestHandler({ ...options, largeWrites: this.largeWrites });
   }
 
   /**
@@ -213,12 +201,9 @@ export class Coordinator {
   }
 
   private begin(request: Request): void {
-    const bytes = requestValueSizeBytes(request);
-    const share = this.isStalled(request) ? stalled.share : 1;
-    const bytesMax = Math.min(inFlightByteLimit(bytes, this.maxRequestBytes), share * this.maxRequestBytes);
-    if (this.requests.size >= share * this.maxRequests || this.requests.bytes + bytes > bytesMax) {
-      return request.done(overloadedOutcome('requests'));
-    }
+    const mustYield = request.operation.isFromLightClient !== true && this.isStalled(request);
+    if (mustYield && this.options.memory.utilization('requests') > stalled.share)
+      return request.done(overloadedOutcome('request_memory'));
     this.requests.add(request);
     this.counts.inFlight = this.requests.size;
     this.attempt(request);
@@ -313,13 +298,19 @@ export class Coordinator {
    * once more. If it were still on the primary at its deadline, its outcome would have to be reported as unknown.
    */
   private mayRetryWrite(request: WriteRequest, reason: NotAppliedReason): boolean {
-    if (reason !== 'blocked') return isRetryable(reason);
+    if (reason !== 'blocked') return this.mayRetry(request, reason);
     return this.timeLeftMs(request) > 1.25 * lockWaitMs(this.options.limits);
+  }
+
+  /** A primary cannot tell clients apart. A light client has not caused its overload, and is therefore retried. */
+  private mayRetry(request: Request, reason: NotAppliedReason): boolean {
+    if (reason !== 'overloaded' || request.operation.isFromLightClient !== true) return isRetryable(reason);
+    return !this.largeWrites.isTooLate(this.timeLeftMs(request));
   }
 
   private onReadOutcome(request: ReadRequest, outcome: ReadOutcome, ringVersion: number): void {
     if (request.stage.type === 'finished') return;
-    if (outcome.type === 'notApplied' && isRetryable(outcome.reason))
+    if (outcome.type === 'notApplied' && this.mayRetry(request, outcome.reason))
       return this.retryQueue.pause(request, outcome.reason, outcome.detail, ringVersion);
     this.finish(request);
     request.done(outcome);

@@ -20,7 +20,7 @@ import {
 import { maxRequestOverheadBytes } from '../../../core/protocol/model/transaction.js';
 import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
-import { inFlightByteLimit, type LargeWriteLimiter } from './large-write-limiter.js';
+import type { LargeWriteLimiter } from './large-write-limiter.js';
 import {
   fromForwardReadMessage,
   fromForwardWriteMessage,
@@ -29,7 +29,8 @@ import {
   toWriteReply,
 } from './forward-message.js';
 import type { CoordinatorOptions } from './coordinator-options.js';
-import { overloadedOutcome } from '../../../core/rejections.js';
+import { overloadedOutcome, withoutResult } from '../../../core/rejections.js';
+import { requestOverheadBytes, type Reservation } from '../../../core/memory/memory-budget.js';
 
 /**
  * Threshold for detecting that a worker which forwards requests has restarted. Two of its request IDs that
@@ -37,27 +38,11 @@ import { overloadedOutcome } from '../../../core/rejections.js';
  */
 const minBootDistance = 1_000_000;
 const maxTrackedBoots = 4;
-/**
- * Limit on the large responses waiting to be sent to one other worker, in bytes. While it is exceeded, that
- * worker's reads of large values are rejected as overloaded.
- */
-const bulkBytesMax = 32 * 1024 * 1024;
-/**
- * Limit on the large responses waiting to be sent to one other worker, in bytes. While it is exceeded, that
- * worker receives an error instead of a large transaction result. The limit is twice that for reads, because
- * a transaction is more expensive to retry.
- */
-const transactionBulkBytesMax = 2 * bulkBytesMax;
 
 export interface ForwardedRequestHandlerOptions extends Pick<
   CoordinatorOptions,
-  'limits' | 'local' | 'send'
+  'limits' | 'local' | 'send' | 'memory' | 'canQueue'
 > {
-  /** Returns the size of the large read responses that are queued for a peer, in bytes. */
-  bulkBytesTo: (peer: WorkerId) => number;
-  /** Maximum number of requests forwarded by other workers that may be in progress at the same time. */
-  maxRequests: number;
-  maxRequestBytes: number;
   largeWrites: LargeWriteLimiter;
 }
 
@@ -72,8 +57,6 @@ export class ForwardedRequestHandler {
    * message, just before the forwarded write to which it belongs.
    */
   private readonly traces = new Map<WorkerId, PeerMessageOf<'trace'>>();
-  private inFlight = 0;
-  private bytesInFlight = 0;
 
   constructor(private readonly options: ForwardedRequestHandlerOptions) {}
 
@@ -99,18 +82,16 @@ export class ForwardedRequestHandler {
       send(from, toReply(message.id, outcome, local.ring()?.version ?? 0));
     const size = message.value.length;
     const overheadBytes = operation.type === 'transaction' ? maxRequestOverheadBytes : 0;
+    const memory = this.options.memory.open('peers', from);
     const rejection =
       size > limits.maxValueBytes + overheadBytes
         ? notAppliedOutcome('unavailable', 'the value is too large')
-        : this.validate(message, size);
+        : this.admit(message, memory, size);
     if (rejection !== null) return reply(rejection);
-    this.inFlight += 1;
-    this.bytesInFlight += size;
     const traced = this.traces.get(from);
     if (traced?.id === message.id) operation.trace = traced.traceparent;
     const done = (outcome: WriteOutcome) => {
-      this.inFlight -= 1;
-      this.bytesInFlight -= size;
+      memory.release();
       reply(this.limitResult(from, outcome));
     };
     const { partition, epoch, deadlineMs } = message;
@@ -126,15 +107,14 @@ export class ForwardedRequestHandler {
       const response = toReply(outcome);
       // Check the queue at response time, because many reads that waited for one quorum round complete
       // together.
-      const isRejected =
-        response.value.length >= largeValueThresholdBytes && this.options.bulkBytesTo(from) > bulkBytesMax;
+      const isRejected = this.options.canQueue?.(from, response.value.length) === false;
       send(from, isRejected ? toReply(sendQueueFull) : response);
     };
-    const rejection = this.validate(message, 0);
+    const memory = this.options.memory.open('peers', from);
+    const rejection = this.admit(message, memory, 0);
     if (rejection !== null) return reply(rejection);
-    this.inFlight += 1;
     local.read(message.partition, message.epoch, fromForwardReadMessage(message), (outcome) => {
-      this.inFlight -= 1;
+      memory.release();
       reply(outcome);
     });
   }
@@ -145,9 +125,8 @@ export class ForwardedRequestHandler {
    */
   private limitResult(peer: WorkerId, outcome: WriteOutcome): WriteOutcome {
     if (outcome.type !== 'applied' && outcome.type !== 'unchanged') return outcome;
-    const isSmall = (outcome.result?.length ?? 0) < largeValueThresholdBytes;
-    if (isSmall || this.options.bulkBytesTo(peer) <= transactionBulkBytesMax) return outcome;
-    return outcome.type === 'applied' ? { type: 'unknown', reason: sendQueueFull.detail } : sendQueueFull;
+    const isRejected = this.options.canQueue?.(peer, outcome.result?.length ?? 0) === false;
+    return isRejected ? withoutResult(outcome, sendQueueFull) : outcome;
   }
 
   private isDuplicate(from: WorkerId, id: number): boolean {
@@ -165,24 +144,23 @@ export class ForwardedRequestHandler {
   }
 
   /**
-   * Returns why a forwarded request is rejected, or null if it is valid and there is capacity. Peer requests
+   * Returns why a forwarded request is rejected, or null if it is valid and `memory` covers it. Peer requests
    * are validated too, because a key stored in the wrong partition could never be found.
    */
-  private validate(
+  private admit(
     message: PeerMessageOf<'forwardWrite' | 'forwardRead'>,
+    memory: Reservation,
     size: number,
   ): NotAppliedOutcome | null {
-    const { local, maxRequests, maxRequestBytes } = this.options;
-    if (this.inFlight >= maxRequests || this.bytesInFlight + size > inFlightByteLimit(size, maxRequestBytes))
-      return overloadedOutcome('forwarded_requests');
-    const ring = local.ring();
+    const ring = this.options.local.ring();
     if (ring === null) return notAppliedOutcome('unavailable', 'the primary has not received a ring yet');
     const { key, partition } = message;
     if (key.length === 0 || key.length > keyBytesUpperBound)
       return notAppliedOutcome('unavailable', 'the key is malformed');
     if (partitionOf(key, ring.partitionCount) !== partition)
       return notAppliedOutcome('unavailable', 'the key belongs to another partition');
-    return null;
+    // A forwarded request has no HTTP state.
+    return memory.grow(requestOverheadBytes / 2 + size) ? null : overloadedOutcome('peer_requests');
   }
 }
 

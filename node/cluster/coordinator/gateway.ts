@@ -41,7 +41,7 @@ export class Gateway implements KvBackend {
   private readonly histories: HistoryService;
 
   constructor(private readonly options: GatewayOptions) {
-    const { id, clock, local, isConnected, limits, defer, nextSlice, checksum } = options;
+    const { id, clock, local, isConnected, limits, defer, nextSlice, checksum, memory } = options;
     this.expiry = new ExpirySweeper(id, clock, local);
     this.coordinator = new Coordinator(options);
     this.rpc = new PeerRpc(options);
@@ -51,7 +51,7 @@ export class Gateway implements KvBackend {
     this.histories = new HistoryService(shared, limits);
     this.changeServer = new ChangeFeedServer(local, clock, defer);
     this.changeServer.servePeers(this.rpc);
-    this.watches = new WatchHub({ ...shared, checksum, defer, nextSlice, server: this.changeServer });
+    this.watches = new WatchHub({ ...shared, memory, checksum, defer, nextSlice, server: this.changeServer });
   }
 
   get counts(): CoordinatorRequestStats {

@@ -3,7 +3,7 @@
  * the replicas as the disks and peers can absorb, and the rest wait in FIFO order. A write that no longer has
  * enough time to commit is rejected as definitely not applied. Small writes bypass this queue.
  */
-import { largeValueThresholdBytes, type Limits } from '../../../core/limits.js';
+import type { Limits } from '../../../core/limits.js';
 import type { WriteOperation, WriteOutcome, WriteCallback } from '../../../core/protocol/model/operation.js';
 import { WriteCongestionWindow } from '../../../core/replication/primary/write-congestion-window.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
@@ -30,11 +30,6 @@ const estimateTtlMs = 10_000;
  * up the limit and block all other partitions.
  */
 const stuckShare = 1 / 4;
-/**
- * Fraction of the memory budget for in-flight requests that writes of large values may fill. The rest is
- * reserved for small values.
- */
-const bytesShare = 3 / 4;
 
 interface LargeWrite {
   partition: number;
@@ -48,15 +43,6 @@ interface LargeWrite {
 interface InFlightWrite {
   bytes: number;
   startedAt: number;
-}
-
-/**
- * Returns the limit on the total bytes of in-flight requests that decides whether a new write is accepted.
- * The limit is `bytesMax` if the write's value (`valueBytes`) is small. It is lower for a large value, so
- * that room remains for small writes.
- */
-export function inFlightByteLimit(valueBytes: number, bytesMax: number): number {
-  return valueBytes < largeValueThresholdBytes ? bytesMax : bytesMax * bytesShare;
 }
 
 export class LargeWriteLimiter {

@@ -26,7 +26,10 @@ export type RpcCallback = (response: Uint8Array | RpcFailure) => void;
 /** An RPC handler. It must call `respond` exactly once. */
 export type RpcHandler = (body: Uint8Array, respond: (body: Uint8Array) => void) => void;
 
-export type PeerRpcOptions = Pick<CoordinatorOptions, 'bootId' | 'clock' | 'send' | 'isConnected'>;
+export type PeerRpcOptions = Pick<
+  CoordinatorOptions,
+  'bootId' | 'clock' | 'send' | 'isConnected' | 'memory' | 'canQueue'
+>;
 
 /** Dependencies of a service that reads from the local replicas, and from other workers through RPCs. */
 export interface RpcServiceOptions extends Pick<
@@ -42,24 +45,20 @@ interface PendingCall {
   callback: RpcCallback;
 }
 
-/**
- * Maximum number of incoming RPCs in progress per kind. The limit is per kind so that long polls cannot block
- * other RPCs.
- */
-const maxInFlight = 256;
 const noBody = new Uint8Array(0);
 
 export class PeerRpc {
   private readonly pending = new Map<number, PendingCall>();
-  private readonly handlers = new Map<string, { handler: RpcHandler; inFlight: number }>();
+  private readonly handlers = new Map<string, { handler: RpcHandler; bytes: number }>();
   private nextId: number;
 
   constructor(private readonly options: PeerRpcOptions) {
     this.nextId = firstRequestId(options.bootId);
   }
 
-  register(kind: string, handler: RpcHandler): void {
-    this.handlers.set(kind, { handler, inFlight: 0 });
+  /** Registers a handler. `bytes` of memory are reserved for each call before it starts. */
+  register(kind: string, bytes: number, handler: RpcHandler): void {
+    this.handlers.set(kind, { handler, bytes });
   }
 
   /**
@@ -107,25 +106,28 @@ export class PeerRpc {
   }
 
   private onRequest(from: WorkerId, { id, kind, body }: PeerMessageOf<'rpcRequest'>): void {
-    const { send } = this.options;
+    const { send, canQueue } = this.options;
+    const memory = this.options.memory.open('peers', `${from} ${kind}`);
+    const respond = (result: PeerMessageOf<'rpcResponse'>['result'], response: Uint8Array = noBody) => {
+      memory.release();
+      send(from, { type: 'rpcResponse', id, result, body: response });
+    };
     const registered = this.handlers.get(kind);
-    if (registered === undefined || registered.inFlight >= maxInFlight) {
-      const result = registered === undefined ? 'unknownKind' : 'overloaded';
-      return send(from, { type: 'rpcResponse', id, result, body: noBody });
-    }
-    registered.inFlight += 1;
-    try {
-      registered.handler(body.slice(), (response) => {
-        registered.inFlight -= 1;
-        send(from, { type: 'rpcResponse', id, result: 'answered', body: response });
-      });
-    } catch (error) {
-      if (!(error instanceof WireError)) throw error;
-      // Another release may use a different request format. That must not close the connection, which writes
-      // also use.
-      registered.inFlight -= 1;
-      send(from, { type: 'rpcResponse', id, result: 'unknownKind', body: noBody });
-    }
+    if (registered === undefined) return respond('unknownKind');
+    const request = body.slice();
+    memory.growWhenFree(registered.bytes, (isGranted) => {
+      if (!isGranted) return respond('overloaded');
+      try {
+        registered.handler(request, (response) =>
+          canQueue?.(from, response.length) === false ? respond('overloaded') : respond('answered', response),
+        );
+      } catch (error) {
+        if (!(error instanceof WireError)) throw error;
+        // Another release may use a different request format. That must not close the connection, which writes
+        // also use.
+        respond('unknownKind');
+      }
+    });
   }
 }
 

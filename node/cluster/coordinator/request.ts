@@ -177,8 +177,6 @@ export class InFlightRequests {
   first: Request | null = null;
   private last: Request | null = null;
   size = 0;
-  /** Total size of the values being written. */
-  bytes = 0;
 
   add(request: Request): void {
     request.previous = this.last;
@@ -186,7 +184,6 @@ export class InFlightRequests {
     else this.last.next = request;
     this.last = request;
     this.size += 1;
-    this.bytes += requestValueSizeBytes(request);
   }
 
   /** Removes a request. Call this exactly once for each added request. */
@@ -199,6 +196,5 @@ export class InFlightRequests {
     request.previous = null;
     request.next = null;
     this.size -= 1;
-    this.bytes -= requestValueSizeBytes(request);
   }
 }

@@ -9,11 +9,12 @@ import {
   toKeyString,
   type Entry,
 } from '../../../core/protocol/wire/log-entry.js';
-import type {
-  HistoryResponse,
-  HistoryRequest,
-  HistoricalVersion,
-  LogRangeReadOutcome,
+import {
+  type HistoryResponse,
+  type HistoryRequest,
+  type HistoricalVersion,
+  type LogRangeReadOutcome,
+  historyValueBytesMax,
 } from '../../../core/protocol/messages/history-message.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import type { LocalReplicas } from '../../ports.js';
@@ -27,8 +28,6 @@ const entriesMax = 16_384;
 const minChunkEntries = 64;
 const maxChunkEntries = 1_024;
 const maxChunkBytes = 1024 * 1024;
-/** Soft limit on the total size of values in one response. At least one change is always returned. */
-const valueBytesMax = 4 * 1024 * 1024;
 const noValue = new Uint8Array(0);
 const emptyResponse: HistoryResponse = { state: 'found', changes: [], nextSeq: 0, detail: '' };
 
@@ -103,7 +102,7 @@ class BackwardScan {
         this.changes.push(change);
         this.bytes += change.value.length;
       }
-      const isFull = this.changes.length >= this.request.limit || this.bytes >= valueBytesMax;
+      const isFull = this.changes.length >= this.request.limit || this.bytes >= historyValueBytesMax;
       if (isFull) return this.respond(entry.seq - 1 > baseSeq ? entry.seq - 1 : 0);
     }
     this.scanned += entries.length;
@@ -133,5 +132,6 @@ function changesIn(entry: Entry, { key, hasValues }: HistoryRequest, epoch: numb
   const { kind, version, created, contentType, value } = change;
   const metadata = { version, isDelete: kind === 'delete', created, contentType, valueBytes: value.length };
   const hasTtl = (change.metadata?.expiresAt ?? 0) > 0;
-  return [{ ...metadata, hasTtl, value: hasValues ? value : noValue }];
+  // Without a copy, each value would keep a whole chunk of the log in memory.
+  return [{ ...metadata, hasTtl, value: hasValues ? new Uint8Array(value) : noValue }];
 }

@@ -9,6 +9,7 @@ import {
   type HistoryResponse,
   type HistoryQuery,
   type HistoryResult,
+  historyValueBytesMax,
 } from '../../../core/protocol/messages/history-message.js';
 import { notAppliedOutcome } from '../../../core/protocol/model/operation.js';
 import { decode, encode } from '../../../core/protocol/wire/wire.js';
@@ -16,11 +17,8 @@ import { partitionOf } from '../../../core/ring/hash.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { decodeRpcResponse, type RpcServiceOptions } from '../coordinator/peer-rpc.js';
 import { scanHistory } from './history-scan.js';
-import { overloadedOutcome } from '../../../core/rejections.js';
 
 const historyKind = 'history';
-/** Maximum number of concurrent history reads from this worker's clients. */
-const maxInFlight = 64;
 const timeoutMs = 2_000;
 const retryDelayMs = 50;
 
@@ -52,7 +50,7 @@ export class HistoryService {
     private readonly limits: Limits,
   ) {
     const { rpc, local } = options;
-    rpc.register(historyKind, (body, respond) =>
+    rpc.register(historyKind, historyValueBytesMax, (body, respond) =>
       scanHistory(local, decode(historyRequestCodec, body), (found) =>
         respond(encode(historyResponseCodec, found)),
       ),
@@ -63,9 +61,8 @@ export class HistoryService {
     return this.open.size === 0;
   }
 
-  /** Starts a history read. `done` is called exactly once, synchronously only if the read is rejected. */
+  /** Starts a history read. `done` is called exactly once. */
   read(query: HistoryQuery, done: (result: HistoryResult) => void): void {
-    if (this.open.size >= maxInFlight) return done(overloadedOutcome('history_reads'));
     const deadline = this.options.clock.now() + this.limits.requestDeadlineMs;
     const pending = { query, deadline, retryAt: Infinity, detail: 'not attempted yet', done };
     this.open.add(pending);

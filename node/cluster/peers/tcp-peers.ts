@@ -98,6 +98,19 @@ export class TcpPeerConnections implements WorkerPeerConnections {
     this.streams.get(peer)?.stream.whenWritable(run);
   }
 
+  /**
+   * Returns whether a response of `bytes` may be queued. A small one must not fill the queue that replication uses.
+   * Large ones share `bulkBytesMax`, of which the queue of a slow peer leaves a part to the others.
+   */
+  canQueue(peer: WorkerId, bytes: number, bulkBytesMax: number): boolean {
+    const stream = bytes < 1024 ? undefined : this.streams.get(peer)?.stream;
+    if (stream === undefined) return true;
+    if (bytes < largeValueThresholdBytes) return stream.urgentBytes < this.options.settings.maxQueueBytes / 2;
+    let free = bulkBytesMax - bytes;
+    for (const other of this.streams.values()) free -= other.stream.bulkBytes;
+    return stream.bulkBytes === 0 || stream.bulkBytes <= 2 * free;
+  }
+
   /** Returns the load on a peer's connection, or null if the peer is not connected. */
   loadOf(peer: WorkerId): PeerSendQueueStats | null {
     return this.streams.get(peer)?.stream ?? null;
@@ -159,14 +172,17 @@ export class TcpPeerConnections implements WorkerPeerConnections {
   }
 }
 
-type Transport = 'send' | 'isConnected' | 'bulkBytesTo' | 'whenWritable';
+type Transport = 'send' | 'isConnected' | 'canQueue' | 'whenWritable';
 
 /** Adapts `TcpPeerConnections` to the transport options that the gateway uses to reach other workers. */
-export function createGatewayTransport(peers: TcpPeerConnections): Required<Pick<GatewayOptions, Transport>> {
+export function createGatewayTransport(
+  peers: TcpPeerConnections,
+  queueBytesMax: number,
+): Required<Pick<GatewayOptions, Transport>> {
   return {
     send: (peer, message) => peers.send(peer, message),
     isConnected: (peer) => peers.pidOf(peer) !== null,
-    bulkBytesTo: (peer) => peers.loadOf(peer)?.bulkBytes ?? 0,
+    canQueue: (peer, bytes) => peers.canQueue(peer, bytes, queueBytesMax),
     whenWritable: (peer, run) => peers.whenWritable(peer, run),
   };
 }

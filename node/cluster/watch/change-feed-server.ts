@@ -16,6 +16,7 @@ import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
 import type { PeerRpc } from '../coordinator/peer-rpc.js';
 import { oncePerIteration } from '../event-loop-budget.js';
+import { requestOverheadBytes } from '../../../core/memory/memory-budget.js';
 
 /** Name of the RPC with which a worker long-polls another worker for committed changes. */
 export const pollChangesRpcName = 'changes';
@@ -68,7 +69,8 @@ export class ChangeFeedServer {
 
   /** Starts serving the long polls of other workers. */
   servePeers(rpc: PeerRpc): void {
-    rpc.register(pollChangesRpcName, (body, respond) =>
+    // A poll is idle most of the time. The replica limits the log reads in progress.
+    rpc.register(pollChangesRpcName, requestOverheadBytes, (body, respond) =>
       this.serve(decode(changeFeedRequestCodec, body), (parts) =>
         respond(encode(changeFeedResponseCodec, { parts, ringVersion: this.local.ring()?.version ?? 0 })),
       ),

@@ -21,6 +21,7 @@ import { decodeRpcResponse, type RpcServiceOptions } from '../coordinator/peer-r
 import { routeToPrimary } from '../coordinator/route.js';
 import { pollChangesRpcName, type ChangeFeedServer } from './change-feed-server.js';
 import { oncePerIteration } from '../event-loop-budget.js';
+import type { MemoryBudget } from '../../../core/memory/memory-budget.js';
 
 /** Long-poll timeout: how long a primary holds a request that has no new changes. */
 const waitMs = 2_000;
@@ -30,6 +31,7 @@ const retryMs = 50;
 export interface ChangeFeedOptions extends RpcServiceOptions {
   checksum: ChecksumFunction;
   server: ChangeFeedServer;
+  memory: MemoryBudget;
   /** Runs a function once, at the end of the current event loop iteration. */
   defer: (run: () => void) => void;
 }
@@ -76,6 +78,8 @@ export class ChangeFeed {
   constructor(
     private readonly options: ChangeFeedOptions,
     private readonly listener: ChangeFeedListener,
+    /** The client to which reads are charged. A feed that all watches share has none. */
+    private readonly client?: string,
   ) {}
 
   /**
@@ -156,7 +160,6 @@ export class ChangeFeed {
   }
 
   private pollWorker(worker: WorkerId, partitions: PolledPartitions): void {
-    const { id, rpc, server } = this.options;
     this.listener.sending?.();
     this.lastRequestNumber += 1;
     const number = this.lastRequestNumber;
@@ -166,8 +169,29 @@ export class ChangeFeed {
       feed.requestNumber = number;
       feed.primary = worker;
     }
+    const memory = this.client === undefined ? null : this.options.memory.open('requests', this.client);
+    const onResponse = (parts: PartitionChanges[] | null) => {
+      memory?.release();
+      this.onResponse(number, partitions, parts);
+    };
+    if (memory === null) return this.send(worker, partitions, onResponse);
+    const bytes = Math.min(
+      thresholds.watchResponseBytes,
+      (partitions.length + 1) * thresholds.watchReadBytes,
+    );
+    memory.growWhenFree(bytes, (isGranted) => {
+      if (isGranted && this.feeds.size > 0) this.send(worker, partitions, onResponse);
+      else onResponse(null);
+    });
+  }
+
+  private send(
+    worker: WorkerId,
+    partitions: PolledPartitions,
+    onResponse: (parts: PartitionChanges[] | null) => void,
+  ): void {
+    const { id, rpc, server } = this.options;
     const request = { partitions, bytesMax: thresholds.watchReadBytes, waitMs };
-    const onResponse = (parts: PartitionChanges[] | null) => this.onResponse(number, partitions, parts);
     if (worker === id) return server.serve(request, onResponse);
     const body = encode(changeFeedRequestCodec, request);
     rpc.call(worker, pollChangesRpcName, body, waitMs + responseTimeoutMs, (response) =>

@@ -41,6 +41,11 @@ export class Change {
     return this.content.value;
   }
 
+  /** Returns a copy that does not keep the surrounding log entries in memory. */
+  copy(): Change {
+    return new Change({ ...this.content, key: new Uint8Array(this.key), value: new Uint8Array(this.value) });
+  }
+
   /**
    * Returns this change event serialized by `write`. The result is cached under the name `format`, so that it
    * is serialized only once for all watchers.

@@ -74,10 +74,14 @@ export class Subscription implements Watch {
     private readonly shared: SharedChangeFeed,
     options: ChangeFeedOptions,
   ) {
-    this.catchUpFeed = new ChangeFeed(options, {
-      changes: (partition, entries, through) => this.onCatchUp(partition, entries, through),
-      gone: () => this.gone(),
-    });
+    this.catchUpFeed = new ChangeFeed(
+      options,
+      {
+        changes: (partition, entries, through) => this.onCatchUp(partition, entries, through),
+        gone: () => this.gone(),
+      },
+      request.client,
+    );
   }
 
   start(): void {

@@ -30,7 +30,7 @@ const replica = { id: stringSchema, storeId: stringSchema };
 
 /** The optional properties that hold a value. A row has at most one of them. */
 const valueFieldSchemas = {
-  'value?': textSchema('The value, if it is valid UTF-8.'),
+  'value?': textSchema('The value, if it is UTF-8 text.'),
   'valueBase64?': textSchema('The value, if it is binary.'),
 };
 /** The optional properties that hold a value and its content type. */

@@ -7,12 +7,7 @@
  * JSON document.
  */
 import { Buffer } from 'node:buffer';
-import {
-  errorResponse,
-  type HttpResponse,
-  type ResponseBodySink,
-  type ResponseBodySource,
-} from '../../../platform/http/response.js';
+import type { HttpResponse, ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
 import type { ExportCommand, ExportPage, ExportResult } from '../../service/operations/export.js';
 import { defineCommandEndpoint, type EndpointDependencies, type HttpCaller } from '../endpoint.js';
 import { costOf } from '../server/bulk-scheduler.js';
@@ -22,12 +17,9 @@ import { parseListQuery, rangeParameters } from './range-request.js';
 import { formatRangeFailure, rangeJsonResponse } from './range-response.js';
 import { parseBooleanParameter } from '../request-fields.js';
 import { decodeKey } from '../../service/json-fields.js';
-import { overloadedError } from '../../../core/rejections.js';
 
 const exportParameters = [...rangeParameters, 'omitExpiring', 'limit', 'after'];
 const pageBytesMax = 1024 * 1024;
-/** Maximum number of exports in progress that have more than one page. Each keeps up to two pages in memory. */
-const streamedExportsMax = 16;
 /** How long a streamed export keeps retrying a page of keys that cannot be read, in milliseconds. */
 const retryForMs = 60_000;
 const retryPauseMs = 500;
@@ -36,17 +28,7 @@ interface ExportRequest extends ExportCommand {
   isPaged: boolean;
 }
 
-interface ExportServices extends Pick<EndpointDependencies, 'clock' | 'bulk'> {
-  /** The streamed exports in progress on this worker. */
-  running: Set<ExportStream>;
-}
-
-export function exportEndpoint(dependencies: EndpointDependencies) {
-  const services = { ...dependencies, running: new Set<ExportStream>() };
-  return defineCommandEndpoint(parseExportRequest, (request, page, _, caller) =>
-    exportResponse(request, page, services, caller),
-  )(dependencies);
-}
+export const exportEndpoint = defineCommandEndpoint(parseExportRequest, exportResponse);
 
 function parseExportRequest(_head: RequestHead, target: PathAndQuery): ExportRequest {
   const parameters = parseQuery(target.query, exportParameters);
@@ -62,15 +44,13 @@ function parseExportRequest(_head: RequestHead, target: PathAndQuery): ExportReq
 function exportResponse(
   { isPaged }: ExportRequest,
   page: ExportResult,
-  services: ExportServices,
+  services: EndpointDependencies,
   { clientName }: HttpCaller,
 ): HttpResponse {
   if (page.type !== 'found') return formatRangeFailure(page);
   const { rows, omitted, after } = page;
   const nextAfter = after === null ? undefined : decodeKey(after);
   if (isPaged) return rangeJsonResponse({ keys: rows, omitted, nextAfter }, rows.length);
-  if (after !== null && services.running.size >= streamedExportsMax)
-    return errorResponse(overloadedError('exports'));
   const headers = ['Content-Type', 'application/x-ndjson', 'Cache-Control', 'no-store'];
   return { status: 200, headers, body: '', source: new ExportStream(services, clientName, page) };
 }
@@ -92,14 +72,13 @@ class ExportStream implements ResponseBodySource {
    *   ready.
    */
   constructor(
-    private readonly services: ExportServices,
+    private readonly services: EndpointDependencies,
     private readonly clientName: string,
     private page: ExportPage | null,
   ) {}
 
   begin(output: ResponseBodySink): void {
     this.output = output;
-    this.services.running.add(this);
     this.writePage();
   }
 
@@ -110,7 +89,6 @@ class ExportStream implements ResponseBodySource {
 
   stopped(): void {
     this.output = null;
-    this.services.running.delete(this);
   }
 
   private writePage(): void {
@@ -125,7 +103,6 @@ class ExportStream implements ResponseBodySource {
     this.pageCost = costOf(bytes.length, page.rows.length);
     this.isWritable = output.write(bytes);
     if (page.after !== null) return void this.read(page.readAfter, page.after);
-    this.services.running.delete(this);
     output.end();
   }
 

@@ -12,8 +12,8 @@ import { authorizeRequest } from '../auth/auth-middleware.js';
 import { parseQuery, splitRequestTarget } from '../key-path.js';
 import { checkIdempotencyKey, parseBooleanParameter, rejectConditionalHeaders } from '../request-fields.js';
 import { clientNameOf, costOf, type BulkScheduler } from '../server/bulk-scheduler.js';
-import { ImportEvictedError, ImportLimiter } from './import-limiter.js';
-import { overloadedError } from '../../../core/rejections.js';
+import type { MemoryBudget, Reservation } from '../../../core/memory/memory-budget.js';
+import { outOfMemory } from '../../service/request-memory.js';
 
 export const importPath = '/v1/import';
 export const importParameters = ['partial', 'onConflict', 'dryRun'];
@@ -24,33 +24,35 @@ export interface ImportServices {
   authorizer: RequestAuthorizer | null;
   requestMetrics: Pick<ServiceMetrics, 'count'>;
   bulk: BulkScheduler;
+  memory: MemoryBudget;
 }
 
 type RequestOptions = Pick<ImportSettings, 'isPartial' | 'onConflict' | 'isDryRun'>;
 
 export function addImportRoute(
   app: Express,
-  { service, authorizer, requestMetrics, bulk }: ImportServices,
+  { service, authorizer, requestMetrics, bulk, memory: budget }: ImportServices,
 ): void {
-  const limiter = new ImportLimiter();
   const handle = async (request: Request, response: Response) => {
     response.once('finish', () => requestMetrics.count(request.method, response.statusCode));
     const auth = authorizeRequest(authorizer, request, { type: 'import' });
     const options = parseOptions(request);
-    const file = service.createImport(toCaller(auth, request), {
+    const memory = budget.open('requests', clientNameOf(auth));
+    const file = service.createImport(toCaller(auth, request, memory), {
       ...options,
       idempotencyKey: checkIdempotencyKey(request.get('Idempotency-Key') ?? null) || randomId(),
       throttle: () => waitForCapacity(request, authorizer, auth),
       schedule: (bytes, rows, write) => bulk.run(clientNameOf(auth), costOf(bytes, rows), write),
     });
-    const slot = limiter.acquire();
-    if (slot === null) throw overloadedError('imports');
     try {
-      const body = slot.chunks(authorizer === null ? request : throttleBody(request, authorizer, auth));
+      const body = reclaimableBody(
+        memory,
+        authorizer === null ? request : throttleBody(request, authorizer, auth),
+      );
       sendJson(response, formatResult(await file.run(body), options));
     } catch (error) {
       if (error instanceof ImportEvictedError) {
-        const problem = 'The upload was too slow while other imports were waiting';
+        const problem = `The upload was too slow: ${outOfMemory.detail}`;
         sendError(response, file.failure('import-interrupted', problem));
         return;
       }
@@ -60,7 +62,7 @@ export function addImportRoute(
       // A client that has disconnected is not a failure of the server.
       else if (error !== request.errored && !request.socket.destroyed) throw error;
     } finally {
-      slot.release();
+      memory.release();
     }
   };
   app.put(importPath, handle);
@@ -72,10 +74,26 @@ export function addImportRoute(
  * Extends `auth` in place with the request details that make it a `Caller`, and returns it. The object must
  * not be copied, because the authorizer records the authenticated client on the original.
  */
-function toCaller(auth: AuthContext, request: Request): Caller {
+function toCaller(auth: AuthContext, request: Request, memory: Reservation): Caller {
   const traceparent = request.get('traceparent') ?? null;
   const fields = { method: request.method, bodyBytes: 0, isGone: false, authorized: null };
-  return Object.assign(auth, fields, { traceparent, onRevoked: () => undefined });
+  return Object.assign(auth, fields, { memory, traceparent, onRevoked: () => undefined });
+}
+
+class ImportEvictedError extends Error {}
+
+/** Yields the chunks of a body. Throws `ImportEvictedError` if `memory` is reclaimed while the client is awaited. */
+async function* reclaimableBody(memory: Reservation, body: AsyncIterable<Uint8Array>) {
+  const iterator = body[Symbol.asyncIterator]();
+  for (;;) {
+    const next = await new Promise<IteratorResult<Uint8Array>>((resolve, reject) => {
+      memory.allowReclaim(() => reject(new ImportEvictedError()));
+      iterator.next().then(resolve, reject);
+    });
+    memory.preventReclaim();
+    if (next.done === true) return;
+    yield next.value;
+  }
 }
 
 function parseOptions(request: Request): RequestOptions {

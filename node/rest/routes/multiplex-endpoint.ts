@@ -21,15 +21,9 @@ import { parseQuery, type PathAndQuery } from '../key-path.js';
 import { rejectConditionalHeaders } from '../request-fields.js';
 import type { MultiplexRequest } from '../request-types.js';
 import { createRequestHead, type RequestHead } from '../server/request-head.js';
-import { buffersFullResponse } from '../server/response-writer.js';
 import { KvEndpoint } from './kv-endpoint.js';
 import type { KeyCommand } from './kv-request.js';
-import {
-  multiplexMediaType,
-  MultiplexStream,
-  omittedValueResponse,
-  overloadedUnsentBytes,
-} from './multiplex-stream.js';
+import { multiplexMediaType, MultiplexStream, omittedValueResponse } from './multiplex-stream.js';
 
 const requestsMax = 256;
 /** A request whose responses exceed this multiple of the response buffer makes its client a bulk reader. */
@@ -68,8 +62,6 @@ type ParsedRequest = MultiplexRequest & { items: readonly Item[] };
 export class MultiplexEndpoint implements Endpoint<ParsedRequest> {
   readonly bodyBytesMax = 1024 * 1024;
   readonly executesCommands = true;
-  /** The bytes that all responses of this endpoint have buffered. */
-  private readonly unsent = { bytes: 0 };
   /**
    * The clients that have recently read many large values at once, and when that status expires. The size of a
    * value is unknown until it has been read, so only separate requests let the bulk scheduler pace these clients.
@@ -105,10 +97,9 @@ export class MultiplexEndpoint implements Endpoint<ParsedRequest> {
   }
 
   perform({ items }: ParsedRequest, caller: HttpCaller, respond: RespondCallback): void {
-    if (this.unsent.bytes >= overloadedUnsentBytes) return respond(buffersFullResponse());
     // The requests start only once the server has accepted the stream, so any other response means that
     // nothing was applied.
-    const source = new MultiplexStream(items.length, this.unsent, (stream) => {
+    const source = new MultiplexStream(items.length, caller.memory, (stream) => {
       const { clientName } = caller;
       let responseBytes = 0;
       for (const [index, item] of items.entries()) {

@@ -12,14 +12,11 @@ import {
   type ResponseBodySink,
   type ResponseBodySource,
 } from '../../../platform/http/response.js';
-import { droppedWriteResponse } from '../server/response-writer.js';
+import { droppedResponse } from '../server/response-writer.js';
+import type { Reservation } from '../../../core/memory/memory-budget.js';
 
 export const multiplexMediaType = 'application/vnd.kvorum.multiplex';
 
-/** Maximum number of bytes that all responses together buffer for clients that read slowly. */
-const totalUnsentBytesMax = 16 * 1024 * 1024;
-/** Small responses can exceed `totalUnsentBytesMax`. From this total, new multiplexed requests are rejected. */
-export const overloadedUnsentBytes = 1.5 * totalUnsentBytesMax;
 /** A write's response of at most this size is always included. It is enough for the longest key, escaped. */
 const writeResponseBytes = 8 * keyBytesUpperBound;
 /** A value of at most this size is always included, because an error in its place would be no smaller. */
@@ -38,17 +35,20 @@ export class MultiplexStream implements ResponseBodySource {
   /** The bytes in `buffer` and in the write buffer of the socket. */
   private unsentBytes = 0;
   private isWritable = true;
+  private readonly requestBytes: number;
 
   /**
    * @param remaining - The number of responses.
-   * @param total - The unsent bytes of all streams.
+   * @param memory - The memory of the request, to which unsent responses are added.
    * @param start - Starts the requests, each of which must call {@link add} once.
    */
   constructor(
     private remaining: number,
-    private readonly total: { bytes: number },
+    private readonly memory: Reservation,
     private readonly start: (stream: MultiplexStream) => void,
-  ) {}
+  ) {
+    this.requestBytes = memory.bytes;
+  }
 
   begin(output: ResponseBodySink): void {
     this.output = output;
@@ -95,13 +95,12 @@ export class MultiplexStream implements ResponseBodySource {
     if (this.fits(response.body.length)) return response;
     if (isRead) return omittedValueResponse();
     // The write has been executed, so the error must not state that nothing was applied.
-    return response.body.length <= writeResponseBytes ? response : droppedWriteResponse();
+    return response.body.length <= writeResponseBytes ? response : droppedResponse(true);
   }
 
   private fits(bytes: number): boolean {
     if (bytes <= Math.min(smallValueBytes, thresholds.multiplexUnsentBytes)) return true;
-    const isWithinTotal = this.total.bytes + bytes <= totalUnsentBytesMax;
-    return isWithinTotal && this.unsentBytes + bytes <= thresholds.multiplexUnsentBytes;
+    return this.unsentBytes + bytes <= thresholds.multiplexUnsentBytes && this.memory.grow(bytes);
   }
 
   /** Extends the content of the buffer by `bytes`, and returns their offset. */
@@ -118,7 +117,7 @@ export class MultiplexStream implements ResponseBodySource {
   }
 
   private setUnsentBytes(bytes: number): void {
-    this.total.bytes += bytes - this.unsentBytes;
+    this.memory.resize(this.requestBytes + bytes);
     this.unsentBytes = bytes;
   }
 

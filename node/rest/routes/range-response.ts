@@ -1,5 +1,5 @@
 /** Formats the results and errors of range reads as JSON responses. */
-import { Buffer, isUtf8 } from 'node:buffer';
+import { Buffer } from 'node:buffer';
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
 import { errorCodeByReason } from './kv-response.js';
 import type { ListCommand } from '../../service/operations/list.js';
@@ -8,6 +8,7 @@ import type { NotAppliedOutcome } from '../../../core/protocol/model/operation.j
 import { RowCursor, rowKinds } from '../../../core/protocol/wire/packed-rows.js';
 import { ByteBuilder } from '../../../core/protocol/wire/byte-builder.js';
 import type { RangeResult } from '../../../core/protocol/model/range-query.js';
+import { isJsonText } from '../../../platform/json-value-fields.js';
 
 /** The usual growth of a row when it is converted to JSON, in bytes. */
 const jsonBytesPerRow = 48;
@@ -37,7 +38,7 @@ function appendRow(json: ByteBuilder, row: RowCursor, { query, includeTtl }: Lis
   if (isPrefix) return json.appendText('"}');
   if (query.wanted === 'values') {
     const value = Buffer.from(bytes.buffer, bytes.byteOffset + valueAt, end - valueAt);
-    if (isUtf8(value)) appendString(json, '","value":"', bytes, valueAt, end);
+    if (isJsonText(value)) appendString(json, '","value":"', bytes, valueAt, end);
     else json.append(Buffer.from(`","valueBase64":"${value.toString('base64')}`, 'latin1'));
   }
   if (valueAt > typeAt) appendString(json, '","contentType":"', bytes, typeAt, valueAt);

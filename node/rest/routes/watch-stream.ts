@@ -17,6 +17,7 @@ import { jsonResponse } from './transaction-response.js';
 import type { RangeRow } from '../../../core/protocol/wire/packed-rows.js';
 import { decodeKey, storedValueToJson } from '../../service/json-fields.js';
 import { formatVersion } from '../../service/key-versions.js';
+import { droppedResponse } from '../server/response-writer.js';
 
 export interface WatchStreamOptions {
   hasValues: boolean;
@@ -222,6 +223,7 @@ function changeEvent(change: Change, hasValue: boolean, hasMore: boolean): Buffe
 
 /** Formats the result of a long poll. */
 export function formatLongPollResponse(result: PollResult, hasValues: boolean): HttpResponse {
+  if (result.type === 'overloaded') return droppedResponse(false);
   if (result.type !== 'changes') return watchFailureResponse(result.type);
   const changes = result.changes.map((change) => ({
     ...changeRow(change, hasValues),

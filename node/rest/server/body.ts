@@ -5,19 +5,12 @@
 import { KvorumError } from '../../../core/errors.js';
 import { copyIntoArena } from '../../../core/protocol/wire/byte-arena.js';
 import { bodyTooLargeError, type Endpoint } from '../endpoint.js';
-import { ClientMemory } from './client-memory.js';
-import type { HttpLimits } from './limits.js';
 import type { RequestHead } from './request-head.js';
 import { overloadedError } from '../../../core/rejections.js';
+import type { Reservation } from '../../../core/memory/memory-budget.js';
 
-/**
- * The memory limit shared by all HTTP request bodies. A body's buffer must reserve memory here before it
- * grows.
- */
-export interface BodyBufferBudget {
-  /** Reserves memory. Throws `overloaded` if all bodies together would exceed the limit. */
-  take(bytes: number): void;
-}
+/** The memory of a request, which must grow before the buffer of its body does. */
+type BodyBufferBudget = Pick<Reservation, 'grow'>;
 
 export interface RequestBodyDecoder {
   /** Consumes the bytes that belong to the body and returns their count. Throws `KvorumError`. */
@@ -53,7 +46,7 @@ class GrowableBuffer {
   private grow(needed: number, lengthMax: number): void {
     const doubled = Math.max(needed, initialCapacity, 2 * this.bytes.length);
     const capacity = Math.max(needed, Math.min(doubled, lengthMax));
-    this.budget.take(capacity - this.bytes.length);
+    if (!this.budget.grow(capacity - this.bytes.length)) throw overloadedError('request_memory');
     const grown = new Uint8Array(capacity);
     grown.set(this.bytes.subarray(0, this.length));
     this.bytes = grown;
@@ -180,40 +173,9 @@ function malformed(reason: string): KvorumError {
   return new KvorumError('malformed-request', `The chunked body is malformed: ${reason}.`);
 }
 
-/** Memory budget for the request bodies of all connections. */
-export class BodyMemoryBudget {
-  private readonly memory: ClientMemory;
-
-  constructor(private readonly limits: Pick<HttpLimits, 'bufferedBytesMax' | 'smallBodyReserveBytes'>) {
-    this.memory = new ClientMemory(limits.bufferedBytesMax, limits.bufferedBytesMax / 4);
-  }
-
-  /** Reserves `bytes` more for a body that already has `reserved`. Throws `overloaded` if they do not fit. */
-  reserve(client: string, bytes: number, reserved: number): void {
-    const { memory } = this;
-    const smallReserve = reserved + bytes <= initialCapacity ? this.limits.smallBodyReserveBytes : 0;
-    // A Terraform state can be as large as the whole budget, and must not need an idle worker.
-    const isAlmostAlone = memory.isLight(memory.total - reserved);
-    if (!isAlmostAlone && memory.total + bytes > memory.limitFor(client) + smallReserve)
-      throw overloadedError('request_bodies');
-    memory.add(client, bytes);
-  }
-
-  release(client: string, bytes: number): void {
-    this.memory.add(client, -bytes);
-  }
-}
-
-/**
- * Receives the request bodies of one connection in sequence, within a memory budget shared by all
- * connections.
- */
+/** Receives the request bodies of one connection in sequence. */
 export class BodyReader {
   private body: RequestBodyDecoder | null = null;
-  private reserved = 0;
-  private client = '';
-
-  constructor(private readonly bodyMemory: BodyMemoryBudget) {}
 
   /**
    * Returns a copy of the request body if `unread` already contains all of it, which is the common case.
@@ -224,10 +186,8 @@ export class BodyReader {
     return copyIntoArena(unread.subarray(0, contentLength));
   }
 
-  /** Starts receiving a body, whose memory is charged to `client`. */
-  begin(head: RequestHead, endpoint: Endpoint, client: string): void {
-    this.client = client;
-    const budget = { take: (bytes: number) => this.reserve(bytes) };
+  /** Starts receiving a body. */
+  begin(head: RequestHead, endpoint: Endpoint, budget: BodyBufferBudget): void {
     this.body = head.isChunked
       ? new ChunkedBody(endpoint.bodyBytesMax, budget, () => bodyTooLargeError(endpoint))
       : new FixedLengthBody(head.contentLength ?? 0, budget);
@@ -238,10 +198,7 @@ export class BodyReader {
     return this.body?.push(bytes) ?? 0;
   }
 
-  /**
-   * Returns the request body, or null if it has not been fully received. Its memory counts against the budget
-   * until `release` is called.
-   */
+  /** Returns the request body, or null if it has not been fully received. */
   take(): Uint8Array | null {
     if (this.body?.isComplete !== true) return null;
     const value = this.body.value();
@@ -251,13 +208,5 @@ export class BodyReader {
 
   release(): void {
     this.body = null;
-    if (this.reserved === 0) return;
-    this.bodyMemory.release(this.client, this.reserved);
-    this.reserved = 0;
-  }
-
-  private reserve(bytes: number): void {
-    this.bodyMemory.reserve(this.client, bytes, this.reserved);
-    this.reserved += bytes;
   }
 }

@@ -5,14 +5,14 @@ import type { RequestErrorBoundary } from '../../../platform/http/request-error-
 import type { KvService } from '../../service/kv-service.js';
 import type { DataRouteTable } from '../data-routes.js';
 import type { FailedRequest } from '../request-id.js';
-import type { BodyMemoryBudget } from './body.js';
 import type { BulkScheduler } from './bulk-scheduler.js';
 import type { ClientTls } from './client-tls.js';
 import type { HttpLimits } from './limits.js';
-import type { UnsentResponseLimiter, ResponseWriter } from './response-writer.js';
-import type { StreamLimiter } from './response-stream.js';
+import type { ResponseWriter } from './response-writer.js';
 import type { RequestAuthorizer } from '../auth/authorizer.js';
 import type { Admission } from '../../../platform/admission/admission.js';
+import type { MemoryBudget } from '../../../core/memory/memory-budget.js';
+import type { SendQueueLimiter } from './send-queue-limiter.js';
 
 /**
  * The services needed to handle any HTTP request. They are shared by the built-in server for data routes and
@@ -25,6 +25,7 @@ export interface RequestServices {
   loopbackBypass: LoopbackAuthBypass;
   faults: RequestErrorBoundary;
   bulk: BulkScheduler;
+  memory: MemoryBudget;
 }
 
 /** The options of the HTTP server that it passes on to its connections. */
@@ -39,10 +40,8 @@ export interface ConnectionOptions extends RequestServices {
 }
 
 export interface ConnectionContext<Connection> extends ConnectionOptions {
-  bodyMemory: BodyMemoryBudget;
   writer: ResponseWriter;
-  backlog: UnsentResponseLimiter;
-  streams: StreamLimiter;
+  streams: SendQueueLimiter;
   now(): number;
   isLeaving(): boolean;
   /** Hands the socket to the fallback HTTP server, which must process `unread` first. */

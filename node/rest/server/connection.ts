@@ -38,7 +38,6 @@ import {
 import { ResponseStream } from './response-stream.js';
 import type { RequestHead } from './request-head.js';
 import { notAppliedError } from '../../service/json-fields.js';
-import { overloadedError } from '../../../core/rejections.js';
 import type { Admission } from '../../../platform/admission/admission.js';
 
 type State = 'head' | 'waiting' | 'body' | 'performing' | 'writing' | 'streaming' | 'closing' | 'closed';
@@ -66,7 +65,7 @@ export class Connection {
   private keepAlive = true;
   private isVersion11 = true;
   private stream: ResponseStream | null = null;
-  private readonly body: BodyReader;
+  private readonly body = new BodyReader();
   private readonly traffic: ConnectionTraffic;
   private discarded = 0;
   /** Whether the client has closed its sending side. */
@@ -83,7 +82,6 @@ export class Connection {
     admission.idleSince = () => (this.isIdle ? this.deadline - context.httpLimits.idleMs : Infinity);
     this.deadline = context.now() + context.httpLimits.idleMs;
     this.traffic = new ConnectionTraffic(context.bulk);
-    this.body = new BodyReader(context.bodyMemory);
     this.request = new CurrentRequest(context, admission, this);
     this.bytes = subscribeToSocketData(socket, this.onData);
     this.output = new SocketWriter(socket);
@@ -178,6 +176,8 @@ export class Connection {
   };
 
   private readonly onClose = (): void => {
+    // A request that is executing keeps its memory until it responds.
+    if (this.state !== 'performing') this.request.memory.release();
     this.state = 'closed';
     this.stream?.abandon();
     this.body.release();
@@ -303,7 +303,8 @@ export class Connection {
         throw new KvorumError('expectation-failed', 'Only Expect: 100-continue is supported.');
       if (this.unread.length === 0) this.socket.write(continueLine);
     }
-    this.body.begin(head, endpoint, this.request.clientName);
+    this.body.begin(head, endpoint, this.request.memory);
+    this.request.memory.allowReclaim(() => this.request.evict());
     this.state = 'body';
     this.deadline = this.context.now() + this.context.httpLimits.bodyMs;
   }
@@ -324,6 +325,7 @@ export class Connection {
     }
     const value = body.take();
     if (value === null) return false;
+    this.request.memory.preventReclaim();
     this.perform(route, value);
     return true;
   }
@@ -334,8 +336,9 @@ export class Connection {
     this.deadline = Infinity;
     if (!this.traffic.isBulk(body.length)) return this.request.perform(route, body, this.respond);
     this.traffic.schedule(this.request.clientName, () => {
-      if (this.state === 'closed') this.traffic.completed(0);
-      else this.request.performQueued(route, body, this.respond);
+      if (this.state !== 'closed') return this.request.performQueued(route, body, this.respond);
+      this.traffic.completed(0);
+      this.request.memory.release();
     });
   }
 
@@ -364,24 +367,15 @@ export class Connection {
         ),
       );
     this.request.record(response);
-    if (this.state === 'closed' || this.state === 'closing') return;
-    response = this.context.backlog.admit(response, this.request);
+    if (this.state === 'closed' || this.state === 'closing') return this.request.memory.release();
+    response = this.request.reserveResponse(response);
     this.body.release();
-    const rejection = response.source === undefined ? null : this.checkStreamAllowed();
-    if (rejection !== null) response = errorResponse(rejection);
     this.request.addFields(response);
     if (response.source !== undefined) return this.beginStream(response, response.source);
     const close = !this.keepAlive || this.context.isLeaving();
     const withBody = this.request.method !== 'HEAD';
     const isFlushed = this.context.writer.write(this.output, response, withBody, close);
-    if (!isFlushed) this.context.backlog.hold(this.socket, this.request.clientName);
     this.afterResponse(close, isFlushed);
-  }
-
-  private checkStreamAllowed(): KvorumError | null {
-    const rejection = this.request.reauthorize();
-    if (rejection !== null || !this.context.streams.isFull) return rejection;
-    return overloadedError('streams');
   }
 
   /**
@@ -391,6 +385,7 @@ export class Connection {
    *   drained.
    */
   private afterResponse(close: boolean, isFlushed: boolean): void {
+    if (close || !isFlushed) this.request.holdUnsent(this.socket.writableLength);
     if (close) {
       this.close();
     } else if (isFlushed) {
@@ -408,7 +403,8 @@ export class Connection {
     this.state = 'streaming';
     this.admission.release();
     socket.write(this.context.writer.streamHead(response, isChunked, !this.keepAlive), 'latin1');
-    this.stream = new ResponseStream(socket, source, isChunked, this.context, (writtenBytes) => {
+    const request = { isChunked, memory: this.request.memory, evict: () => this.request.evict() };
+    this.stream = new ResponseStream(socket, source, request, this.context, (writtenBytes) => {
       this.stream = null;
       this.admission.markAuthenticated();
       if (!source.isEndless) this.traffic.completed(costOf(writtenBytes));

@@ -20,6 +20,12 @@ import type { RequestHead } from './request-head.js';
 import type { EnclosedRequest, HttpCaller, RespondCallback, Route } from '../endpoint.js';
 import type { Admission } from '../../../platform/admission/admission.js';
 import { overloadedError } from '../../../core/rejections.js';
+import { requestOverheadBytes, type Reservation } from '../../../core/memory/memory-budget.js';
+import { largeValueThresholdBytes } from '../../../core/limits.js';
+import { droppedResponse } from './response-writer.js';
+
+/** The memory for each byte of input that is parsed: the bytes, their text and the result. */
+const parsedFactor = 3;
 
 export class CurrentRequest implements AuthContext, HttpCaller {
   method = '';
@@ -61,6 +67,7 @@ export class CurrentRequest implements AuthContext, HttpCaller {
    */
   endWaiting: (() => void) | null = null;
   private isInterrupted = false;
+  private reservation: Reservation | null = null;
 
   /** @param enclosing - The request in whose body this request arrived, if any. */
   constructor(
@@ -81,6 +88,43 @@ export class CurrentRequest implements AuthContext, HttpCaller {
 
   get clientName(): string {
     return clientNameOf(this);
+  }
+
+  get memory(): Reservation {
+    return (this.reservation ??= this.context.memory.open('requests', this.clientName));
+  }
+
+  /** Reserves memory for a response. Returns it, or the error to send in its place. */
+  reserveResponse(response: HttpResponse): HttpResponse {
+    const { body, source } = response;
+    if (source === undefined) {
+      const fits = body.length <= largeValueThresholdBytes || this.memory.growTo(body.length);
+      return fits ? response : droppedResponse(this.mayWrite);
+    }
+    const rejection = this.reauthorize();
+    if (rejection !== null) return errorResponse(rejection);
+    if (!source.isEndless) return response;
+    const { bytes, client } = this.memory;
+    this.memory.release();
+    this.reservation = this.context.memory.open('streams', client);
+    return this.reservation.grow(bytes) ? response : errorResponse(overloadedError('streams'));
+  }
+
+  /** Keeps only the memory for the `bytes` of the response that the client has yet to read. */
+  holdUnsent(bytes: number): void {
+    this.memory.resize(bytes);
+    if (bytes > 0) this.memory.allowReclaim(() => this.evict());
+    else this.memory.preventReclaim();
+  }
+
+  /** Resets the connection, because its memory is needed and its client is slow. */
+  evict(): void {
+    this.context.faults.countRejection('request_memory');
+    this.admission.socket.resetAndDestroy();
+  }
+
+  private reserve(total: number): void {
+    if (!this.memory.growTo(requestOverheadBytes + total)) throw overloadedError('request_memory');
   }
 
   /** Ends the wait of a blocking request before its timeout. */
@@ -149,6 +193,8 @@ export class CurrentRequest implements AuthContext, HttpCaller {
   }
 
   end(): void {
+    this.reservation?.release();
+    this.reservation = null;
     this.method = '';
     this.route = null;
     this.requestId = '';
@@ -168,6 +214,7 @@ export class CurrentRequest implements AuthContext, HttpCaller {
   accept(route: Route, head: RequestHead, target: PathAndQuery): void {
     const apiRequest = route.accept(head, target);
     this.context.service.authorize(this, apiRequest);
+    this.reserve(parsedFactor * head.target.length);
     this.apiRequest = apiRequest;
   }
 
@@ -178,6 +225,7 @@ export class CurrentRequest implements AuthContext, HttpCaller {
     this.bodyBytes = body.length;
     const { endpoint } = route;
     try {
+      this.reserve(body.length * (endpoint.complete === undefined ? 1 : parsedFactor));
       if (endpoint.complete !== undefined) apiRequest = endpoint.complete(apiRequest, body);
       if (endpoint.executesCommands !== true) this.context.service.begin(this, apiRequest);
     } catch (error) {
@@ -203,6 +251,7 @@ export class CurrentRequest implements AuthContext, HttpCaller {
     request.traceparent = this.traceparent;
     if (isFirst) request.authorized = this.authorized;
     const send: RespondCallback = (response) => {
+      request.memory.release();
       request.addFields(response);
       respond(response);
     };
@@ -248,6 +297,7 @@ export class CurrentRequest implements AuthContext, HttpCaller {
    * sent safely, because another response may be partly written or may still follow.
    */
   abort(error: unknown): void {
+    this.memory.release();
     this.containError(error);
     this.admission.socket.destroy();
   }

@@ -1,27 +1,9 @@
 /** Resource limits and timeouts of the HTTP server. Every wait and every buffer is bounded. */
 import { defaultListenerLimits, type ListenerLimits } from '../../../platform/admission/admission.js';
+import { defaultMemoryLimit, planMemory } from '../../../core/memory/memory-plan.js';
 
 export interface HttpLimits extends ListenerLimits {
   fieldsMax: number;
-  /**
-   * Maximum number of open streaming responses, such as watches and exports. Their connections do not count
-   * toward `connectionsMax`.
-   */
-  streamsMax: number;
-  /**
-   * Maximum total size of the request bodies that are being received or processed, across all connections. Clients
-   * that use little of it may exceed it by a quarter.
-   */
-  bufferedBytesMax: number;
-  /** Memory above `bufferedBytesMax` that only small request bodies may use. */
-  smallBodyReserveBytes: number;
-  /**
-   * Total size of the responses that clients have not read yet, from which large responses are rejected. Clients
-   * that use little of it may exceed it by half.
-   */
-  waitingBytesMax: number;
-  /** Total size of the events that watch streams buffer in the process, above which blocked streams are reset. */
-  blockedStreamBytesMax: number;
   /**
    * Total size of the kernel send queues of streaming responses above which the streams with the most unsent
    * data are paused.
@@ -35,18 +17,20 @@ export interface HttpLimits extends ListenerLimits {
   lingerMs: number;
 }
 
+/** Approximate memory of a connection between requests, in bytes. */
+const connectionBytes = 8 * 1024;
+
+/** Returns the limits that depend on the memory limit of the worker. */
+export function httpLimitsFor(memoryLimit: number): Pick<HttpLimits, 'connectionsMax' | 'sendQueueBytesMax'> {
+  const { connections, sockets } = planMemory(memoryLimit);
+  return { connectionsMax: connections / connectionBytes, sendQueueBytesMax: sockets };
+}
+
 export const defaultHttpLimits: HttpLimits = {
   ...defaultListenerLimits,
   unauthenticatedMax: 512,
   fieldsMax: 64,
-  connectionsMax: 4_096,
-  streamsMax: 16_384,
-  // A busy worker must stay below 500 MiB of memory even when stalled clients fill these buffers.
-  bufferedBytesMax: 32 * 1024 * 1024,
-  smallBodyReserveBytes: 4 * 1024 * 1024,
-  waitingBytesMax: 24 * 1024 * 1024,
-  blockedStreamBytesMax: 32 * 1024 * 1024,
-  sendQueueBytesMax: 32 * 1024 * 1024,
+  ...httpLimitsFor(defaultMemoryLimit),
   bodyBytesPerSecondMin: 1_024,
   writeMs: 30_000,
   lingerMs: 1_000,

@@ -4,11 +4,11 @@
  */
 import { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import type { ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
-import type { Timers } from '../../ports.js';
-import { BlockedStreamLimiter, type BlockedStream } from './blocked-stream-limiter.js';
-import type { HttpLimits } from './limits.js';
-import { SendQueueLimiter, type LimitedStream } from './send-queue-limiter.js';
+import type { LimitedStream } from './send-queue-limiter.js';
+import { smallReservationBytes, type Reservation } from '../../../core/memory/memory-budget.js';
+import type { ConnectionContext } from './connection-context.js';
 
 const lastChunk = '0\r\n\r\n';
 const lineEnd = Buffer.from('\r\n');
@@ -33,22 +33,32 @@ function chunkOf(bytes: Uint8Array): Buffer {
   return cached.chunk;
 }
 
+/** Time after which a watch whose client does not read must yield its memory, in milliseconds. */
+const watchGraceMs = 1_000;
+
+/** The watch events that sockets have not accepted yet. An event that many streams share is reserved once. */
+const unsentEvents = new WeakMap<object, { memory: Reservation; streams: Set<ResponseStream> }>();
+
+type StreamContext = Pick<ConnectionContext<unknown>, 'httpLimits' | 'streams' | 'memory'>;
+
 export class ResponseStream implements ResponseBodySink, LimitedStream {
   private isOpen = true;
   /** Whether the stream applies backpressure because it has too much unsent data in the kernel. */
   isHeld = false;
   private writtenBytes = 0;
+  /** The keys of this stream in `unsentEvents`. */
+  private readonly unsent: object[] = [];
 
   /**
-   * Creates a streamed HTTP response, which counts toward the limit on open streams ({@link StreamLimiter}).
+   * Creates a streamed HTTP response.
    *
    * @param ended - Called with the size of the body when the response has ended normally.
    */
   constructor(
     readonly socket: Socket,
     private readonly source: ResponseBodySource,
-    private readonly isChunked: boolean,
-    private readonly context: { httpLimits: { writeMs: number }; streams: StreamLimiter },
+    private readonly request: { isChunked: boolean; memory: Reservation; evict: () => void },
+    private readonly context: StreamContext,
     private readonly ended: (writtenBytes: number) => void,
   ) {
     context.streams.add(this);
@@ -60,13 +70,45 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
     // `Socket.write` returns false for any large chunk, even if the kernel has accepted all of it. Pausing and
     // resuming a watch costs more than the write.
     const isBlocked = !this.send(bytes) && this.socket.writableLength !== 0;
-    // Exports and multiplexed responses have their own limits, and cannot be resumed.
-    if (isBlocked && this.isEndless) this.context.streams.blocked.add(this, bytes);
+    if (isBlocked && this.isEndless) this.reserveEvent(bytes);
+    else if (isBlocked) this.holdUnsent();
     const isFlushed = !isBlocked && !this.isHeld;
     this.writtenBytes += bytes.length;
-    this.context.streams.sendQueues.recordWrite(bytes.length);
+    this.context.streams.recordWrite(bytes.length);
     if (!isFlushed) this.socket.setTimeout(this.context.httpLimits.writeMs);
     return isFlushed;
+  }
+
+  /** Accounts for the unsent part of a finite response, in case it exceeds what its source has reserved. */
+  private holdUnsent(): void {
+    const { memory, evict } = this.request;
+    memory.resize(Math.max(memory.bytes, this.socket.writableLength));
+    memory.allowReclaim(evict);
+  }
+
+  /** Reserves memory for an unsent event, or else resets the stream. Its client can resume from its cursor. */
+  private reserveEvent(bytes: Uint8Array): void {
+    // TLS encrypts a copy for each socket.
+    const key = bytes.length > copiedBytesMax && !(this.socket instanceof TLSSocket) ? bytes : {};
+    this.unsent.push(key);
+    const shared = unsentEvents.get(key);
+    if (shared !== undefined) return void shared.streams.add(this);
+    const memory = this.context.memory.open('requests', this.request.memory.client);
+    const streams = new Set<ResponseStream>([this]);
+    unsentEvents.set(key, { memory, streams });
+    const evictAll = () => streams.forEach(({ request }) => request.evict());
+    if (memory.grow(Math.max(smallReservationBytes, this.socket.writableLength)))
+      memory.allowReclaim(evictAll, watchGraceMs);
+    else evictAll();
+  }
+
+  private releaseEvents(): void {
+    for (const key of this.unsent.splice(0)) {
+      const event = unsentEvents.get(key);
+      if (event?.streams.delete(this) !== true || event.streams.size > 0) continue;
+      event.memory.release();
+      unsentEvents.delete(key);
+    }
   }
 
   hold(): void {
@@ -81,7 +123,7 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
 
   private send(bytes: Uint8Array): boolean {
     const { socket } = this;
-    if (!this.isChunked) return socket.write(bytes);
+    if (!this.request.isChunked) return socket.write(bytes);
     if (bytes.length <= copiedBytesMax) return socket.write(chunkOf(bytes));
     socket.cork();
     socket.write(`${bytes.length.toString(16)}\r\n`, 'latin1');
@@ -95,8 +137,9 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
     if (!this.isOpen) return;
     this.isOpen = false;
     this.context.streams.remove(this);
+    this.releaseEvents();
     if (this.isHeld) this.socket.setTimeout(0);
-    if (this.isChunked) this.socket.write(lastChunk, 'latin1');
+    if (this.request.isChunked) this.socket.write(lastChunk, 'latin1');
     this.ended(this.writtenBytes);
   }
 
@@ -112,7 +155,8 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
 
   /** Called when the socket's write buffer has drained. */
   drained(): void {
-    this.context.streams.blocked.remove(this);
+    this.releaseEvents();
+    this.request.memory.preventReclaim();
     if (this.isHeld) return;
     this.socket.setTimeout(0);
     if (this.isOpen) this.source.drained();
@@ -133,41 +177,9 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
   /** Stops the producer of the response body after the client has disconnected. */
   abandon(): void {
     this.context.streams.remove(this);
+    this.releaseEvents();
     if (!this.isOpen) return;
     this.isOpen = false;
     this.source.stopped();
-  }
-}
-
-/**
- * Limits the number of open watch and response streams. They do not count toward the connection limit, and
- * are never closed to make room for other connections.
- */
-export class StreamLimiter {
-  private readonly open = new Set<LimitedStream>();
-  readonly sendQueues: SendQueueLimiter;
-  readonly blocked: BlockedStreamLimiter;
-
-  constructor(
-    private readonly limits: Pick<HttpLimits, 'streamsMax' | 'sendQueueBytesMax' | 'blockedStreamBytesMax'>,
-    timers: Timers,
-  ) {
-    this.sendQueues = new SendQueueLimiter(this.open, limits.sendQueueBytesMax, timers);
-    this.blocked = new BlockedStreamLimiter(limits.blockedStreamBytesMax, timers);
-  }
-
-  get isFull(): boolean {
-    return this.open.size >= this.limits.streamsMax;
-  }
-
-  add(stream: LimitedStream): void {
-    this.open.add(stream);
-  }
-
-  /** Unregisters a stream. Idempotent. */
-  remove(stream: LimitedStream & BlockedStream): void {
-    this.blocked.remove(stream);
-    this.sendQueues.remove(stream);
-    this.open.delete(stream);
   }
 }

@@ -1,14 +1,10 @@
-/**
- * Serializes HTTP responses, and limits the memory used by responses that clients have not read yet. A small
- * response is written with one system call.
- */
+/** Serializes HTTP responses. A small response is written with one system call. */
 import { STATUS_CODES } from 'node:http';
 import type { Clock } from '../../../platform/time/clock.js';
 import { errorResponse, problemResponse, type HttpResponse } from '../../../platform/http/response.js';
 import type { SocketWriter } from '../../../platform/socket-write.js';
-import type { Socket } from 'node:net';
-import { ClientMemory } from './client-memory.js';
 import { overloadedError } from '../../../core/rejections.js';
+import { outOfMemory } from '../../service/request-memory.js';
 
 const noBytes = new Uint8Array(0);
 const dateEveryMs = 500;
@@ -71,63 +67,12 @@ export class ResponseWriter {
   }
 }
 
-/**
- * Maximum size of a response that does not count toward the memory limit for unread responses, in bytes. The
- * connection limit already bounds the memory that such small responses can use.
- */
-const smallBytes = 16 * 1024;
-
-/** Returns the error for a request that had no effect and whose response cannot be buffered. */
-export function buffersFullResponse(): HttpResponse {
-  return errorResponse(overloadedError('response_buffers'));
-}
-
-/** Returns the error for a request that may have written data and whose response cannot be buffered. */
-export function droppedWriteResponse(): HttpResponse {
+/** Returns the error for an executed request whose response does not fit in memory. */
+export function droppedResponse(mayHaveWritten: boolean): HttpResponse {
+  if (!mayHaveWritten) return errorResponse(overloadedError('request_memory'));
   return problemResponse(
     'outcome-unknown',
-    'The request may have been applied, but its response was dropped because too many clients read slowly. ' +
+    `The request may have been applied, but its response was dropped: ${outOfMemory.detail}. ` +
       'Retry with the same Idempotency-Key.',
   );
-}
-
-/** Limits the total size of buffered responses that slow clients have not read yet. */
-export class UnsentResponseLimiter {
-  private readonly memory: ClientMemory;
-
-  constructor(bytesMax: number) {
-    // The reserve exceeds a page of a listing, by which one client can overshoot the limit.
-    this.memory = new ClientMemory(bytesMax, bytesMax / 2);
-  }
-
-  /**
-   * Returns `response` if it is small or the memory limit for unsent responses has not been reached, so that
-   * even a response above the limit can be served. Otherwise returns an error response to send in its place.
-   * @param request - The request, which has already been executed. If it may have written data, the error is
-   *   `outcome-unknown`. Otherwise the error is `overloaded`.
-   */
-  admit(
-    response: HttpResponse,
-    request: { readonly mayWrite: boolean; readonly clientName: string },
-  ): HttpResponse {
-    if (response.body.length <= smallBytes) return response;
-    if (this.memory.total < this.memory.limitFor(request.clientName)) return response;
-    return request.mayWrite ? droppedWriteResponse() : buffersFullResponse();
-  }
-
-  /**
-   * Adds the bytes in a socket's write buffer to the total of buffered responses. They are subtracted when
-   * the buffer has been flushed or the socket closes.
-   */
-  hold(socket: Socket, client: string): void {
-    const held = socket.writableLength;
-    if (held === 0) return;
-    this.memory.add(client, held);
-    const events = ['drain', 'finish', 'close'] as const;
-    const release = () => {
-      this.memory.add(client, -held);
-      for (const event of events) socket.off(event, release);
-    };
-    for (const event of events) socket.on(event, release);
-  }
 }

@@ -36,16 +36,13 @@ const recheckMs = 1_000;
 export class SendQueueLimiter {
   /** The held streams, with the size of their send queue at the last measurement. */
   private held = new Map<LimitedStream, number>();
+  private readonly streams = new Set<LimitedStream>();
   private writtenBytes = 0;
   private isMeasuring = false;
   private cancelRecheck: (() => void) | null = null;
 
-  /**
-   * @param streams - The live set of open streams.
-   * @param bytesMax - Total size of the send queues above which streams are held.
-   */
+  /** @param bytesMax - Total size of the send queues above which streams are held. */
   constructor(
-    private readonly streams: ReadonlySet<LimitedStream>,
     private readonly bytesMax: number,
     private readonly timers: Timers,
   ) {}
@@ -58,8 +55,13 @@ export class SendQueueLimiter {
     if (isDue && size * socketBytesMax > this.bytesMax) this.measure();
   }
 
+  add(stream: LimitedStream): void {
+    this.streams.add(stream);
+  }
+
   /** Forgets a stream that has ended. */
   remove(stream: LimitedStream): void {
+    this.streams.delete(stream);
     if (this.held.delete(stream) && this.held.size === 0) this.cancelRecheck?.();
   }
 

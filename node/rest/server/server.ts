@@ -7,15 +7,14 @@ import { setImmediate as nextPoll, setTimeout as sleep } from 'node:timers/promi
 import { startAlignedTimer } from '../../../platform/time/aligned-timer.js';
 import type { Clock } from '../../../platform/time/clock.js';
 import type { Timers } from '../../ports.js';
-import { BodyMemoryBudget } from './body.js';
 import { Connection } from './connection.js';
 import type { ConnectionContext, ConnectionOptions } from './connection-context.js';
-import { UnsentResponseLimiter, ResponseWriter } from './response-writer.js';
-import { StreamLimiter } from './response-stream.js';
+import { ResponseWriter } from './response-writer.js';
 import type { Admission } from '../../../platform/admission/admission.js';
 import { HttpProtocol } from '../../../platform/admission/http-protocol.js';
 import { Listener } from '../../../platform/admission/listener.js';
 import { importPath } from '../routes/import-route.js';
+import { SendQueueLimiter } from './send-queue-limiter.js';
 
 export interface HttpServerOptions extends ConnectionOptions {
   /** Handler for all requests that match none of `routes`. */
@@ -170,12 +169,10 @@ export class HttpServer {
     const { httpLimits, clock, timers } = this.options;
     return {
       ...this.options,
-      backlog: new UnsentResponseLimiter(httpLimits.waitingBytesMax),
-      streams: new StreamLimiter(httpLimits, timers),
+      streams: new SendQueueLimiter(httpLimits.sendQueueBytesMax, timers),
       writer: new ResponseWriter(clock, httpLimits.idleMs),
       now: () => clock.now(),
       isLeaving: () => (this.leaving || this.dismissedAt !== null) && !this.isStoppingListener,
-      bodyMemory: new BodyMemoryBudget(httpLimits),
       handOver: (admission, unread) => this.fallback.serve(admission, unread),
       closed: (connection) => this.connections.delete(connection),
     };

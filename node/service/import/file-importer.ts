@@ -14,6 +14,8 @@ import { keyAbsentCondition, permissionsOfWrite, type Write } from '../write.js'
 import { parseImportRow, describeRowError, type ImportRow } from './import-row.js';
 import { NdjsonLines } from './ndjson-lines.js';
 import { ImportRowWriter, type ImportRowWriterOptions } from './row-writer.js';
+import type { Reservation } from '../../../core/memory/memory-budget.js';
+import { inFlightBytes, mapEntryBytes, outOfMemory, resultFactor } from '../request-memory.js';
 
 export interface ImportSettings extends Pick<ImportRowWriterOptions, 'onConflict' | 'isDryRun'> {
   /** Whether to accept a file that lacks the trailer line with which a complete export ends. */
@@ -30,6 +32,7 @@ export interface ImportSettings extends Pick<ImportRowWriterOptions, 'onConflict
 }
 
 interface ImportOptions extends ImportSettings, ImportRowWriterOptions {
+  memory: Reservation;
   /** Throws `KvorumError` unless the caller may write a row. */
   authorize: (row: ImportRowRequest) => void;
   /** Records a row that is about to be written. */
@@ -119,6 +122,7 @@ export class FileImporter {
     const { maxValueBytes } = this.options.limits;
     const splitter = new NdjsonLines(6 * maxValueBytes + 64 * 1024);
     for await (const piece of body) {
+      await this.reserve(splitter.bytes + piece.length);
       const { lines, isTooLong } = splitter.push(piece);
       for (const line of lines) await this.addLine(line);
       const limit = `a value is at most ${maxValueBytes} bytes (--max-value-bytes)`;
@@ -129,6 +133,7 @@ export class FileImporter {
       const found = `the file is truncated: it ends after ${this.rows} rows without a trailer`;
       throw this.invalidLine(`${found}; use ?partial=true to import it anyway`);
     }
+    await this.reserve(0);
     await this.storeChunk({ isLast: true });
     return this.writer;
   }
@@ -149,6 +154,16 @@ export class FileImporter {
     // Other codes promise that nothing was applied.
     const reported = code === 'import-interrupted' ? code : 'invalid-import';
     return new ImportError(reported, cause, progress + possibly, 'unknown');
+  }
+
+  /** Reserves memory for the chunk and for `unparsedBytes`. If it is scarce, chunks after the first end early. */
+  private async reserve(unparsedBytes: number): Promise<void> {
+    const rows = this.chunk.length;
+    const rowBytes = 3 * mapEntryBytes * rows + inFlightBytes(rows);
+    if (this.options.memory.growTo(resultFactor * (this.chunkBytes + unparsedBytes) + rowBytes)) return;
+    if (this.processedRows === 0) throw this.failure('overloaded', outOfMemory.detail);
+    if (rows === 0) throw this.failure('import-interrupted', outOfMemory.detail);
+    await this.storeChunk({ isLast: false });
   }
 
   private async addLine(bytes: Buffer): Promise<void> {

@@ -5,7 +5,8 @@ const newline = 0x0a;
 
 export class NdjsonLines {
   private parts: Buffer[] = [];
-  private bytes = 0;
+  /** Length of the incomplete line. */
+  bytes = 0;
 
   constructor(private readonly lineBytesMax: number) {}
 

@@ -8,15 +8,12 @@ import { deleteKeyOperation, type DeleteCommand } from './delete.js';
 import { getKeyOperation, type GetCommand, type GetResult } from './get.js';
 import { putKeyOperation, type PutCommand, type PutResult } from './put.js';
 import { renewTtlOperation, type RenewCommand } from './renew.js';
-import { overloadedOutcome } from '../../../core/rejections.js';
+import { overloadedError } from '../../../core/rejections.js';
+import { inFlightBytes, outOfMemory, resultFactor } from '../request-memory.js';
 
 export const batchItemsMax = 1_000;
 /** Maximum size in bytes of a batch's request body, and also of all the values in its response. */
 export const batchBytesMax = 8 * 1024 * 1024;
-/** Maximum total size of the values that all unfinished batches hold. */
-const totalValueBytesMax = 8 * batchBytesMax;
-/** A batch may always hold this many bytes, so that large batches cannot block small ones. */
-const smallBatchBytes = 16 * 1024;
 
 export type BatchItem = GetCommand | PutCommand | DeleteCommand | RenewCommand;
 
@@ -61,18 +58,14 @@ export const batchOperation: Operation<BatchCommand, BatchResult> = {
 
   run({ items }, caller, context, done) {
     const results: BatchItemResult[] = [];
-    const { batchValues } = context;
+    if (!caller.memory.grow(inFlightBytes(items.length))) throw overloadedError('request_memory');
     let valueBytes = 0;
-    let heldBytes = 0;
     const retained = (result: BatchItemResult): BatchItemResult => {
       if (result.type !== 'found') return result;
       const { length } = result.row.value;
       valueBytes += length;
       if (valueBytes > batchBytesMax) return { type: 'responseFull' };
-      if (valueBytes > smallBatchBytes && batchValues.bytes + length > totalValueBytesMax)
-        return overloadedOutcome('batches');
-      heldBytes += length;
-      batchValues.bytes += length;
+      if (!caller.memory.grow(resultFactor * length)) return outOfMemory;
       // The store reuses the memory of a value after its callback returns.
       return { ...result, row: { ...result.row, value: new Uint8Array(result.row.value) } };
     };
@@ -85,10 +78,7 @@ export const batchOperation: Operation<BatchCommand, BatchResult> = {
           results[index] = retained(result);
           onItemDone();
         }),
-      done: () => {
-        batchValues.bytes -= heldBytes;
-        done({ type: 'completed', results });
-      },
+      done: () => done({ type: 'completed', results }),
     }).start();
   },
 };

@@ -10,6 +10,7 @@ import type { StoreFailure, WriteResult } from '../store-operations.js';
 import { deleteKeyOperation, type DeleteCommand } from './delete.js';
 import { buildRangeQuery } from './list.js';
 import { unpackRows, type RangeRow } from '../../../core/protocol/wire/packed-rows.js';
+import { inFlightBytes, whenReserved } from '../request-memory.js';
 
 export interface DeleteRangeCommand {
   type: 'deleteRange';
@@ -39,7 +40,10 @@ export const deleteRangeOperation: Operation<DeleteRangeCommand, DeleteRangeResu
   permissions: ({ range }) => [{ verb: 'delete', keys: range }],
 
   run({ range }, caller, context, done) {
-    new RangeDeletion(range, caller, context, done).deletePage(range.start);
+    const rejected = (failure: StoreFailure) => done({ type: 'failed', failure });
+    whenReserved(caller.memory, inFlightBytes(pageRows), rejected, () =>
+      new RangeDeletion(range, caller, context, done).deletePage(range.start),
+    );
   },
 };
 

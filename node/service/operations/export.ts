@@ -7,6 +7,8 @@ import { toJsonValueFields } from '../../../platform/json-value-fields.js';
 import { formatVersion } from '../key-versions.js';
 import { decodeKey } from '../json-fields.js';
 import { unpackRows, type RangeRow } from '../../../core/protocol/wire/packed-rows.js';
+import { listWithin } from '../request-memory.js';
+import type { Reservation } from '../../../core/memory/memory-budget.js';
 
 export interface ExportCommand {
   type: 'export';
@@ -37,14 +39,18 @@ export const exportKeysOperation: Operation<ExportCommand, ExportResult> = {
 
   permissions: ({ query }) => [{ verb: 'read', keys: query.range }],
 
-  run(command, _caller, context, done) {
-    void readPage(command, context).then(done);
+  run(command, { memory }, context, done) {
+    void readPage(command, memory, context).then(done);
   },
 };
 
-async function readPage(command: ExportCommand, context: OperationContext): Promise<ExportResult> {
+async function readPage(
+  command: ExportCommand,
+  memory: Reservation,
+  context: OperationContext,
+): Promise<ExportResult> {
   const { query, omitsExpiring } = command;
-  const page = await new Promise<RangeResult>((resolve) => context.store.list(query, resolve));
+  const page = await new Promise<RangeResult>((resolve) => listWithin(memory, context.store, query, resolve));
   if (page.type !== 'found') return page;
   const included = unpackRows(page).filter(({ ttlMs }) => !omitsExpiring || ttlMs === null);
   // Taken after the reads, so that no expiry time is too early.
@@ -52,7 +58,7 @@ async function readPage(command: ExportCommand, context: OperationContext): Prom
   const rows = included.map((row) => formatRow(row, wallMs));
   const readAfter = (key: Uint8Array) => {
     const range = { ...query.range, start: rangeBoundAfterKey(key) };
-    return readPage({ ...command, query: { ...query, range } }, context);
+    return readPage({ ...command, query: { ...query, range } }, memory, context);
   };
   return {
     type: 'found',

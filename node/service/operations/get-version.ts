@@ -3,6 +3,7 @@ import type { Row, Version } from '../../../core/protocol/model/operation.js';
 import type { Operation, OperationContext } from '../operation.js';
 import { matchesVersionList } from '../key-versions.js';
 import { evaluateReadConditions, type ReadConditions, type ReadResult } from './get.js';
+import { keyHistoryOperation } from './history.js';
 
 export interface GetVersionCommand extends ReadConditions {
   type: 'getVersion';
@@ -26,9 +27,10 @@ export const getVersionOperation: Operation<GetVersionCommand, GetVersionResult>
 
   permissions: ({ key }) => [{ verb: 'read', keys: key }],
 
-  run(command, _caller, context, done) {
+  run(command, caller, context, done) {
     const { key, version } = command;
-    context.store.history({ key, version, throughSeq: 0, limit: 1, hasValues: true }, (result) => {
+    const query = { key, version, throughSeq: 0, limit: 1, hasValues: true };
+    keyHistoryOperation.run({ type: 'history', query, includeTtl: false }, caller, context, (result) => {
       if (result.type === 'gone') return readIfCurrent(command, context, done);
       if (result.type !== 'found') return done(result);
       const [change] = result.changes;

@@ -85,13 +85,18 @@ export const getKeyOperation: Operation<GetCommand, GetResult> = {
   run(command, caller, context, done) {
     if (command.includeTtl) readWithExpiry(command, caller, context, done);
     else if (command.waitMs > 0) waitForChange(command, caller, context, done);
-    else read(command, context, done);
+    else read(command, caller, context, done);
   },
 };
 
-function read(command: GetCommand, { store }: OperationContext, done: (result: ReadResult) => void): void {
+function read(
+  command: GetCommand,
+  { memory }: Caller,
+  { store }: OperationContext,
+  done: (result: ReadResult) => void,
+): void {
   const { key, consistency, minVersion, headOnly } = command;
-  const operation = { key, consistency, minVersion, headOnly };
+  const operation = { key, consistency, minVersion, headOnly, isFromLightClient: memory.isLight };
   if (command.ifMatch === null && command.ifNoneMatch === null) store.read(operation, done);
   else store.read(operation, (outcome) => done(evaluateReadConditions(command, outcome)));
 }
@@ -117,7 +122,7 @@ function waitForChange(
   done: (result: GetResult) => void,
 ): void {
   const { key, waitMs, ifNoneMatch } = command;
-  const attempt = (attempted: (result: ReadResult) => void) => read(command, context, attempted);
+  const attempt = (attempted: (result: ReadResult) => void) => read(command, caller, context, attempted);
   // Without a version to compare with, the caller waits until the key exists.
   const shouldWait = ({ type }: ReadResult) =>
     type === 'notModified' || (type === 'missing' && ifNoneMatch === null);

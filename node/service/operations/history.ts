@@ -1,6 +1,11 @@
 /** Lists the versions of a key that the log still contains, latest first. */
-import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
+import {
+  type HistoryQuery,
+  type HistoryResult,
+  historyValueBytesMax,
+} from '../../../core/protocol/messages/history-message.js';
 import type { Operation } from '../operation.js';
+import { whenReserved } from '../request-memory.js';
 
 export interface HistoryCommand {
   type: 'history';
@@ -14,5 +19,10 @@ export const keyHistoryOperation: Operation<HistoryCommand, HistoryResult> = {
 
   permissions: ({ query }) => [{ verb: 'read', keys: query.key }],
 
-  run: ({ query }, _caller, context, done) => context.store.history(query, done),
+  run({ query }, { memory }, { store, limits }, done) {
+    const valueBytes = query.hasValues
+      ? Math.min(historyValueBytesMax, query.limit * limits.maxValueBytes)
+      : 0;
+    whenReserved(memory, limits.maxValueBytes + valueBytes, done, () => store.history(query, done));
+  },
 };

@@ -3,6 +3,7 @@ import type { KeyRange } from '../../../core/protocol/model/key-range.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
 import type { Operation } from '../operation.js';
 import { malformedQueryError } from '../write.js';
+import { listWithin } from '../request-memory.js';
 
 /** Maximum total size of the values in one page of a listing, in bytes. */
 export const pageBytesMax = 8 * 1024 * 1024;
@@ -35,7 +36,7 @@ export const listKeysOperation: Operation<ListCommand, RangeResult> = {
 
   permissions: ({ query }) => [{ verb: 'read', keys: query.range }],
 
-  run({ query }, _caller, context, done) {
-    context.store.list(query, done);
+  run({ query }, { memory }, context, done) {
+    listWithin(memory, context.store, query, done);
   },
 };

@@ -14,17 +14,14 @@ import type { Caller, Operation, OperationContext } from '../operation.js';
 import { noWriteCondition, permissionsOfWrite, type Write } from '../write.js';
 import { createGetCommand, getKeyOperation } from './get.js';
 import { runTransactionOperation, type TransactionResult } from './transaction.js';
-import { overloadedOutcome } from '../../../core/rejections.js';
+import { outOfMemory } from '../request-memory.js';
 
 /** Maximum size of a state before compression, in bytes. */
 export const maxStateBytes = 32 * 2 ** 20;
 /** Maximum size of lock information. A transaction must fit it and a state of the maximum size. */
 export const maxLockBytes = 4 * 1024;
-/** Maximum total size of the states that a process compresses or decompresses at once. */
-const maxZlibBytes = 40 * 2 ** 20;
 const zlibContextBytes = 256 * 1024;
 const maxWriteAttempts = 8;
-let zlibBytes = 0;
 
 export interface GetStateCommand {
   type: 'getTerraformState';
@@ -84,7 +81,9 @@ export const getStateOperation: Operation<GetStateCommand, GetStateResult | NotA
       const value = Buffer.from(result.row.value);
       // gzip data ends with its uncompressed size.
       const stateBytes = value.length < 4 ? 0 : value.readUInt32LE(value.length - 4);
-      runZlib(gunzip, value, stateBytes, done, (state) =>
+      const outputBytes = stateBytes > maxStateBytes ? 0 : stateBytes;
+      if (!caller.memory.grow(value.length + outputBytes + zlibContextBytes)) return done(outOfMemory);
+      runZlib(gunzip, value, stateBytes, (state) =>
         done(state === null || state.length === 0 ? { type: 'invalid' } : { type: 'found', state }),
       );
     });
@@ -106,8 +105,10 @@ export const updateStateOperation: Operation<UpdateStateCommand, UpdateStateResu
       if (value !== null && value.length <= limit) writeUnderLock(command, value, caller, context, done);
       else done({ type: 'tooLarge', bytes: (value ?? command.body).length, limit });
     };
-    if (command.action === 'put') runZlib(gzip, command.body, command.body.length, done, store);
-    else store(command.body);
+    const { action, body } = command;
+    if (action !== 'put') store(body);
+    else if (caller.memory.grow(body.length + zlibContextBytes)) runZlib(gzip, body, body.length, store);
+    else done(outOfMemory);
   },
 };
 
@@ -120,19 +121,12 @@ function runZlib(
   convert: typeof gzip,
   input: Uint8Array,
   stateBytes: number,
-  rejected: (outcome: NotAppliedOutcome) => void,
   done: (output: Uint8Array | null) => void,
 ): void {
   if (stateBytes === 0 || stateBytes > maxStateBytes) return done(null);
-  const cost = Math.max(input.length, stateBytes) + zlibContextBytes;
-  if (zlibBytes + cost > maxZlibBytes) return rejected(overloadedOutcome('terraform_states'));
-  zlibBytes += cost;
   // With a single chunk, zlib does not copy the output.
   const options = convert === gunzip ? { maxOutputLength: stateBytes, chunkSize: stateBytes + 64 } : {};
-  convert(input, options, (error, output) => {
-    zlibBytes -= cost;
-    done(error === null ? output : null);
-  });
+  convert(input, options, (error, output) => done(error === null ? output : null));
 }
 
 function toPut(key: Uint8Array, value: Uint8Array, contentType: string): Write {

@@ -130,8 +130,8 @@ export class ChangeStream implements WatchSink {
   }
 
   private subscribe(since: PartitionLogPositions | null): Watch {
-    const { store, command, partitions } = this.scope;
-    return store.watch({ watched: command.watched, partitions, since }, this);
+    const { store, command, partitions, caller } = this.scope;
+    return store.watch({ watched: command.watched, partitions, since, client: caller.memory.client }, this);
   }
 
   private currentCursor(): string {

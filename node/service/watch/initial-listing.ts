@@ -19,8 +19,11 @@ import type { PartitionLogPositions } from '../../cluster/watch/cursor.js';
 import { buildRangeQuery } from '../operations/list.js';
 import type { WatchScope } from './watch-command.js';
 import { unpackRows, type RangeRow } from '../../../core/protocol/wire/packed-rows.js';
+import { listWithin, mapEntryBytes } from '../request-memory.js';
 
 const pageBytesMax = 256 * 1024;
+/** Maximum memory for the keys that were written during the listing. */
+const trackedBytesMax = 48 * 1024 * 1024;
 const retryDelayMs = 250;
 const retryTimeoutMs = 30_000;
 
@@ -101,10 +104,12 @@ export class WatchInitialListing {
       return this.sink.completed();
     }
     this.isReading = true;
-    const { store, command } = this.scope;
+    const { store, command, budget, caller } = this.scope;
     const { range, prefix } = next;
     const query = buildRangeQuery(range, thresholds.watchListingRows, command.hasValues ? 'values' : 'keys');
-    store.list({ ...query, prefix, bytesMax: pageBytesMax }, (result) => {
+    const memory = budget.open('requests', caller.memory.client);
+    listWithin(memory, store, { ...query, prefix, bytesMax: pageBytesMax }, (result) => {
+      memory.release();
       this.isReading = false;
       if (this.isFinished) return;
       if (result.type !== 'found') return this.retry();
@@ -113,15 +118,19 @@ export class WatchInitialListing {
       if (result.next !== null)
         this.ranges.unshift({ range: unreadKeyRange(range, result.next, false), prefix });
       const rows = unpackRows(result);
-      for (const row of rows) this.record(row);
+      if (!rows.every((row) => this.record(row))) return this.sink.failed();
       if (rows.length > 0 && !this.sink.rows(rows)) this.isPaused = true;
       this.readPage();
     });
   }
 
-  private record({ key, version }: RangeRow): void {
+  /** Remembers a row if it was written after the watch started. Returns false if there is no memory for that. */
+  private record({ key, version }: RangeRow): boolean {
     const from = this.positions.get(partitionOf(key, this.scope.partitionCount))?.seq ?? 0;
-    if (version.seq > from) this.listedSeqs.set(toKeyString(key), version.seq);
+    if (version.seq <= from) return true;
+    this.listedSeqs.set(toKeyString(key), version.seq);
+    const { memory } = this.scope.caller;
+    return memory.bytes < trackedBytesMax && memory.grow(key.length + mapEntryBytes);
   }
 
   private retry(): void {

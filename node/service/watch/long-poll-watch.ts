@@ -7,9 +7,11 @@ import type { Watch, WatchSink } from '../../ports.js';
 import type { Change } from '../../cluster/watch/change.js';
 import { formatCursor } from '../../cluster/watch/cursor.js';
 import type { WatchScope } from './watch-command.js';
+import { resultFactor } from '../request-memory.js';
 
 export type PollResult =
-  { type: 'changes'; changes: readonly Change[]; cursor: string } | { type: 'historyGone' | 'unavailable' };
+  | { type: 'changes'; changes: readonly Change[]; cursor: string }
+  | { type: 'historyGone' | 'unavailable' | 'overloaded' };
 
 /**
  * Timeout in milliseconds for a watch poll with `waitMs` 0. Such a poll does not wait for changes, but it
@@ -22,6 +24,7 @@ const startTimeoutMs = 5_000;
  * during the wait.
  */
 const lazyWaitMsMin = 5_000;
+const changeOverheadBytes = 512;
 
 export class LongPollWatch implements WatchSink {
   private readonly watch: Watch;
@@ -43,7 +46,8 @@ export class LongPollWatch implements WatchSink {
   ) {
     const { store, timers, command, partitions, since } = scope;
     const confirmsLazily = since !== null && waitMs >= lazyWaitMsMin;
-    this.watch = store.watch({ watched: command.watched, partitions, since, confirmsLazily }, this);
+    const { client } = scope.caller.memory;
+    this.watch = store.watch({ watched: command.watched, partitions, since, confirmsLazily, client }, this);
     this.cancelTimer = timers.after(waitMs === 0 ? startTimeoutMs : waitMs, () => this.timeOut());
   }
 
@@ -65,10 +69,12 @@ export class LongPollWatch implements WatchSink {
   changes(changes: readonly Change[]): boolean {
     if (this.isFinished) return true;
     for (const change of changes) {
-      this.collected.push(change);
+      this.collected.push(this.isLive ? change : change.copy());
       this.bytes += change.key.length + change.value.length;
     }
-    if (this.isLive || this.bytes > thresholds.longPollBytes) this.complete();
+    const heldBytes = resultFactor * this.bytes + changeOverheadBytes * this.collected.length;
+    if (!this.scope.caller.memory.growTo(heldBytes)) this.finish({ type: 'overloaded' });
+    else if (this.isLive || this.bytes > thresholds.longPollBytes) this.complete();
     return true;
   }
 

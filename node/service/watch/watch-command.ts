@@ -9,7 +9,8 @@ import { hasHashTag, partitionOf } from '../../../core/ring/hash.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { parseCursor, type PartitionLogPositions } from '../../cluster/watch/cursor.js';
 import type { WatchTarget } from '../../cluster/watch/watch-index.js';
-import type { OperationContext } from '../operation.js';
+import type { OperationContext, Caller } from '../operation.js';
+import type { MemoryBudget } from '../../../core/memory/memory-budget.js';
 
 export interface WatchCommand {
   type: 'watch';
@@ -37,7 +38,11 @@ interface ResolvedWatch {
 }
 
 /** An authorized watch and its dependencies, from which a `ChangeStream` or a `LongPollWatch` is created. */
-export type WatchScope = ResolvedWatch & Pick<OperationContext, 'store' | 'clock' | 'timers'>;
+export type WatchScope = ResolvedWatch &
+  Pick<OperationContext, 'store' | 'clock' | 'timers'> & {
+    budget: MemoryBudget;
+    caller: Pick<Caller, 'memory'>;
+  };
 
 /**
  * Maximum number of partitions that one watch can cover. A cursor for more would not fit into a URL or a

@@ -49,11 +49,12 @@ import { tableMigrations } from './table-schema.js';
 import { TableSlots, type TableReplica, type StagedSnapshot } from './table-slots.js';
 import { sqliteApplicationIds } from '../../../platform/store-header.js';
 import type { Deadline, DeadlineRead } from '../../../core/replication/primary/deadline-scan.js';
+import { minMemoryLimit, planCaches } from '../../../core/memory/memory-plan.js';
 
 export interface TableFileOptions {
   /** Store ID to use if the file is new. */
   newStoreId: string;
-  limits: IdempotencyLimits;
+  limits: IdempotencyLimits & { memoryLimit?: number };
   /** Maximum file size in pages, for tests of a full disk. */
   maxPages?: number;
   /** Overrides the schema migrations, for tests that simulate a later release. */
@@ -99,6 +100,8 @@ export class TableFile {
       if (typeof source === 'string') source = opened = new Database(source, { timeout: busyTimeoutMs });
       this.database = source;
       configure(this.database, options.maxPages);
+      const { tableWriter } = planCaches(options.limits.memoryLimit ?? minMemoryLimit);
+      this.database.pragma(`cache_size = -${tableWriter / 1024}`);
       this.migrations = options.migrations ?? tableMigrations;
       migrateSchema(this.database, sqliteApplicationIds.table, this.migrations);
       this.storeId = this.openStore(options.newStoreId);
@@ -441,6 +444,5 @@ function configure(database: Database.Database, maxPages: number | undefined): v
   database.pragma('synchronous = NORMAL');
   database.pragma('wal_autocheckpoint = 10000');
   setWalSizeLimit(database);
-  database.pragma('cache_size = -32768');
   if (maxPages !== undefined) database.pragma(`max_page_count = ${maxPages}`);
 }

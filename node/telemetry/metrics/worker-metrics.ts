@@ -5,6 +5,7 @@ import { transactionAbortReasons } from '../../../core/replication/transactions/
 import { counter, gauge, histogram, perPartition } from '../../../platform/metrics/metric-declarations.js';
 import { processMetrics } from '../../../platform/metrics/process-metrics.js';
 import { streamMetrics } from '../../../platform/stream/stream-metrics.js';
+import { memoryPools } from '../../../core/memory/memory-budget.js';
 
 export const requestMethods = ['GET', 'HEAD', 'PUT', 'DELETE', 'POST'] as const;
 export const statusCodeClasses = ['2xx', '3xx', '4xx', '5xx'] as const;
@@ -37,6 +38,11 @@ export const requestMetrics = {
   inFlight: gauge(
     'kvorum_requests_in_flight',
     'Data requests in progress. Growth at a constant request rate indicates stalled requests.',
+  ),
+  memoryUtilization: gauge(
+    'kvorum_memory_pool_utilization_ratio',
+    'Reserved fraction of a memory pool. From about 0.6, the heaviest clients are delayed or rejected.',
+    { pool: memoryPools },
   ),
   watches: gauge('kvorum_watches', 'Active client watches on this worker.'),
   connections: gauge('kvorum_connections', 'Open client connections.'),

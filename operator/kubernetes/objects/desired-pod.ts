@@ -22,11 +22,12 @@ import {
   peerPort,
   workerSelector,
 } from './object-names.js';
-import { buildPod, temporaryDirectory } from './pod-builder.js';
+import { buildPod, temporaryDirectory, amountOf } from './pod-builder.js';
 import type { RestoreSource } from './restore-source.js';
 import { clusterKeyMounts } from './cluster-key-volume.js';
 import { veleroExcludeLabels } from './velero.js';
 import { podLoopbackPort } from '../../../core/address.js';
+import { defaultMemoryLimit, minMemoryLimit } from '../../../core/memory/memory-plan.js';
 
 const dataDir = '/data';
 /**
@@ -123,11 +124,16 @@ function placement(name: string, { pod }: ClusterSpec): Json<V1PodSpec> {
   };
 }
 
+/** Returns the memory that a worker divides among its buffers and caches, in bytes. */
+function memoryLimitOf({ resources }: ClusterSpec): number {
+  return Math.max(minMemoryLimit, Math.floor(amountOf(resources.limits?.memory)) || defaultMemoryLimit);
+}
+
 function container(spec: ClusterSpec): Json<V1Container> {
   const probe = ({ path, ...timing }: WorkerProbe) => ({ httpGet: { path, port: 'ops' }, ...timing });
   return {
     name: 'worker',
-    command: ['node', ...workerNodeOptions, 'dist/node/main.js'],
+    command: ['node', ...workerNodeOptions(memoryLimitOf(spec)), 'dist/node/main.js'],
     env: [{ name: 'KVORUM_ID', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } }],
     ports: [
       { name: 'http', containerPort: clientPort, protocol: 'TCP' },
@@ -166,6 +172,7 @@ function workerVariables(cluster: KvorumCluster): Record<string, string> {
     KVORUM_DEGRADED_LATENCY: `${cluster.spec.degradedLatencyMs}ms`,
     KVORUM_MAX_CONCURRENT_TRANSFERS: String(maxConcurrentTransfers),
     KVORUM_MAX_TRANSFER_RATE: String(maxTransferRate),
+    KVORUM_MEMORY_LIMIT: String(memoryLimitOf(cluster.spec)),
     KVORUM_READ_MODE: readMode,
     ...(allowedHosts.length === 0 ? {} : { KVORUM_ALLOWED_HOSTS: allowedHosts.join() }),
     ...(allowedOrigins.length === 0 ? {} : { KVORUM_ALLOWED_ORIGINS: allowedOrigins.join() }),

@@ -141,18 +141,6 @@ describe('while the capacity for bulk work is in use', () => {
     await finish(() => connection.received.includes('"end":true,"rows":1500'));
   });
 
-  it('further long exports are rejected while 16 are in progress, until one of them ends', async () => {
-    const { api, finish } = await occupy();
-    const exports = Array.from({ length: 16 }, () => api.connect());
-    for (const connection of exports)
-      connection.send('GET /v1/export?prefix=key/ HTTP/1.1\r\nHost: a\r\n\r\n');
-    for (const connection of exports) await connection.untilReceived('key/0');
-    expect((await api.fetch('/v1/export?prefix=key/')).status).toBe(429);
-    expect((await api.fetch('/v1/export?prefix=small')).status).toBe(200);
-    await finish(() => exports.every(({ received }) => received.includes('"end":true')));
-    expect((await api.fetch('/v1/export?prefix=key/')).status).toBe(200);
-  });
-
   it('a large import waits, while a small one does not', async () => {
     const { api, untilQueued, finish } = await occupy();
     const importRows = (count: number) => {
@@ -247,21 +235,6 @@ describe('a watcher that stops reading', () => {
     });
     await until(() => connection.received.split('event: put').length - 1 === events);
     expect(watch.sink.changes([change])).toBe(true);
-  });
-
-  it('is reset if its unsent events exceed the memory limit', async () => {
-    const { api, timers } = await start({ httpLimits: { blockedStreamBytesMax: 1_024, writeMs: 600_000 } });
-    const { connection, serverSocket } = await api.accept();
-    connection.socket.pause();
-    connection.send('GET /v1/watch?key=key&values=true HTTP/1.1\r\nHost: a\r\n\r\n');
-    await until(() => api.store.watches.length === 1);
-    const [watch] = api.store.watches;
-    watch?.sink.live();
-    expect(watch?.sink.changes(new Array<Change>(1_024).fill(change))).toBe(false);
-    expect(serverSocket.destroyed).toBe(false);
-    timers.advance(1_000);
-    expect([serverSocket.destroyed, watch?.isStopped]).toEqual([true, true]);
-    connection.socket.destroy();
   });
 
   itOnLinux('is disconnected after the write timeout', async () => {

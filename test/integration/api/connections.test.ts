@@ -5,11 +5,15 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { until } from '../../support/until.js';
 import { RunningApi } from './running-api.js';
+import { createBudget } from '../../support/memory-budget.js';
 
 let api: RunningApi;
 
 beforeEach(async () => {
-  api = await new RunningApi({}, { httpLimits: { lingerMs: 100, bufferedBytesMax: 200_000 } }).start();
+  api = await new RunningApi(
+    {},
+    { httpLimits: { lingerMs: 100 }, memory: createBudget({ requests: 300_000 }) },
+  ).start();
 });
 afterEach(() => api.stop());
 
@@ -278,7 +282,7 @@ describe('HTTP clients that are slow or idle', () => {
     await api.stop();
     api = await new RunningApi(
       { maxValueBytes },
-      { httpLimits: { waitingBytesMax: 3 * maxValueBytes } },
+      { memory: createBudget({ requests: 4 * maxValueBytes }) },
     ).start();
     await api.put('bigger', 'v'.repeat(maxValueBytes));
     await api.put('small', 'v');
@@ -297,22 +301,9 @@ describe('HTTP clients that are slow or idle', () => {
 
   it('receive a response that exceeds the response buffer if the buffer is empty', async () => {
     await api.stop();
-    api = await new RunningApi({}, { httpLimits: { waitingBytesMax: 1 } }).start();
+    api = await new RunningApi({}, { memory: createBudget({ requests: 16_000 }) }).start();
     await api.put('large', 'v'.repeat(20_000));
     expect(await (await api.fetch('/v1/kv/large')).text()).toHaveLength(20_000);
-  });
-
-  it('get 504 (outcome unknown) for an applied write if the server has no buffer space for the response', async () => {
-    await api.stop();
-    api = await new RunningApi({}, { httpLimits: { waitingBytesMax: 0 } }).start();
-    await api.put('large', 'v'.repeat(20_000));
-    const post = async (operations: object[]) =>
-      (await api.fetch('/v1/batch', { method: 'POST', body: JSON.stringify(operations) })).json();
-    const read = { op: 'get', key: 'large' };
-    expect(await post([read])).toMatchObject({ status: 429, applied: 'nothing' });
-    const write = { op: 'put', key: 'written', value: 'v' };
-    expect(await post([write, read])).toMatchObject({ status: 504, applied: 'unknown' });
-    expect((await api.fetch('/v1/kv/written')).status).toBe(200);
   });
 
   it('are disconnected when they stop reading responses', async () => {

@@ -6,6 +6,7 @@ import { MultiplexEndpoint } from '../../../node/rest/routes/multiplex-endpoint.
 import type { Clock } from '../../../node/ports.js';
 import type { HttpResponse, ResponseBodySink } from '../../../platform/http/response.js';
 import { RunningApi } from './running-api.js';
+import { createBudget, exhaust } from '../../support/memory-budget.js';
 
 describe('the error of a single-key request', () => {
   let api: RunningApi;
@@ -40,7 +41,7 @@ describe('the error of a single-key request', () => {
 describe('concurrent batches', () => {
   let api: RunningApi;
   beforeAll(async () => {
-    api = await new RunningApi().start();
+    api = await new RunningApi({}, { memory: createBudget({ requests: 172 * 2 ** 20 }) }).start();
   });
   afterAll(() => api.stop());
 
@@ -86,6 +87,7 @@ describe('an unread multiplexed response', () => {
     method: 'GET' | 'POST',
     status: number,
     bytes: number,
+    budget = createBudget(),
   ) {
     const body = Buffer.alloc(bytes);
     const dispatch: HttpCaller['dispatch'] = (_route, _request, respond) =>
@@ -94,7 +96,7 @@ describe('an unread multiplexed response', () => {
     const response = await new Promise<HttpResponse>((resolve) =>
       endpoint.perform(
         { type: 'multiplex', items },
-        { clientName: 'client', dispatch } as HttpCaller,
+        { clientName: 'client', memory: budget.open('requests', 'client'), dispatch } as HttpCaller,
         resolve,
       ),
     );
@@ -120,13 +122,10 @@ describe('an unread multiplexed response', () => {
     expect(counts).toEqual({ [status]: 41, [replacement]: 215 });
   });
 
-  it('keeps the results of writes, and blocks new requests while the buffers are full', async () => {
-    const endpoint = createEndpoint();
-    const send = () => multiplex(endpoint, 'POST', 200, 8 * 1024);
-    const first = await send();
-    for (let count = 1; count < 12; count += 1) expect((await send()).counts).toEqual({ 200: 256 });
-    expect((await send()).status).toBe(429);
-    first.source?.stopped();
-    expect((await send()).status).toBe(200);
+  it('keeps the results of writes, but omits values, while memory is exhausted', async () => {
+    const budget = createBudget();
+    exhaust(budget, 'client', 4 * 1024);
+    expect((await multiplex(createEndpoint(), 'GET', 200, 8 * 1024, budget)).counts).toEqual({ 413: 256 });
+    expect((await multiplex(createEndpoint(), 'POST', 200, 8 * 1024, budget)).counts).toEqual({ 200: 256 });
   });
 });

@@ -13,6 +13,7 @@ import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { MemoryStore } from './memory-store.js';
+import { createBudget } from '../../support/memory-budget.js';
 
 export class RunningApi {
   readonly store = new MemoryStore();
@@ -53,6 +54,7 @@ export class RunningApi {
     this.api = createApi({
       workerId: 'a',
       store: this.store,
+      memory: createBudget(),
       statusProviders: views,
       probes: { live: () => null, ready: () => this.notReady, started: () => this.notReady },
       limits: { ...defaultLimits, ...limits },

@@ -123,7 +123,7 @@ describe('Terraform state', () => {
 
   it.each([
     { bytes: 50_000, readers: 30, served: 30 },
-    { bytes: 21 * 2 ** 20, readers: 3, served: 1 },
+    { bytes: 21 * 2 ** 20, readers: 6, served: 4 },
   ])(
     'of $bytes bytes is served to $served of $readers readers at once',
     async ({ bytes, readers, served }) => {

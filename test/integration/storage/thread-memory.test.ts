@@ -22,6 +22,6 @@ it('a storage thread does not inherit the large young generation of the main thr
   const program = `import(${JSON.stringify(module.href)}).then(({ StorageThread }) => {
     new StorageThread(${JSON.stringify(file)}, {}, (space) => console.log(space.space_size), () => undefined);
   })`;
-  const output = execFileSync(process.execPath, [...workerNodeOptions, '--eval', program]);
+  const output = execFileSync(process.execPath, [...workerNodeOptions(), '--eval', program]);
   expect(parseInt(output.toString(), 10)).toBeLessThanOrEqual(16 * 1024 * 1024);
 });

@@ -31,6 +31,7 @@ export class WorkerApi {
     this.api = createApi({
       workerId: name,
       store: this.store(),
+      memory: worker.memory,
       statusProviders: {
         ring: () => worker.ring(),
         status: notSimulated,

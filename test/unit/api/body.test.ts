@@ -9,8 +9,9 @@ const tooLarge = () => new KvorumError('value-too-large', 'too large');
 function counting() {
   return {
     taken: 0,
-    take(bytes: number) {
+    grow(bytes: number) {
       this.taken += bytes;
+      return true;
     },
   };
 }

@@ -5,6 +5,7 @@ import { WatchEndpoint } from '../../../node/rest/routes/watch-endpoint.js';
 import type { KvBackend, WatchSink } from '../../../node/ports.js';
 import { KvService, type KvServiceOptions } from '../../../node/service/kv-service.js';
 import { Change } from '../../../node/cluster/watch/change.js';
+import { createBudget } from '../../support/memory-budget.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
@@ -38,7 +39,11 @@ it('a watch stream sends no keepalives to a client that is not reading, so that 
         end: () => undefined,
       } as never);
     };
-    endpoint.perform(call as never, { onRevoked: () => undefined } as never, respond);
+    endpoint.perform(
+      call as never,
+      { memory: createBudget().open('requests', ''), onRevoked: () => undefined } as never,
+      respond,
+    );
     const writtenWithin = (ms: number) => {
       written = 0;
       jest.advanceTimersByTime(ms);

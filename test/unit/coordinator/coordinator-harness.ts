@@ -17,6 +17,7 @@ import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { Coordinator } from '../../../node/cluster/coordinator/coordinator.js';
 import type { CoordinatorOptions } from '../../../node/cluster/coordinator/coordinator-options.js';
 import type { LocalReplicas } from '../../../node/ports.js';
+import { createBudget } from '../../support/memory-budget.js';
 
 export interface PendingWrite {
   partition: number;
@@ -125,6 +126,7 @@ export class CoordinatorHarness {
       limits: this.limits,
       clock: { now: () => this.now, wall: () => 1_700_000_000_000 + this.now },
       local: replicas,
+      memory: createBudget(),
       send: (peer, message) => this.send(id, peer, message),
       isConnected: (peer) => this.connected && peer !== 'c',
       ...options,

@@ -8,6 +8,7 @@ import { partitionOf } from '../../../core/ring/hash.js';
 import { applied, found, get, CoordinatorHarness, put } from './coordinator-harness.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { overloadedOutcome } from '../../../core/rejections.js';
+import { createBudget, exhaust } from '../../support/memory-budget.js';
 
 let workers: CoordinatorHarness;
 let written: WriteOutcome[];
@@ -355,44 +356,40 @@ describe('reads that any replica can serve', () => {
 });
 
 describe('admission control', () => {
-  it('rejects requests above the count or byte limit, and accepts them again later', () => {
-    workers = new CoordinatorHarness({ maxRequests: 2, maxRequestBytes: 10 });
+  it('retries the write of a light client on an overloaded primary, for half of its deadline', () => {
     workers.publish(buildRing(1, 4, 'a'));
-    write({ value: new Uint8Array(8) });
-    write({ value: new Uint8Array(8) });
-    expect(written).toMatchObject([{ type: 'notApplied', reason: 'overloaded' }]);
-    read();
-    read();
-    expect(readBack).toEqual([overloadedOutcome('requests')]);
-    workers.a.replicas.takeWrite().done(applied);
-    write({ value: new Uint8Array(8) });
+    write({ isFromLightClient: true });
+    workers.a.replicas.takeWrite().done(overloadedOutcome('apply_lag'));
+    workers.pass(0.6 * workers.limits.requestDeadlineMs);
+    expect(written).toEqual([]);
+    workers.a.replicas.takeWrite().done(overloadedOutcome('apply_lag'));
+    expect(written).toEqual([overloadedOutcome('apply_lag')]);
+  });
+
+  it('reserves part of the memory for the partitions that are not stalled', () => {
+    const memory = createBudget();
+    workers = new CoordinatorHarness({ memory });
+    const ring = buildRing(1, 4, 'a');
+    workers.publish({ ...ring, partitionCount: 2, partitions: [...ring.partitions, ...ring.partitions] });
+    const keys = Array.from({ length: 8 }, (_, index) => Buffer.of(97 + index));
+    const [stalled, healthy] = [0, 1].map((at) => keys.find((key) => partitionOf(key, 2) === at));
+    write({ key: stalled });
+    workers.pass(1_000);
+    write({ key: stalled });
+    exhaust(memory, 'client');
+    write({ key: stalled });
+    expect(written.splice(0)).toEqual([overloadedOutcome('request_memory')]);
+    write({ key: healthy });
+    expect(workers.a.replicas.writes.map(({ partition }) => partition)).toEqual([0, 0, 1]);
+
+    for (const { done } of workers.a.replicas.writes.splice(0)) done(applied);
+    workers.pass(workers.limits.tickIntervalMs);
+    write({ key: stalled });
     expect(workers.a.replicas.writes).toHaveLength(1);
   });
 
-  it.each([{ maxRequests: 8 }, { maxRequestBytes: 24 }])(
-    'reserves part of the limit %j for the partitions that are not stalled',
-    (limit) => {
-      workers = new CoordinatorHarness(limit);
-      const ring = buildRing(1, 4, 'a');
-      workers.publish({ ...ring, partitionCount: 2, partitions: [...ring.partitions, ...ring.partitions] });
-      const keys = Array.from({ length: 8 }, (_, index) => Buffer.of(97 + index));
-      const [stalled, healthy] = [0, 1].map((at) => keys.find((key) => partitionOf(key, 2) === at));
-      write({ key: stalled });
-      workers.pass(1_000);
-      for (let count = 1; count < 8; count += 1) write({ key: stalled });
-      expect(written.splice(0)).toMatchObject([{ reason: 'overloaded' }, { reason: 'overloaded' }]);
-      write({ key: healthy });
-      expect(workers.a.replicas.writes.map(({ partition }) => partition)).toEqual([0, 0, 0, 0, 0, 0, 1]);
-
-      for (const { done } of workers.a.replicas.writes.splice(0)) done(applied);
-      workers.pass(workers.limits.tickIntervalMs);
-      for (let count = 0; count < 8; count += 1) write({ key: stalled });
-      expect(workers.a.replicas.writes).toHaveLength(8);
-    },
-  );
-
   it('also limits requests forwarded by peers', () => {
-    workers = new CoordinatorHarness({ maxRequests: 1 });
+    workers = new CoordinatorHarness({ memory: createBudget({ peers: 6_000 }) });
     workers.publish(buildRing(1, 4, 'b'));
     write();
     workers.deliver();

@@ -8,6 +8,7 @@ import { ForwardedRequestHandler } from '../../../node/cluster/coordinator/forwa
 import { LargeWriteLimiter } from '../../../node/cluster/coordinator/large-write-limiter.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { put, ScriptedReplicas } from './coordinator-harness.js';
+import { createBudget } from '../../support/memory-budget.js';
 
 /** First request IDs of two boots. */
 const earlierRun = 1_750_000_062_943_000;
@@ -26,9 +27,8 @@ class Receiver {
       limits: defaultLimits,
       local,
       send: (_peer, message) => this.sent.push(message),
-      bulkBytesTo: () => this.bulkBytes,
-      maxRequests: 100,
-      maxRequestBytes: 1_000_000,
+      canQueue: (_peer, bytes) => bytes < 1024 || this.bulkBytes < 1e9,
+      memory: createBudget(),
       largeWrites: new LargeWriteLimiter({
         limits: defaultLimits,
         clock: { now: () => 0, wall: () => 0 },

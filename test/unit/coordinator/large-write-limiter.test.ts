@@ -65,7 +65,7 @@ describe('forwarding writes over a congested peer connection', () => {
 
 it('a primary rejects forwarded reads of large values, but not small ones, while its send queue to that peer is long', () => {
   let bulkBytes = 0;
-  workers = new CoordinatorHarness({ bulkBytesTo: () => bulkBytes });
+  workers = new CoordinatorHarness({ canQueue: (_peer, bytes) => bytes < 1024 || bulkBytes === 0 });
   workers.publish(buildRing(1, 4, 'b'));
   read();
   read();

@@ -20,6 +20,7 @@ import { readModelRange } from '../../simulation/storage/model-range.js';
 import '../../support/property-seed.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { unpackRows } from '../../../core/protocol/wire/packed-rows.js';
+import { createBudget } from '../../support/memory-budget.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const workers = ['a', 'b', 'c'];
@@ -74,6 +75,7 @@ class Cluster {
 
   private gateway(id: WorkerId): Gateway {
     return new Gateway({
+      memory: createBudget(),
       bootId: id,
       id,
       limits: defaultLimits,

@@ -5,6 +5,7 @@ import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { PeerRpc } from '../../../node/cluster/coordinator/peer-rpc.js';
 import { buildRing } from '../../support/ring-builder.js';
 import { applied, CoordinatorHarness, put } from './coordinator-harness.js';
+import { createBudget } from '../../support/memory-budget.js';
 
 it('the response to a write from before a restart does not acknowledge a new write', () => {
   const forwardWrite = (bootId: string) => {
@@ -30,7 +31,7 @@ it('the RPCs before and after a restart have different IDs', () => {
     if (message.type === 'rpcRequest') ids.add(message.id);
   };
   for (const bootId of ['before', 'after']) {
-    const rpc = new PeerRpc({ bootId, clock, send, isConnected: () => true });
+    const rpc = new PeerRpc({ memory: createBudget(), bootId, clock, send, isConnected: () => true });
     rpc.call('b', 'kind', new Uint8Array(0), 1_000, () => undefined);
   }
   expect(ids.size).toBe(2);

@@ -12,6 +12,7 @@ import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { PeerRpc } from '../../../node/cluster/coordinator/peer-rpc.js';
 import { HistoryService } from '../../../node/cluster/history/history-service.js';
 import type { LocalReplicas } from '../../../node/ports.js';
+import { createBudget } from '../../support/memory-budget.js';
 
 const bytes = (text: string) => new Uint8Array(Buffer.from(text));
 
@@ -37,7 +38,7 @@ class Voters {
     for (const id of Object.keys(baseSeqs)) {
       const isConnected = (peer: WorkerId) => !this.away.has(peer);
       const send = (peer: WorkerId, message: PeerMessage) => this.rpc.get(peer)?.peerMessage(id, message);
-      const rpc = new PeerRpc({ bootId: id, clock, isConnected, send });
+      const rpc = new PeerRpc({ memory: createBudget(), bootId: id, clock, isConnected, send });
       this.rpc.set(id, rpc);
       const options = { id, clock, isConnected, rpc, local: this.replicaOf(id) };
       this.histories.set(id, new HistoryService(options, defaultLimits));

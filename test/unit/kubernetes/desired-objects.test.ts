@@ -11,6 +11,7 @@ import { parseKvorumCluster, parseQuantity } from '../../../operator/kubernetes/
 import { workerSettings } from '../../../node/config.js';
 import { readConfiguration } from '../../../platform/configuration/configuration.js';
 import { buildCluster } from '../../support/cluster-builder.js';
+import { desiredPod } from '../../../operator/kubernetes/objects/desired-pod.js';
 
 interface Container {
   command: string[];
@@ -133,10 +134,12 @@ describe('the Kubernetes objects that the operator generates for a cluster', () 
     expect(templateOf({ pod: { affinity: own } }).spec.affinity).toEqual(own);
   });
 
-  it('start the worker with the default command of the image', () => {
+  it('start the worker with the default command of the image, apart from the heap sizes', () => {
     const dockerfile = readFileSync(path.resolve(import.meta.dirname, '../../../../Dockerfile'), 'utf8');
     const [, command = ''] = /^CMD (.*)$/m.exec(dockerfile) ?? [];
-    expect(templateOf({}).spec.containers[0]?.command).toEqual(JSON.parse(command));
+    expect(
+      templateOf({}).spec.containers[0]?.command.filter((part) => !part.includes('-space-size=')),
+    ).toEqual(JSON.parse(command));
   });
 
   it('pass valid settings to the worker', () => {
@@ -238,4 +241,14 @@ it('the operator accepts a log archive retention of ten years written in seconds
     problems: [],
     spec: { backup: { log: { keepMs: 315_360_000_000 } } },
   });
+});
+
+it.each([
+  [{ memory: '2Gi' }, 2_048],
+  [{ memory: '256Mi' }, 512],
+  [{ cpu: '1' }, 1_024],
+])('a worker with the limits %j divides %d MiB of memory', (limits, mebibytes) => {
+  const [worker] = desiredPod(buildCluster({ resources: { limits } }), null).spec?.containers ?? [];
+  expect(worker?.env).toContainEqual({ name: 'KVORUM_MEMORY_LIMIT', value: String(mebibytes * 2 ** 20) });
+  expect(worker?.command).toContain(`--max-old-space-size=${mebibytes / 2}`);
 });

@@ -56,9 +56,9 @@ it('a pod that the kubelet has rejected is described by the reason for the rejec
 });
 
 it('the failure reason of a pod quotes the error about an invalid setting', () => {
-  const terminated = { exitCode: 2, message: 'kvorum-worker: KVORUM_ROW_CACHE_SIZE must be a size\n' };
+  const terminated = { exitCode: 2, message: 'kvorum-worker: KVORUM_HISTORY_BYTES must be a size\n' };
   const container = { state: { waiting: { reason: 'CrashLoopBackOff' } }, lastState: { terminated } };
   expect(podFailureReason({ status: { containerStatuses: [container] } }, 0)).toBe(
-    'a setting is invalid: kvorum-worker: KVORUM_ROW_CACHE_SIZE must be a size',
+    'a setting is invalid: kvorum-worker: KVORUM_HISTORY_BYTES must be a size',
   );
 });

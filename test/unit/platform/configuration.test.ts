@@ -72,15 +72,11 @@ describe('readConfiguration', () => {
     expect(valuesOf(['--config', 'c'], {}, { c: 'replacementDelayMs: 8000' }).replacementDelayMs).toBe(8_000);
   });
 
-  it('raises a configured buffer limit that is too low to 32 MiB', () => {
-    const lowered = ['--max-peer-queue-bytes', '200KiB', '--max-value-bytes', '64KiB'];
-    expect(limitsFromSettings(valuesOf(lowered))).toMatchObject({
-      limits: { maxPeerQueueBytes: 32 * 1024 * 1024, maxValueBytes: 64 * 1024 },
+  it('derives the sizes of buffers and caches from the memory limit', () => {
+    expect(limitsFromSettings(valuesOf(['--memory-limit', '512MiB']))).toMatchObject({
+      limits: { maxApplyLagBytes: 32 * 1024 * 1024, rowCacheSize: 8 * 1024 * 1024 },
       problems: [],
     });
-    expect(limitsFromSettings(valuesOf(['--max-apply-lag-bytes', '1MiB'])).limits.maxApplyLagBytes).toBe(
-      32 * 1024 * 1024,
-    );
   });
 
   it('rejects limits that are dangerously low', () => {

@@ -6,6 +6,7 @@ import type {
 } from '../../../core/protocol/messages/change-feed-message.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import { ChangeFeed, type ChangeFeedOptions } from '../../../node/cluster/watch/change-feed.js';
+import { createBudget, exhaust } from '../../support/memory-budget.js';
 
 const at = (seq: number): Version => ({ epoch: 1, seq });
 
@@ -15,7 +16,9 @@ class ScriptedFeed {
   readonly feed: ChangeFeed;
   private deferred: (() => void)[] = [];
 
-  constructor() {
+  readonly memory = createBudget();
+
+  constructor(client?: string) {
     const ring = { partitions: [{ epoch: 1, primary: { id: 'a' }, voters: [{ id: 'a' }] }] };
     const response = ({ partitions }: ChangeFeedRequest, done: (parts: PartitionChanges[]) => void) => {
       const part = { partition: 0, state: 'found' as const, entries: [], detail: '' };
@@ -24,12 +27,17 @@ class ScriptedFeed {
     };
     const options = {
       ...{ id: 'a', clock: { now: () => 0 }, server: { serve: response }, local: { ring: () => ring } },
+      memory: this.memory,
       defer: (run: () => void) => void this.deferred.push(run),
     };
-    this.feed = new ChangeFeed(options as unknown as ChangeFeedOptions, {
-      changes: (_partition, _entries, { seq }) => void this.reported.push(seq),
-      gone: () => undefined,
-    });
+    this.feed = new ChangeFeed(
+      options as unknown as ChangeFeedOptions,
+      {
+        changes: (_partition, _entries, { seq }) => void this.reported.push(seq),
+        gone: () => undefined,
+      },
+      client,
+    );
   }
 
   begin(position: Version | null): void {
@@ -59,4 +67,16 @@ it('a change feed that is restarted at the end of the log ignores responses to r
   for (const position of [at(5), null, null]) feed.begin(position);
   for (const [index, request] of feed.requests.entries()) request.answer(10 + index);
   expect(feed.reported).toEqual([12]);
+});
+
+it('a watch that catches up reads the log only while it has memory reserved', async () => {
+  const feed = new ScriptedFeed('client');
+  const release = exhaust(feed.memory, 'client');
+  feed.begin(at(5));
+  expect(feed.requests).toEqual([]);
+  release();
+  await Promise.resolve();
+  expect(feed.memory.utilization('requests')).toBeGreaterThan(0);
+  feed.requests[0]?.answer(8);
+  expect([feed.reported, feed.memory.utilization('requests')]).toEqual([[8], 0]);
 });

@@ -55,7 +55,7 @@ export async function startKvorum(bed: TestBed, workers: number): Promise<Probed
       ...['--cluster-key-file', keyFile, '--data-dir', host.dataDirectory],
       ...['--host', host.ip, '--port', String(port)],
     ]);
-  const worker = [...workerNodeOptions, path.join(distDirectory, 'node/main.js')];
+  const worker = [...workerNodeOptions(), path.join(distDirectory, 'node/main.js')];
   for (const host of servers) start(host, ...worker, '--id', host.name, '--peer-port', String(port + 1));
   // If all workers are up first, the initial ring needs no rebalancing.
   for (const host of servers)

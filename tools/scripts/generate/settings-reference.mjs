@@ -21,6 +21,7 @@ import { limitSettings } from '../../../dist/platform/configuration/limit-settin
 import { flagNames } from '../../../dist/platform/configuration/setting-name.js';
 import { helpSentence, pageWithSections } from './page-sections.mjs';
 import { code, table } from './schema-tables.mjs';
+import { memoryShares, planMemory } from '../../../dist/core/memory/memory-plan.js';
 
 const count = (value) => value.toLocaleString('en');
 const days = (seconds) => (seconds === 86_400 ? '1 day' : `${count(seconds / 86_400)} days`);
@@ -96,16 +97,29 @@ export function limitsReference(root, crds) {
     ['Idempotency key retention', ...configurable('idempotencyTtlMs', (ms) => `${ms / 60_000} minutes`)],
     ['Idempotency keys per partition', ...configurable('maxIdempotencyKeysPerPartition', count)],
     ['Version history per worker', ...configurable('historyBytes', size)],
-    ['Client connections per worker', count(defaultHttpLimits.connectionsMax), ''],
-    ['Watch and response streams per worker', count(defaultHttpLimits.streamsMax), ''],
-    ['Request bodies in progress per worker', size(defaultHttpLimits.bufferedBytesMax), ''],
-    ['Unread responses per worker', size(defaultHttpLimits.waitingBytesMax), ''],
-    ['Unread watch events per worker', size(defaultHttpLimits.blockedStreamBytesMax), ''],
+    [
+      'Client connections per worker',
+      `${count(defaultHttpLimits.connectionsMax)}; fewer below 1 GiB of memory`,
+      '',
+    ],
     ['Workers', count(clusterSpec.properties.workers.maximum), ''],
     ['Replication factor', ...topology('replicationFactor')],
     ['Partitions (a power of two)', ...topology('partitions')],
   ];
   return pageWithSections(root, 'docs/reference/limits.md', {
     limits: table(['Item', 'Limit', 'Flag'], rows),
+  });
+}
+
+/** Returns the file name and text of the page that describes the memory budget. */
+export function memoryReference(root) {
+  const plans = [512, 1024, 4096].map((mebibytes) => planMemory(mebibytes * 2 ** 20));
+  const rows = Object.entries(memoryShares).map(([name, { use }]) => [
+    code(name),
+    use,
+    ...plans.map((plan) => count(plan[name] / 2 ** 20)),
+  ]);
+  return pageWithSections(root, 'docs/internals/memory.md', {
+    shares: table(['Share', 'Use', '512 MiB', '1 GiB', '4 GiB'], rows),
   });
 }

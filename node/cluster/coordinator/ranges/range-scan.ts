@@ -183,7 +183,7 @@ class RangeScan {
       const { merge } = this;
       const heldBytes = this.responses.reduce((sum, { packed }) => sum + packed.length, merge.bytes);
       if (this.query.reserve?.(heldBytes) === false)
-        this.finish(merge.bytes > 0 ? merge.page : overloadedOutcome('listings'));
+        this.finish(merge.bytes > 0 ? merge.page : overloadedOutcome('request_memory'));
     }
     this.onRequestSettled();
   }
@@ -215,22 +215,15 @@ class RangeScan {
   }
 }
 
-/**
- * Maximum number of concurrent client listings, by what they return. The limit for values is the lowest,
- * because each such listing holds up to a page of values in memory.
- */
-const listingsMax = { keys: 256, values: 24, count: 64 };
-
 /** Runs the range queries of this worker's clients, and serves the range requests of other workers. */
 export class RangeScanService {
   private readonly open = new Set<RangeScan>();
-  private readonly inFlight = { keys: 0, values: 0, count: 0 };
 
   constructor(
     private readonly options: RangeScanOptions,
     private readonly limits: Limits,
   ) {
-    options.rpc.register(rangeRpcKind, (body, respond) => {
+    options.rpc.register(rangeRpcKind, thresholds.listingResponseBytes, (body, respond) => {
       const request = decode(rangeRequestCodec, body);
       new LocalRangePageReader(options.local, options.budget, request, (found) =>
         respond(encode(rangeResponseCodec, found)),
@@ -238,16 +231,10 @@ export class RangeScanService {
     });
   }
 
-  /**
-   * Starts a listing. `done` is called exactly once. It is called synchronously if the listing is rejected.
-   */
+  /** Starts a listing. `done` is called exactly once. */
   list(query: RangeQuery, done: (result: RangeResult) => void): void {
-    const { wanted } = query;
-    if (this.inFlight[wanted] >= listingsMax[wanted]) return done(overloadedOutcome('listings'));
-    this.inFlight[wanted] += 1;
     const deadline = this.options.clock.now() + this.limits.requestDeadlineMs;
     const listing = new RangeScan(this.options, query, deadline, (result) => {
-      this.inFlight[wanted] -= 1;
       this.open.delete(listing);
       done(result);
     });
