@@ -10,7 +10,7 @@ import { noWriteCondition } from '../service/write.js';
 
 /** Maximum number of tags per header, limited by the peer protocol. */
 const tagsMax = 256;
-const listItem = /\s*(?:(W\/)?"([\x21\x23-\x7e\x80-\xff]*)"\s*)?(?:,|$)/y;
+const listItem = /[\s,]*(?:(W\/)?"([\x21\x23-\x7e\x80-\xff]*)"\s*)?(?:,|$)/y;
 
 /**
  * Parses an If-Match or If-None-Match header. If-Match uses strong comparison, so weak tags never match.

@@ -1,12 +1,15 @@
 /** Decodes JSON request bodies. */
 import { Buffer, isUtf8 } from 'node:buffer';
 import { malformedBodyError } from '../service/json-fields.js';
+import { jsonStructureProblem } from '../service/json-validation.js';
 
 /**
  * Maximum nesting depth that is searched for invalid UTF-8. Valid request bodies are never nested this
  * deeply.
  */
 const depthMax = 4;
+/** Maximum size of a body in which invalid UTF-8 is located, because the search parses it without a limit. */
+const searchedBytesMax = 16 * 1024;
 const invalidUtf8 = 'the text is not valid UTF-8; send binary values as valueBase64';
 
 /**
@@ -16,8 +19,11 @@ const invalidUtf8 = 'the text is not valid UTF-8; send binary values as valueBas
 export function parseJson(body: Uint8Array): unknown {
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
   if (!isUtf8(bytes)) throw malformedBodyError(invalidFieldOf(bytes), invalidUtf8);
+  const text = bytes.toString('utf8');
+  const problem = jsonStructureProblem(text);
+  if (problem !== null) throw malformedBodyError('the body', problem);
   try {
-    return JSON.parse(bytes.toString('utf8'));
+    return JSON.parse(text);
   } catch (error) {
     throw malformedBodyError('the body', `the content is not JSON (${(error as Error).message})`);
   }
@@ -28,6 +34,7 @@ export function parseJson(body: Uint8Array): unknown {
  * `field do[1].key`, or `the body` if no field can be identified.
  */
 function invalidFieldOf(bytes: Buffer): string {
+  if (bytes.length > searchedBytesMax) return 'the body';
   const find = (value: unknown, path: string, depth: number): string | null => {
     if (typeof value === 'string') return isUtf8(Buffer.from(value, 'latin1')) ? null : path;
     if (typeof value !== 'object' || value === null || depth === depthMax) return null;

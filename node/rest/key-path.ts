@@ -10,9 +10,12 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 import { KvorumError } from '../../core/errors.js';
 import { notAppliedError, ownerUnsupported } from '../service/json-fields.js';
+import { quoteFieldName } from '../service/json-validation.js';
 
 export const kvPathPrefix = '/v1/kv/';
 
+/** Maximum number of parameters in a query. A watch has the most, with 64 keys and its options. */
+const parametersMax = 128;
 const noParameters: ReadonlyMap<string, string> = new Map();
 
 export interface PathAndQuery {
@@ -133,7 +136,10 @@ export function parseQueryLists(query: string, known: readonly string[]): Readon
   if (query.includes('#')) throw new KvorumError('malformed-query', 'a # must be percent-encoded');
   const parameters = new Map<string, string[]>();
   const unknown: string[] = [];
-  for (const part of query.split('&')) {
+  const parts = query.split('&', parametersMax + 1);
+  if (parts.length > parametersMax)
+    throw notAppliedError('malformed-query', `a query has at most ${parametersMax} parameters`);
+  for (const part of parts) {
     if (part === '') continue;
     const equals = part.indexOf('=');
     const name = decodeComponent(equals < 0 ? part : part.slice(0, equals));
@@ -148,7 +154,7 @@ export function parseQueryLists(query: string, known: readonly string[]): Readon
   }
   if (unknown.length === 0) return parameters;
   if (unknown.includes('owner')) throw notAppliedError('unknown-parameter', ownerUnsupported);
-  const names = unknown.map((name) => JSON.stringify(name)).join(', ');
+  const names = unknown.map(quoteFieldName).join(', ');
   const allowed =
     known.length === 0 ? 'this request accepts no parameters' : `valid parameters are ${known.join(', ')}`;
   const detail = `Nothing was applied: unknown query parameters: ${names}; ${allowed}`;

@@ -3,6 +3,40 @@ import * as z from 'zod';
 import { malformedBodyError, ownerUnsupported } from './json-fields.js';
 
 const shownLength = 60;
+/** Maximum number of values in a JSON text. The largest valid transaction has about 12,000. */
+export const jsonValuesMax = 16_384;
+/** V8 hashes longer strings by their length only, so many such field names would take quadratic time. */
+const nameLengthMax = 16_000;
+
+/**
+ * Returns why parsing a JSON text would take too much time or memory, or null. The cost of `JSON.parse` depends on
+ * the number of values, which also bounds the depth: 8 MiB of empty objects take seconds and hundreds of megabytes.
+ */
+export function jsonStructureProblem(text: string): string | null {
+  if (text.length <= nameLengthMax) return null;
+  let values = 0;
+  let stringLength = 0;
+  for (let at = 0; at < text.length; at += 1) {
+    const character = text[at];
+    if (character === '"') {
+      stringLength = closingQuote(text, at) - at;
+      at += stringLength;
+    } else if (character === ',' || character === '[' || character === '{') {
+      values += 1;
+      if (values > jsonValuesMax) return `it has more than ${jsonValuesMax} JSON values`;
+    } else if (character === ':' && stringLength > nameLengthMax) return 'a field name is too long';
+  }
+  return null;
+}
+
+/** Returns the index of the quote that ends the string at `start`, or an index beyond an unterminated string. */
+function closingQuote(text: string, start: number): number {
+  const next = text.indexOf('"', start + 1);
+  if (next >= 0 && text[next - 1] !== '\\') return next;
+  let at = start + 1;
+  while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
+  return at;
+}
 
 /** Quotes a name from the input for an error message, and shortens it if it is long. */
 export function quoteFieldName(name: string): string {
@@ -43,7 +77,7 @@ export function validateJson<Output>(
 
 /**
  * Returns the schema of an array that has at most `maxItems` items. The length is checked before the items,
- * because zod would otherwise collect an error for each of possibly millions of invalid items.
+ * because zod would otherwise collect an error for each of possibly thousands of invalid items.
  */
 export function boundedArraySchema<Item extends z.ZodType>(item: Item, maxItems: number) {
   return z.preprocess((input, context) => {

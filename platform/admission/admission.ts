@@ -78,6 +78,11 @@ export class Admission {
     return this.pool === this.pools.authenticated;
   }
 
+  /** False also for a stream, which is in no pool. */
+  get isUnauthenticated(): boolean {
+    return this.pool === this.pools.unauthenticated;
+  }
+
   /** Makes this the newest connection of the unauthenticated pool. */
   markUnauthenticated(): void {
     this.joinByAddress(this.pools.unauthenticated, this.pools.limits.unauthenticatedMax);

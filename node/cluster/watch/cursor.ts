@@ -90,10 +90,11 @@ export function parseCursor(
   const [clusterHash, count] = [read(), read()];
   if (!Number.isSafeInteger(clusterHash) || !(count >= 1 && count <= partitionsMax)) return null;
   const positions = new Map<number, Version>();
-  if (read() === 1)
+  // The count is the client's, so it must not determine the amount of work.
+  if (read() === 1 && count === partitionCount)
     for (let partition = 0; partition < count; partition += 1) positions.set(partition, emptyLogPosition);
   const listed = read();
-  if (!(listed <= count)) return null;
+  if (!(listed <= Math.min(count, bytes.length))) return null;
   let [partition, epoch] = [-1, 0];
   for (let index = 0; index < listed; index += 1) {
     partition += read();

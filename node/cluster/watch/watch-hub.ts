@@ -60,10 +60,11 @@ interface Delivery {
   /** Log position of the shared change feed before this batch of changes. */
   from: Version;
   through: Version;
-  /** The subscriptions that have not yet received this batch, each with the changes that match its watch. */
-  pending: Map<Subscription, Change[]>;
+  changes: readonly Change[];
+  /** The subscriptions that have not yet received this batch, with the matches of each of their targets. */
+  pending: Map<Subscription, Change[][]>;
   /** Live iterator over `pending`, which skips the subscriptions that are removed from it. */
-  remaining: Iterator<[Subscription, Change[]]>;
+  remaining: Iterator<[Subscription, Change[][]]>;
 }
 
 export class WatchHub implements SharedChangeFeed {
@@ -270,17 +271,17 @@ export class WatchHub implements SharedChangeFeed {
   }
 
   /** Sends a batch of changes to its next watcher. If there is none, completes the delivery and returns false. */
-  private deliverNext({ partition, through, pending, remaining }: Delivery): boolean {
+  private deliverNext({ partition, through, changes, pending, remaining }: Delivery): boolean {
     const next = remaining.next();
     if (next.done === true) {
       this.delivery = null;
       this.freshness.delivered(partition, through);
       return false;
     }
-    const [subscription, changes] = next.value;
+    const [subscription, matches] = next.value;
     if (subscription.pauseIfHeld()) return true;
     pending.delete(subscription);
-    subscription.deliver(partition, changes);
+    subscription.deliver(partition, mergeMatches(changes, matches));
     return true;
   }
 
@@ -289,23 +290,22 @@ export class WatchHub implements SharedChangeFeed {
     const from = this.positions.get(partition);
     this.positions.set(partition, through);
     this.cachedPositions.clear();
-    const found = new Map<Subscription, Change[]>();
-    for (const entry of entries) {
-      for (const change of extractChanges(entry, () => true)) {
-        for (const subscription of this.index.watchersOf(toKeyString(change.key))) {
-          if (!subscription.follows(partition)) continue;
-          const changes = found.get(subscription);
-          if (changes === undefined) found.set(subscription, [change]);
-          else if (changes.at(-1) !== change) changes.push(change);
-        }
-      }
-    }
+    const changes = entries.flatMap((entry) => extractChanges(entry, () => true));
+    const found = this.index.match(changes, ({ key }) => toKeyString(key));
+    for (const subscription of found.keys()) if (!subscription.follows(partition)) found.delete(subscription);
     if (from !== undefined) {
-      this.delivery = { partition, from, through, pending: found, remaining: found.entries() };
+      this.delivery = { partition, from, through, changes, pending: found, remaining: found.entries() };
       return;
     }
     this.freshness.delivered(partition, through);
     for (const subscription of [...this.subscriptions])
       if (subscription.request.partitions.includes(partition)) subscription.feedStarted(partition);
   }
+}
+
+/** Returns the changes that occur in any of `matches`, once each and in log order. */
+function mergeMatches(changes: readonly Change[], matches: readonly Change[][]): readonly Change[] {
+  if (matches.length === 1) return matches[0] ?? [];
+  const matched = new Set(matches.flat());
+  return changes.filter((change) => matched.has(change));
 }

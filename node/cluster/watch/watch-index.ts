@@ -24,11 +24,22 @@ export class WatchIndex<Watcher> {
     if (isPrefix && texts.size === 0) this.byPrefix.delete(text.length);
   }
 
-  /** Yields the watchers of `key`. A watcher is yielded once per matching key or prefix. */
-  *watchersOf(key: string): Generator<Watcher> {
-    yield* this.byKey.get(key) ?? [];
-    for (const [length, texts] of this.byPrefix)
-      if (length <= key.length) yield* texts.get(key.slice(0, length)) ?? [];
+  /**
+   * Returns the items that match each watcher, as one list for each of its keys and prefixes. Watchers share these
+   * lists, so the cost is the sum of the numbers of items and watchers, not their product.
+   */
+  match<Item>(items: readonly Item[], keyOf: (item: Item) => string): Map<Watcher, Item[][]> {
+    const byTarget = new Map<Set<Watcher>, Item[]>();
+    for (const item of items) {
+      const key = keyOf(item);
+      append(byTarget, this.byKey.get(key), item);
+      for (const [length, texts] of this.byPrefix)
+        if (length <= key.length) append(byTarget, texts.get(key.slice(0, length)), item);
+    }
+    const byWatcher = new Map<Watcher, Item[][]>();
+    for (const [watchers, matches] of byTarget)
+      for (const watcher of watchers) append(byWatcher, watcher, matches);
+    return byWatcher;
   }
 
   private prefixesOf(length: number): Map<string, Set<Watcher>> {
@@ -36,4 +47,11 @@ export class WatchIndex<Watcher> {
     this.byPrefix.set(length, texts);
     return texts;
   }
+}
+
+function append<Key, Item>(lists: Map<Key, Item[]>, key: Key | undefined, item: Item): void {
+  if (key === undefined) return;
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [item]);
+  else list.push(item);
 }

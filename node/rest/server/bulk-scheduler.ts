@@ -9,6 +9,7 @@
 import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Clock, Timers } from '../../ports.js';
 import { anonymousIdentity, type AuthContext } from '../auth/authorizer.js';
+import { TimeSlicer } from './time-slicer.js';
 
 /** Time after the last small request for which bulk work stays limited, in milliseconds. */
 const contentionMs = 1_000;
@@ -59,6 +60,8 @@ interface ClientQueue {
 }
 
 export class BulkScheduler {
+  /** Shares each event loop iteration between the clients, for both small and bulk requests. */
+  readonly slices: TimeSlicer;
   private readonly queues = new Map<string, ClientQueue>();
   /** Charge of the client that was served last. A client that starts waiting begins there. */
   private currentCharge = 0;
@@ -72,7 +75,9 @@ export class BulkScheduler {
   constructor(
     private readonly clock: Clock,
     private readonly timers: Timers,
-  ) {}
+  ) {
+    this.slices = new TimeSlicer(clock);
+  }
 
   /** Records that a small request was served. Does not read the clock, because every request calls it. */
   recordSmallRequest(): void {

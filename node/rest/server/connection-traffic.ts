@@ -30,7 +30,7 @@ export class ConnectionTraffic {
       bytes: this.requestBytes + this.expectedResponseCost,
       start: (done) => {
         this.done = done;
-        perform();
+        this.scheduler.slices.run(client, perform);
       },
     });
   }

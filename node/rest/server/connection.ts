@@ -39,6 +39,7 @@ import { ResponseStream } from './response-stream.js';
 import type { RequestHead } from './request-head.js';
 import { notAppliedError } from '../../service/json-fields.js';
 import type { Admission } from '../../../platform/admission/admission.js';
+import { overloadedError } from '../../../core/rejections.js';
 
 type State = 'head' | 'waiting' | 'body' | 'performing' | 'writing' | 'streaming' | 'closing' | 'closed';
 
@@ -71,6 +72,8 @@ export class Connection {
   /** Whether the client has closed its sending side. */
   private isHalfClosed = false;
   private isAdvancing = false;
+  /** Whether the parser is waiting for its client's time slice. */
+  private awaitsSlice = false;
   private readonly bytes: SocketSubscription;
   private readonly output: SocketWriter;
 
@@ -147,7 +150,7 @@ export class Connection {
   sweep(now: number): void {
     if (now < this.deadline) return;
     if (this.isIdle) this.close();
-    else if (this.state === 'head' || this.state === 'body')
+    else if (this.isReading)
       this.rejectAndClose(notAppliedError('request-timeout', 'the request did not arrive in time'));
     else this.socket.destroy();
   }
@@ -159,17 +162,27 @@ export class Connection {
       return;
     }
     this.unread = this.unread.length === 0 ? chunk : Buffer.concat([this.unread, chunk]);
-    if (this.state === 'head' || this.state === 'body') this.advance();
-    else if (this.state === 'waiting' || this.unread.length > pipelinedBytesMax) this.socket.pause();
+    if (this.state === 'waiting') this.socket.pause();
+    this.advance();
+    if (this.unread.length >= pipelinedBytesMax) this.socket.pause();
     // Copy the remainder, because the receive buffer is reused across all connections.
     if (this.unread.length > 0 && this.unread.buffer === chunk.buffer) this.unread = Buffer.from(this.unread);
+    if (this.request.holdInput(this.unread.length)) return;
+    if (this.isReading) this.rejectAndClose(overloadedError('request_memory'));
+    else this.request.evict();
   };
 
+  private get isReading(): boolean {
+    return this.state === 'head' || this.state === 'body';
+  }
+
   private readonly onEnd = (): void => {
+    // The unread bytes may contain a complete request.
+    if (this.awaitsSlice) return;
     this.isHalfClosed = true;
     this.keepAlive = false;
     if (this.isIdle) this.close();
-    else if (this.state === 'head' || this.state === 'body')
+    else if (this.isReading)
       this.rejectAndClose(
         notAppliedError('malformed-request', 'the connection closed before the request was complete'),
       );
@@ -182,6 +195,7 @@ export class Connection {
     this.stream?.abandon();
     this.body.release();
     this.unread = nothing;
+    this.request.holdInput(0);
     this.context.closed(this);
   };
 
@@ -201,23 +215,34 @@ export class Connection {
     this.advance();
   };
 
-  /** Runs the parser until it needs more input or must wait for a response. */
+  /** Runs the parser until it needs more input, or must wait for a response or a time slice. */
   private advance(): void {
-    if (this.isAdvancing) return;
+    if (this.isAdvancing || this.awaitsSlice) return;
     this.isAdvancing = true;
+    const { slices } = this.context.bulk;
     try {
-      let progressed = true;
-      while (progressed) {
-        if (this.state === 'head') progressed = this.readHead();
-        else if (this.state === 'body') progressed = this.readBody();
-        else progressed = false;
+      while (this.unread.length > 0 && this.isReading) {
+        this.awaitsSlice = slices.isSpent;
+        if (this.awaitsSlice) return slices.wait(this.request.lastClientName, this.onTurn);
+        if (!slices.measure(this.readNext)) break;
       }
+      if (this.unread.length === 0) this.request.holdInput(0);
+      const hasRoom = this.state !== 'waiting' && this.unread.length < pipelinedBytesMax;
+      if (hasRoom && this.socket.isPaused()) this.socket.resume();
     } catch (error) {
       this.request.abort(error);
     } finally {
       this.isAdvancing = false;
     }
   }
+
+  private readonly onTurn = (): void => {
+    this.awaitsSlice = false;
+    this.advance();
+    if (this.socket.readableEnded) this.onEnd();
+  };
+
+  private readonly readNext = (): boolean => (this.state === 'head' ? this.readHead() : this.readBody());
 
   private readHead(): boolean {
     while (this.unread.length >= 2 && this.unread[0] === 0x0d && this.unread[1] === 0x0a) {
@@ -292,9 +317,7 @@ export class Connection {
   private readonly onAdmitted = (): void => {
     if (this.state !== 'waiting') return;
     this.state = 'head';
-    this.socket.resume();
-    this.advance();
-    if (this.isHalfClosed) this.onEnd();
+    this.onTurn();
   };
 
   private beginBody(head: RequestHead, { endpoint }: Route): void {
@@ -423,7 +446,6 @@ export class Connection {
     this.request.end();
     this.emptyLines = 0;
     this.deadline = this.context.now() + this.context.httpLimits.idleMs;
-    if (this.socket.isPaused()) this.socket.resume();
   }
 
   /**
@@ -452,6 +474,7 @@ export class Connection {
     socket.off('timeout', this.onWriteTimeout);
     this.state = 'closed';
     this.unread = nothing;
+    this.request.holdInput(0);
     this.context.closed(this);
     this.context.handOver(this.admission, Buffer.from(unread));
   }

@@ -67,6 +67,7 @@ export class CurrentRequest implements AuthContext, HttpCaller {
    */
   endWaiting: (() => void) | null = null;
   private isInterrupted = false;
+  private input: Reservation | null = null;
   private reservation: Reservation | null = null;
 
   /** @param enclosing - The request in whose body this request arrived, if any. */
@@ -125,6 +126,23 @@ export class CurrentRequest implements AuthContext, HttpCaller {
 
   private reserve(total: number): void {
     if (!this.memory.growTo(requestOverheadBytes + total)) throw overloadedError('request_memory');
+  }
+
+  /**
+   * Accounts for the `bytes` that the connection has received but not parsed, and returns whether they fit. The
+   * connection limits cover small amounts and unauthenticated callers.
+   */
+  holdInput(bytes: number): boolean {
+    this.input?.release();
+    this.input = null;
+    if (bytes <= requestOverheadBytes || this.admission.isUnauthenticated) return true;
+    this.input = this.context.memory.open('requests', this.lastClientName);
+    return this.input.grow(bytes);
+  }
+
+  /** The client that last authenticated on this connection. It is available before the next request is parsed. */
+  get lastClientName(): string {
+    return clientNameOf({ client: this.authCache.client, address: this.address });
   }
 
   /** Ends the wait of a blocking request before its timeout. */

@@ -5,11 +5,12 @@
  */
 import { type Buffer, isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { KvorumError, type ErrorCode } from '../../../core/errors.js';
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { thresholds } from '../../../core/performance-thresholds.js';
-import { quoteFieldName } from '../json-validation.js';
+import { jsonStructureProblem, quoteFieldName } from '../json-validation.js';
 import { keyAbsentCondition, permissionsOfWrite, type Write } from '../write.js';
 import { parseImportRow, describeRowError, type ImportRow } from './import-row.js';
 import { NdjsonLines } from './ndjson-lines.js';
@@ -82,6 +83,8 @@ export class ImportError extends KvorumError {
 const batchRowsMax = 1_000;
 /** Number of rows that are written before throttling starts, so that small imports are never delayed. */
 const unthrottledRows = 4_000;
+/** Amount of input after which an import lets other work run, and the least that a line counts, in bytes. */
+const slice = { bytes: 256 * 1024, lineBytesMin: 512 };
 const trailerFields = ['end', 'rows', 'omitted'];
 
 export class FileImporter {
@@ -108,6 +111,7 @@ export class FileImporter {
    */
   private startedLine = 0;
   private processedRows = 0;
+  private unyieldedBytes = 0;
 
   constructor(private readonly options: ImportOptions) {
     this.writer = new ImportRowWriter(options);
@@ -167,11 +171,14 @@ export class FileImporter {
   }
 
   private async addLine(bytes: Buffer): Promise<void> {
+    if (this.endsSlice(bytes.length)) await nextIteration();
     const line = (this.lines += 1);
     if (!isUtf8(bytes)) throw this.invalidLine('invalid UTF-8; use valueBase64 for binary values');
     const text = bytes.toString('utf8').trim();
     if (text === '') return;
     if (this.isComplete) throw this.invalidLine('unexpected data after the "end" trailer line');
+    const problem = jsonStructureProblem(text);
+    if (problem !== null) throw this.invalidLine(problem);
     const fields = this.parseObject(text);
     if ('end' in fields) {
       this.acceptTrailer(fields);
@@ -185,6 +192,14 @@ export class FileImporter {
     this.rows += 1;
     this.chunk.push({ line, text });
     this.chunkBytes += bytes.length;
+  }
+
+  /** Counts a line, and returns whether to yield to the event loop, which awaiting buffered input does not do. */
+  private endsSlice(lineBytes: number): boolean {
+    this.unyieldedBytes += Math.max(lineBytes, slice.lineBytesMin);
+    if (this.unyieldedBytes < slice.bytes) return false;
+    this.unyieldedBytes = 0;
+    return true;
   }
 
   private invalidLine(problem: string): ImportError {
@@ -268,6 +283,7 @@ export class FileImporter {
       batchBytes = 0;
     };
     for (const { line, text } of chunk) {
+      if (this.endsSlice(text.length)) await nextIteration();
       const row = this.parseRow(this.parseObject(text), line);
       const hash = createHash('sha256').update(`${this.options.idempotencyKey}\n${line}\n`).update(text);
       row.idempotencyKey = `import-${hash.digest('base64url').slice(0, 22)}`;

@@ -2,6 +2,8 @@
 import { Buffer } from 'node:buffer';
 
 const newline = 0x0a;
+/** Number of pieces of one line at which they are merged. A piece of one byte occupies hundreds. */
+const partsMax = 1_024;
 
 export class NdjsonLines {
   private parts: Buffer[] = [];
@@ -39,7 +41,7 @@ export class NdjsonLines {
 
   private keep(part: Buffer): void {
     if (part.length === 0) return;
-    this.parts.push(part);
+    if (this.parts.push(part) >= partsMax) this.parts = [Buffer.concat(this.parts)];
     this.bytes += part.length;
   }
 }
