@@ -18,6 +18,7 @@ import { misbehavingClients } from './scenarios/misbehaving-clients.js';
 import { profile } from './scenarios/profile.js';
 import { claims, outbox } from './scenarios/queues.js';
 import { rebuild } from './scenarios/rebuild.js';
+import { routePauses } from './scenarios/route-pauses.js';
 import { scalability } from './scenarios/scalability.js';
 import { scan } from './scenarios/scan.js';
 import { sustained } from './scenarios/sustained.js';
@@ -40,6 +41,7 @@ const scenarios: Scenario[] = [
   outbox,
   backup,
   misbehavingClients,
+  routePauses,
   faults,
   profile,
 ];

@@ -4,45 +4,54 @@ import { Responses } from '../../../tools/bench/harness/open-loop.js';
 import { evaluate, type Impact } from '../../../tools/bench/scenarios/misbehaving-clients.js';
 import { workerMemoryLimitMegabytes } from '../../../tools/bench/systems/kvorum.js';
 
-const limitMegabytes = 1_000;
+const series = {
+  'partition failovers': 'kvorum_controller_reconfigurations_total{kind="failover"}',
+  'suspected workers': 'kvorum_controller_workers_suspected_total',
+  'peer connections closed by a full send queue': 'kvorum_peer_connections_closed_total{reason="queue_full"}',
+  'rejections without the name of a limit': 'kvorum_rejections_total{limit="other"}',
+};
+const types = Object.values(series)
+  .map((name) => `# TYPE ${name.replace(/\{.*/, '')} counter\n`)
+  .join('');
 
-function responses(ms: number, lastStatus = 200): Responses {
+function responses(status: number): Responses {
   const recorded = new Responses();
-  for (let count = 1; count <= 100; count += 1) recorded.add(count === 100 ? lastStatus : 200, ms);
+  recorded.add(status, 1);
   return recorded;
 }
 
-function missedTargets(changes: Partial<Impact>, misbehaving = responses(29)) {
-  const harmless = {
-    failovers: 0,
-    closedConnections: new Map([['replaced', 1]]),
-    peakMegabytes: [limitMegabytes],
+function missedTargets(changes: Partial<Impact>) {
+  const harmless: Impact = {
+    ...{ exitedProcesses: 0, client: responses(200), probes: responses(200) },
+    counts: { pipelining: { 429: 5, closed: 1 } },
+    metrics: [types, `${types}kvorum_rejections_total{limit="lock_queue"} 5`],
   };
-  return evaluate(misbehaving, responses(10), { ...harmless, ...changes }, limitMegabytes)
+  return evaluate({ ...harmless, ...changes })
     .filter(({ result }) => result === 'MISSED')
     .map(({ metric }) => metric);
 }
 
-it('the misbehaving-client benchmark passes if other clients are moderately slower or receive 429', () => {
+it('the misbehaving-client benchmark passes if only the misbehaving clients are rejected', () => {
   expect(missedTargets({})).toEqual([]);
-  expect(missedTargets({}, responses(29, 429))).toEqual([]);
 });
 
-it('the misbehaving-client benchmark fails if other clients receive other errors or no response, or are slowed down too much', () => {
-  expect(missedTargets({}, responses(29, 504))).toEqual(['errors other than 429']);
-  expect(missedTargets({}, responses(29, 0))).toEqual(['errors other than 429']);
-  expect(missedTargets({}, responses(51))).toEqual(['p99, misbehaving ÷ baseline load']);
+it.each([0, 429, 503])(
+  'the misbehaving-client benchmark fails if a client or a probe gets status %i',
+  (status) => {
+    expect(missedTargets({ client: responses(status) })).toEqual(['errors of the well-behaved client']);
+    expect(missedTargets({ probes: responses(status) })).toEqual(['failed probes']);
+  },
+);
+
+it.each(Object.entries(series))('the misbehaving-client benchmark fails on %s', (target, name) => {
+  expect(missedTargets({ metrics: [types, `${types}${name} 1`] })).toEqual([target]);
 });
 
-it('the misbehaving-client benchmark fails on a failover, a dropped connection, excess memory or a restart', () => {
-  expect(missedTargets({ failovers: 1 })).toEqual(['partition failovers']);
-  expect(missedTargets({ closedConnections: new Map([['queue_full', 1]]) })).toEqual([
-    'peer connections closed by a full send queue',
-  ]);
-  expect(missedTargets({ peakMegabytes: [limitMegabytes + 1] })).toEqual(['peak worker memory, MB']);
-  expect(missedTargets({ peakMegabytes: [1, 0] })).toEqual(['worker restarts']);
+it('the misbehaving-client benchmark fails if a process exits or a response is defective', () => {
+  expect(missedTargets({ exitedProcesses: 1 })).toEqual(['killed processes']);
+  expect(missedTargets({ counts: { pipelining: { defect: 1 } } })).toHaveLength(1);
 });
 
-it('the misbehaving-client benchmark reads the memory limit of a worker from the Helm chart', () => {
+it('the benchmarks read the memory limit of a worker from the Helm chart', () => {
   expect(workerMemoryLimitMegabytes()).toBeGreaterThanOrEqual(256);
 });

@@ -4,7 +4,7 @@ import type { Harness } from '../harness/harness.js';
 import { PacedWriter, PooledClient, type Responses } from '../harness/open-loop.js';
 import { killOnExit, nextMessage } from '../harness/process-group.js';
 import { secondsSince, sleep } from '../harness/timing.js';
-import { observeBaseline, observeMisbehaving } from '../scenarios/misbehaving-clients.js';
+import { observeBaseline, observeMisbehaving } from '../abuse/background-load.js';
 import { programPath } from '../systems/build.js';
 import type { Cluster } from '../systems/kvorum.js';
 import type { Benchmark, Reading } from './results.js';

@@ -128,6 +128,7 @@ const pooled = { intervalMs: 20, keys: 1_000, value: Buffer.alloc(100, 'v'), tim
  */
 export class PooledClient {
   private readonly pools: { url: URL; idle: HttpConnection[] }[];
+  private inFlight = 0;
 
   constructor(urls: readonly URL[]) {
     this.pools = urls.map((url) => ({ url, idle: [] }));
@@ -148,6 +149,11 @@ export class PooledClient {
     });
   }
 
+  /** Resolves when all requests have been recorded. */
+  async settled(): Promise<void> {
+    while (this.inFlight > 0) await sleep(0.05);
+  }
+
   private async send(method: 'PUT' | 'GET', key: number, responses: Responses): Promise<void> {
     const { url, idle } = roundRobin(this.pools, key);
     const startedAt = performance.now();
@@ -155,6 +161,7 @@ export class PooledClient {
     while (connection?.isOpen === false) connection = idle.pop();
     const timer = setTimeout(() => connection?.close(), pooled.timeoutMs);
     let status = 0;
+    this.inFlight += 1;
     try {
       connection ??= await HttpConnection.open(url);
       const body = method === 'PUT' ? pooled.value : null;
@@ -164,6 +171,7 @@ export class PooledClient {
       connection?.close();
     }
     clearTimeout(timer);
+    this.inFlight -= 1;
     responses.add(status, performance.now() - startedAt);
   }
 }

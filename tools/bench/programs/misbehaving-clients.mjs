@@ -13,6 +13,8 @@ import { performance } from 'node:perf_hooks';
 
 const [mode = 'misbehaving', seconds = '10', ...addresses] = process.argv.slice(2);
 const urls = addresses.map((address) => new URL(address));
+/** The source address, by which workers tell these clients from others on the same host. */
+const localAddress = process.env.LOCAL_ADDRESS;
 const endAt = performance.now() + Number(seconds) * 1_000;
 
 const largeBytes = 1024 * 1024;
@@ -48,7 +50,7 @@ class Connection {
 
   constructor(url, opened = () => undefined) {
     this.#host = url.host;
-    this.#socket = connect(Number(url.port), url.hostname, opened);
+    this.#socket = connect({ port: Number(url.port), host: url.hostname, localAddress }, opened);
     // Otherwise a small body would wait about 40 ms for the acknowledgment of its headers.
     this.#socket.setNoDelay(true);
     this.#socket.on('data', (bytes) => this.#receive(bytes));

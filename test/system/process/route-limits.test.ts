@@ -1,0 +1,101 @@
+/**
+ * Misuses every route in every way, one at a time. `npm run bench -- misbehaving-clients` runs the same cases
+ * concurrently under a memory limit.
+ */
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { dataRoutes } from '../../../node/rest/data-routes.js';
+import { createOpsApp, createOpsServer } from '../../../node/rest/ops-server.js';
+import { createStatusApp, type StatusAppOptions } from '../../../node/rest/routes/status-routes.js';
+import { createControllerApp, type StatusServerOptions } from '../../../operator/status-server.js';
+import { RequestErrorBoundary } from '../../../platform/http/request-error-boundary.js';
+import { createLogger } from '../../../platform/logger.js';
+import { Metrics } from '../../../platform/metrics/metrics.js';
+import { behaviors, isDefect, send, storeFixtures } from '../../../tools/bench/abuse/behaviors.js';
+import { routeCases, type RouteCase } from '../../../tools/bench/abuse/route-cases.js';
+import { pathOf, routesWithoutEntry } from '../../integration/authorization/express-routes.js';
+import { until } from '../../support/until.js';
+import { longTimeouts, ProcessCluster } from './cluster.js';
+
+jest.setTimeout(180_000);
+
+const cases = routeCases();
+const metrics = new Metrics();
+const logger = createLogger({ level: 'error', format: 'json', fields: {}, write: () => undefined });
+const faults = new RequestErrorBoundary(logger, metrics);
+const probeOptions = { metrics, probes: { live: () => null, ready: () => null, started: () => null } };
+
+describe('tools/bench/abuse/route-cases.ts has a case for', () => {
+  const requestsTo = (name: RouteCase['listener']) =>
+    cases
+      .filter(({ listener }) => listener === name)
+      .map(({ largestResponse: { method, target } }) => ({ method, target }));
+
+  it.each([...dataRoutes])('every method of $path', ({ path, pathItem }) => {
+    const pattern = new RegExp(`^${path.replace(/\{\w+\}/, '.+')}$`);
+    const covered = requestsTo('worker').filter((request) => pattern.test(pathOf(request)));
+    const declared = Object.keys(pathItem).filter((name) => name !== 'parameters');
+    expect(covered.map(({ method }) => method.toLowerCase()).sort()).toEqual(declared.sort());
+  });
+
+  it('every Express route', () => {
+    const controller = { metrics: new Metrics(), backups: {} } as StatusServerOptions;
+    expect([
+      ...routesWithoutEntry(createStatusApp({ authorizer: null } as StatusAppOptions), requestsTo('worker')),
+      ...routesWithoutEntry(createOpsApp(probeOptions, faults), requestsTo('operations')),
+      ...routesWithoutEntry(createControllerApp(controller), requestsTo('controller')),
+    ]).toEqual([]);
+  });
+});
+
+describe('a cluster', () => {
+  let cluster: ProcessCluster;
+  let urls: Record<RouteCase['listener'], URL>;
+  // The workers of a local cluster have no operations port.
+  const operations = createOpsServer(probeOptions, faults);
+
+  beforeAll(async () => {
+    cluster = await ProcessCluster.start([
+      ...longTimeouts,
+      ...['--workers', '1', '--partitions', '4', '--request-deadline', '20s', '--no-restart'],
+    ]);
+    await once(operations.server.listen(0, '127.0.0.1'), 'listening');
+    urls = {
+      worker: new URL(cluster.workerUrl(0)),
+      operations: new URL(`http://127.0.0.1:${(operations.server.address() as AddressInfo).port}`),
+      controller: new URL(cluster.controller),
+    };
+    await storeFixtures(urls.worker);
+  });
+  afterAll(async () => {
+    operations.close();
+    await cluster.stop();
+  });
+
+  async function expectOthersToBeServed(url: URL): Promise<void> {
+    const write = await fetch(new URL('/v1/kv/normal', urls.worker), { method: 'PUT', body: 'v' });
+    const probe = await send({ url }, { name: 'probe', method: 'GET', target: '/readyz', statuses: [200] });
+    expect([write.ok ? '' : await write.text(), probe.status]).toEqual(['', 200]);
+  }
+
+  describe.each(cases)('$title', (route) => {
+    it.each(Object.entries(behaviors))('%s', async (name, behave) => {
+      const url = urls[route.listener];
+      const outcomes = await behave({ url, stall: () => expectOthersToBeServed(url) }, route);
+      for (const outcome of outcomes) {
+        const { request, status, text } = outcome;
+        // A server may disconnect a client that pipelines too much.
+        const isExpected = request.statuses.includes(status) || (name === 'pipelining' && status === 0);
+        if (!isExpected || isDefect(outcome))
+          throw new Error(`${request.name}: unexpected response: ${text}`);
+      }
+      await expectOthersToBeServed(url);
+      // Work that the client has left behind must end, and must not take memory from the next test.
+      await until(async () => {
+        const text = await (await fetch(new URL('/metrics', urls.worker))).text();
+        return !/^kvorum_(requests_in_flight|watches) [^0]/m.test(text);
+      });
+    });
+  });
+});
