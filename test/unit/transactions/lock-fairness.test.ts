@@ -1,0 +1,38 @@
+/** Tests how a backlog of one client's transactions affects another client on the same partition. */
+import { expect, it } from '@jest/globals';
+import { defaultLimits } from '../../../core/limits.js';
+import type { ReplicaContext } from '../../../core/replication/state/replica-context.js';
+import { LockTable, type LockTicket } from '../../../core/replication/transactions/lock-table.js';
+
+function createTable() {
+  const steps: (() => void)[] = [];
+  const context = { now: 0, limits: defaultLimits, stats: { transactions: { conflicts: 0 } } };
+  const table = new LockTable(context as ReplicaContext, (step) => steps.push(step));
+  const ignore = () => undefined;
+  return {
+    lock: (written: string, ...shared: string[]) =>
+      table.request({ locks: { exclusive: [written], shared }, takes: true, proceed: ignore, refuse: ignore }),
+    release: (ticket: LockTicket) => {
+      table.release(ticket);
+      while (steps.length > 0) steps.shift()?.();
+    },
+  };
+}
+
+it('a full lock queue does not delay a transaction on other keys', () => {
+  const { lock } = createTable();
+  for (let count = 0; count < 1_500; count += 1) lock('a');
+  expect([lock('a').state, lock('b').state]).toEqual(['ended', 'held']);
+});
+
+it('a writer waits for the earlier transactions that read its key, but not for later ones', () => {
+  const { lock, release } = createTable();
+  const backlog = Array.from({ length: 300 }, () => lock('a', 'b'));
+  const writer = lock('b');
+  const later = lock('c', 'b');
+  for (const ticket of backlog) {
+ expect(writer.state).toBe('waiting');
+ release(ticket);
+}
+  expect([writer.state, later.state]).toEqual(['held', 'waiting']);
+});
