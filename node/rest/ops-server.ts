@@ -2,7 +2,7 @@
  * Serves health probes and metrics on a dedicated port, so that client load cannot starve them. Exposes no
  * keys or other stored data.
  */
-import express from 'express';
+import express, { type Express } from 'express';
 import {
   addProbeRoutes,
   installFallbackHandlers,
@@ -14,10 +14,15 @@ import type { Listener } from '../../platform/admission/listener.js';
 
 /** Creates the HTTP server for health probes and metrics. The caller must make it listen. */
 export function createOpsServer(options: ProbeOptions, faults: RequestErrorBoundary): Listener {
+  return createHttpListener(createOpsApp(options, faults), { faults });
+}
+
+/** Creates the Express application with the routes of the operations port. */
+export function createOpsApp(options: ProbeOptions, faults: RequestErrorBoundary): Express {
   const app = express();
   app.disable('x-powered-by');
   app.disable('etag');
   addProbeRoutes(app, options);
   installFallbackHandlers(app, faults);
-  return createHttpListener(app, { faults });
+  return app;
 }

@@ -91,10 +91,12 @@ describe('a cluster', () => {
           throw new Error(`${request.name}: unexpected response: ${text}`);
       }
       await expectOthersToBeServed(url);
-      // Work that the client has left behind must end, and must not take memory from the next test.
-      await until(async () => {
+      // Work that the client has left behind must end, and release its memory.
+      await until(async (observe) => {
         const text = await (await fetch(new URL('/metrics', urls.worker))).text();
-        return !/^kvorum_(requests_in_flight|watches) [^0]/m.test(text);
+        return text
+          .match(/^kvorum_memory_pool_utilization_ratio.*/gm)
+          ?.every((line) => observe(line).endsWith(' 0'));
       });
     });
   });

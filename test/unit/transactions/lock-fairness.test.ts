@@ -11,7 +11,12 @@ function createTable() {
   const ignore = () => undefined;
   return {
     lock: (written: string, ...shared: string[]) =>
-      table.request({ locks: { exclusive: [written], shared }, takes: true, proceed: ignore, refuse: ignore }),
+      table.request({
+        locks: { exclusive: [written], shared },
+        takes: true,
+        proceed: ignore,
+        refuse: ignore,
+      }),
     release: (ticket: LockTicket) => {
       table.release(ticket);
       while (steps.length > 0) steps.shift()?.();
@@ -31,8 +36,8 @@ it('a writer waits for the earlier transactions that read its key, but not for l
   const writer = lock('b');
   const later = lock('c', 'b');
   for (const ticket of backlog) {
- expect(writer.state).toBe('waiting');
- release(ticket);
-}
+    expect(writer.state).toBe('waiting');
+    release(ticket);
+  }
   expect([writer.state, later.state]).toEqual(['held', 'waiting']);
 });

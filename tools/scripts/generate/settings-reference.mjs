@@ -12,6 +12,7 @@ import {
 import { workerSettings } from '../../../dist/node/config.js';
 import { maxRowsPerPage } from '../../../dist/node/rest/routes/range-request.js';
 import { defaultHttpLimits } from '../../../dist/node/rest/server/limits.js';
+import { jsonValuesMax } from '../../../dist/node/service/json-validation.js';
 import { batchBytesMax, batchItemsMax } from '../../../dist/node/service/operations/batch.js';
 import { pageBytesMax } from '../../../dist/node/service/operations/list.js';
 import { ttlSecondsMax } from '../../../dist/node/service/write.js';
@@ -89,6 +90,7 @@ export function limitsReference(root, crds) {
     ['Transaction', `${count(transactionItemsMax)} items each in \`if\`, \`do\` and \`read\``, ''],
     ['Size of a transaction request', ...configurable('maxValueBytes', size)],
     ['Partitions per transaction', count(transactionPartitionsMax), ''],
+    ['JSON body or import line', `${count(jsonValuesMax)} values`, ''],
     ['Page of a listing', `${count(maxRowsPerPage)} keys, ${size(pageBytesMax)}`, ''],
     ['TTL', days(ttlSecondsMax), ''],
     ['Job claim', days(claimSecondsMax), ''],
