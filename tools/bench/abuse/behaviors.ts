@@ -51,7 +51,7 @@ class Exchange {
       noDelay: true,
       onread,
     });
-    this.socket = socket.on('error', () => undefined).setTimeout(60_000, () => socket.destroy());
+    this.socket = socket.on('error', () => undefined).setTimeout(60_000, () => socket.resetAndDestroy());
     this.responded = new Promise((resolve) =>
       socket.once('response', resolve).once('close', () => resolve()),
     );
@@ -80,15 +80,15 @@ class Exchange {
   }
 
   leave(): Promise<Outcome> {
-    this.socket.destroy();
+    if (!this.socket.destroyed) this.socket.resetAndDestroy();
     return this.closed;
   }
 }
 
-/** Closes an event stream, which never ends by itself, once it has sent its initial content. */
+/** Resets an event stream, which never ends by itself, once it has sent its initial content. */
 function leaveEventStream(chunk: Buffer, socket: Socket): boolean {
   if (chunk.subarray(0, 1_024).includes('text/event-stream')) socket.setTimeout(100);
-  if (chunk.includes('event: synced')) socket.destroy();
+  if (chunk.includes('event: synced')) socket.resetAndDestroy();
   return true;
 }
 
