@@ -12,6 +12,7 @@ const limitDescriptions = {
   uncommitted_writes: 'the partition has too many uncommitted writes',
   uncommitted_bytes: 'the partition has too many uncommitted bytes',
   apply_lag: 'the table of the primary lags behind its log',
+  idempotency_records: 'the results stored for idempotent retries have reached their share of the disk',
   log_reads: 'too many concurrent history reads',
   lock_queue: 'too many requests are waiting for locked keys',
   prepared_transactions: 'too many transactions are being prepared',

@@ -48,6 +48,7 @@ import type {
   TableRangeResult,
   RangeReadCallback,
 } from '../core/protocol/messages/range-read.js';
+import type { TableCleanup } from '../core/replication/state/replica-effect.js';
 import type { IdempotencyRecord } from '../core/replication/primary/idempotency.js';
 import type { ReadMode } from '../core/replication/primary/read-lease.js';
 import type { TableSettings, RingMember, RingRecord, WorkerId } from '../core/ring/ring-record.js';
@@ -173,6 +174,12 @@ export interface KeyValueTable {
    * @param done - Receives the timestamp of the latest log entry that the snapshot includes.
    */
   installSnapshot(partition: number, stageNumber: number, done: (logTime: number) => void): void;
+  /**
+   * Evicts expired idempotency records and discards abandoned snapshots.
+   *
+   * @param done - Receives the total size of the remaining idempotency records.
+   */
+  cleanUp(cleanup: TableCleanup, done: (idempotencyBytes: number) => void): void;
   /** Deletes all data of a partition from the table, including staged snapshots. */
   drop(partition: number, done: () => void): void;
 }

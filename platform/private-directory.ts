@@ -1,5 +1,5 @@
 /** Temporary directories for sensitive data, such as decrypted backups. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { constants } from 'node:os';
 import path from 'node:path';
 import { handleSignals } from './signal-handlers.js';
@@ -33,6 +33,13 @@ export async function withPrivateDirectory<Result>(
   } finally {
     remove();
   }
+}
+
+/** Removes the directories with `prefix` that killed processes have left in `parent`. None may be in use. */
+export function removePrivateDirectories(parent: string, prefix: string): void {
+  for (const name of readdirSync(parent))
+    if (name.startsWith(prefix))
+      rmSync(path.join(parent, name), { recursive: true, force: true, maxRetries: 3 });
 }
 
 function createDirectory(parent: string, prefix: string, signals: readonly NodeJS.Signals[]) {

@@ -8,6 +8,7 @@ import type {
   ResultOf,
   TransactionOperation,
 } from '../protocol/model/transaction-operations.js';
+import type { WriteClass } from '../protocol/model/write-class.js';
 import type { Change } from '../protocol/wire/log-entry-changes.js';
 import { toKeyString } from '../protocol/wire/log-entry.js';
 
@@ -24,8 +25,8 @@ export interface OperationDefinition<Type extends OperationType> {
   isValidAcrossPartitions?(operation: OperationOf<Type>): boolean;
   /** Returns a smaller result to store for retries. Default: the whole result is stored. */
   toStoredResult?(result: ResultOf<Type>): ResultOf<Type>;
-  /** True if a nearly full disk accepts the operation, because it frees space or keeps locks working. */
-  isAllowedWhenFull?: true;
+  /** Determines how full a disk may be to accept the operation. Default: `put`. */
+  writeClass?: WriteClass;
   /** True if a rejection can return the key's value, so that memory must be reserved for it. */
   rejectsWithValue?: true;
 }

@@ -43,7 +43,7 @@ export const deleteKey: OperationDefinition<'delete'> = {
   readSet: ({ key }) => [{ key, need: 'existence' }],
   locks: lockKey,
   isValidAcrossPartitions: () => true,
-  isAllowedWhenFull: true,
+  writeClass: 'delete',
 
   evaluate({ type, key }, view) {
     return { changes: view.get(key) === null ? [] : [buildDeleteChange(key)], result: { type } };
@@ -83,7 +83,7 @@ export const renewKey: OperationDefinition<'renew'> = {
   readSet: readMetadataOf,
   // A renewal changes neither the value nor the version.
   locks: ({ key }) => ({ shared: [key] }),
-  isAllowedWhenFull: true,
+  writeClass: 'update',
 
   evaluate({ type, key, ttlMs }, view) {
     const current = view.get(key);

@@ -81,6 +81,7 @@ export const enqueueJob: OperationDefinition<'enqueue'> = {
 export const claimJob: OperationDefinition<'claim'> = {
   readSet: () => [],
   indexRead: 'head',
+  writeClass: 'update',
   // A prepared job may be committed already, so a claim must neither overtake it nor report an empty queue.
   // Jobs that are prepared later sort behind the first one, so they cannot starve the claim.
   locks({ key }, heads) {
@@ -113,6 +114,7 @@ export const claimJob: OperationDefinition<'claim'> = {
 export const releaseJob: OperationDefinition<'release'> = {
   readSet: readJob,
   locks: lockKey,
+  writeClass: 'update',
 
   evaluate({ type, key, retry, minAttempt }, view) {
     const { changes, deadLetter } = release(key, retry, minAttempt, view);
@@ -124,6 +126,8 @@ export const releaseJob: OperationDefinition<'release'> = {
 export const releaseExpiredJob: OperationDefinition<'releaseExpired'> = {
   readSet: readJob,
   locks: lockKey,
+  // It frees the space that the claim has used.
+  writeClass: 'delete',
 
   evaluate({ type, key, expiresAt }, view) {
     const isCurrent =
@@ -140,6 +144,7 @@ export const releaseExpiredJob: OperationDefinition<'releaseExpired'> = {
 export const redriveJob: OperationDefinition<'redrive'> = {
   readSet: ({ key }) => [...readJob({ key }), ...readMetadataOf({ key: deadLetterToJobKey(key) ?? key })],
   locks: ({ key }) => ({ exclusive: [key, deadLetterToJobKey(key) ?? key] }),
+  writeClass: 'update',
 
   evaluate({ type, key: job }, view) {
     const [current, original] = [view.get(job), deadLetterToJobKey(job)];
@@ -154,7 +159,7 @@ export const queueStats: OperationDefinition<'queueStats'> = {
   readSet: () => [],
   indexRead: 'summary',
   locks: ({ key }) => scanQueues(toKeyString(key), deadLetterQueueOf(toKeyString(key))),
-  isAllowedWhenFull: true,
+  writeClass: 'delete',
 
   evaluate({ type, key }, { partition, logTime }) {
     const queue = toKeyString(key);

@@ -9,7 +9,7 @@ import { remainingTtlMs } from '../protocol/model/row-metadata.js';
 export const readTtl: OperationDefinition<'readTtl'> = {
   readSet: readMetadataOf,
   locks: ({ key }) => ({ shared: [key] }),
-  isAllowedWhenFull: true,
+  writeClass: 'delete',
   evaluate: ({ type, key }, view) => ({
     changes: [],
     result: { type, expiresInMs: remainingTtlMs(view.get(key)?.metadata, view.logTime) },
@@ -20,7 +20,7 @@ export const readTtl: OperationDefinition<'readTtl'> = {
 export const deleteExpired: OperationDefinition<'deleteExpired'> = {
   readSet: readMetadataOf,
   locks: ({ key }) => (isRuleEnabled('expiry-waits-for-locks') ? { exclusive: [key] } : {}),
-  isAllowedWhenFull: true,
+  writeClass: 'delete',
 
   evaluate({ type, key, expiresAt }, view) {
     const row = view.get(key);
@@ -34,5 +34,6 @@ export const deleteExpired: OperationDefinition<'deleteExpired'> = {
 export const checkpointClock: OperationDefinition<'checkpointClock'> = {
   readSet: () => [],
   locks: () => ({}),
+  writeClass: 'update',
   evaluate: ({ type }) => ({ changes: [buildDeleteChange(clockTickPlaceholderKey)], result: { type } }),
 };

@@ -12,12 +12,14 @@ import type { ReplicaContext, ControllerConnectionState } from './state/replica-
 import type { FollowerProgress } from './state/leader.js';
 import { isServingPrimary } from './primary/read-lease.js';
 import type { Replica } from './state/replica.js';
+import { leftBehindMs } from './state/replica-lag.js';
 import { epochSum } from '../ring/elections.js';
 
 /** Maximum lag, in entries, at which a follower still counts as caught up. */
 const caughtUpLagMax = 4_096;
 
-function isCaughtUp(replica: Replica, { synced, state, matchSeq }: FollowerProgress): boolean {
+function isCaughtUp(replica: Replica, { synced, state, matchSeq, lag }: FollowerProgress): boolean {
+  if (lag.lagMs >= leftBehindMs && matchSeq < lag.seq) return false;
   return synced && state === 'inSync' && replica.log.lastSeq - matchSeq <= caughtUpLagMax;
 }
 

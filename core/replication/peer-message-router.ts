@@ -74,7 +74,7 @@ export class PeerMessageRouter {
       case 'ring':
         return ringReconciler.offer(message.payload, 'peer');
       case 'disk':
-        return this.context.diskPressure.handleAnnouncement(from, message.full);
+        return this.context.diskPressure.handleAnnouncement(from, message.level);
       case 'remembered':
         this.context.eligibility.remembered(from, message);
         return ringReconciler.reviewAll();

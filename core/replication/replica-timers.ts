@@ -74,6 +74,7 @@ export class ReplicaTimers {
     for (const peer of context.peers.values()) logSender.resumeSending(peer);
     if (scope.isDue) applier.measureLag();
     applier.run();
+    if (scope.isReview) applier.cleanUp();
     if (this.components.health.tick()) heartbeat.sendSoon();
     heartbeat.tick();
     this.components.access.tick();

@@ -1,9 +1,11 @@
 /** Creates the components that handle full backups, log archiving and restores on a worker. */
 import type { Logger } from '../../platform/logger.js';
+import { removePrivateDirectories } from '../../platform/private-directory.js';
 import { restartExitCode, errorLogFields } from '../../platform/process-lifecycle.js';
 import type { WorkerConfiguration } from '../config.js';
 import type { BackupHandlers, Clock, ControllerConnections, KvBackend } from '../ports.js';
 import type { LocalStore } from '../storage/open-local-store.js';
+import { keyReaderDirectoryPrefix } from './restore/backup-key-reader.js';
 import { KeyRestoreSupervisor } from './restore/key-restore-supervisor.js';
 import { LocalStoreRestorer } from './restore/store-restorer.js';
 import { BackupSupervisor } from './snapshot/backup-supervisor.js';
@@ -45,12 +47,14 @@ export function createBackupHandlers(options: BackupHandlerOptions): BackupHandl
  * would, but skips authorization, because Kubernetes has already authorized the restore.
  */
 export function createKeyRestoreSupervisor(
-  { limits, dataDir: workDirectory }: WorkerConfiguration,
+  { limits, dataDir }: WorkerConfiguration,
   controllers: ControllerConnections,
   store: () => KvBackend,
 ): KeyRestoreSupervisor {
+  // A killed restore leaves its downloads behind.
+  removePrivateDirectories(dataDir, keyReaderDirectoryPrefix);
   return new KeyRestoreSupervisor({
-    ...{ limits, workDirectory, store },
+    ...{ limits, workDirectory: dataDir, store },
     report: (controller, report) => controllers.send(controller, { type: 'keyRestore', report }),
   });
 }

@@ -155,6 +155,8 @@ export class EffectRunner {
         return table.stage(effect.partition, effect.stage, this.timed('table', effect.done));
       case 'installSnapshot':
         return table.installSnapshot(effect.partition, effect.number, this.timed('table', effect.done));
+      case 'cleanUp':
+        return table.cleanUp(effect.cleanup, this.resuming(effect.done));
       case 'drop':
         return table.drop(effect.partition, this.timed('table', effect.done));
       case 'persistPolicy':

@@ -1,10 +1,11 @@
 /**
  * Recovers a worker's two database files, the replication log and the key-value table, after a crash.
- * Recovery has four steps:
+ * Recovery has three steps:
  * - Sync both files to disk.
  * - Finish installing any snapshot that the log records as installed.
- * - Apply the committed log entries to the table.
  * - Reject files that are inconsistent.
+ *
+ * Committed entries are applied later, like any others, so that a worker can start even if they do not fit.
  *
  * It uses no threads, clocks or randomness, so the deterministic test simulator can run it too.
  */
@@ -24,8 +25,6 @@ export interface WorkerBootIdentity {
 }
 
 const anonymousBoot: WorkerBootIdentity = { worker: '', bootId: '' };
-/** Maximum number of log bytes applied per transaction. */
-const applyBytes = 4 * 1024 * 1024;
 
 /**
  * Recovers a worker's replication log and key-value table after a restart, and returns the recovered state.
@@ -90,7 +89,6 @@ function recoverReplica(log: LogFile, table: TableFile, replica: LogSummary): vo
   }
   // The corrupt entries are already durable in the table, so they can be compacted away.
   if (corruptSeq > 0) commit(log, { type: 'trim', partition, throughSeq: corruptSeq });
-  replayLog(log, table, partition, Math.min(replica.commitSeq, replica.lastSeq));
 }
 
 function finishSnapshotInstall(table: TableFile, { partition, snapshotNumber, baseSeq }: LogSummary): void {
@@ -105,16 +103,6 @@ function finishSnapshotInstall(table: TableFile, { partition, snapshotNumber, ba
     throwIfFull(table.installSnapshot(partition, snapshotNumber));
   }
   table.dropStage(partition);
-}
-
-function replayLog(log: LogFile, table: TableFile, partition: number, throughSeq: number): void {
-  for (;;) {
-    const appliedSeq = table.replica(partition)?.appliedSeq ?? 0;
-    if (appliedSeq >= throughSeq) return;
-    const entries = log.read(partition, appliedSeq + 1, applyBytes).filter(({ seq }) => seq <= throughSeq);
-    if (entries.length === 0) return;
-    throwIfFull(table.apply([{ partition, entries }]));
-  }
 }
 
 function commit(log: LogFile, command: LogWriterCommand): void {

@@ -95,6 +95,7 @@ export class LogStore implements ReplicationLogStore {
   private readonly shrinker: LogShrinker;
   private shrinkTimer: NodeJS.Timeout | undefined;
   private isShrinkDue = false;
+  private isScarce = false;
   private isFlushScheduled = false;
   private noteTimer: NodeJS.Timeout | null = null;
   private nextReadId = 1;
@@ -212,7 +213,7 @@ export class LogStore implements ReplicationLogStore {
     while (this.writerJob === null && !this.failed) {
       if (this.checkpoints.mustFinish) {
         this.writerJob = { type: 'checkpoint' };
-        this.writer.post({ type: 'finishCheckpoint' });
+        this.writer.post({ type: 'finishCheckpoint', truncates: this.isScarce });
         return;
       }
       // A read in progress would miss the blocks that shrinking moves.
@@ -239,9 +240,10 @@ export class LogStore implements ReplicationLogStore {
     const startedAt = performance.now();
     // Without further commits, a large compaction would never be completed.
     const isReleasing = this.file.releaseCompacted();
-    const isScarce = isDiskSpaceScarce(this.options.paths.log, this.options.limits.diskReserveBytes);
-    const plan = isReleasing ? null : this.shrinker.nextStep(isScarce);
+    this.isScarce = isDiskSpaceScarce(this.options.paths.log, this.options.limits.diskReserveBytes);
+    const plan = isReleasing ? null : this.shrinker.nextStep(this.isScarce);
     if (plan === null) {
+      if (this.isScarce) this.checkpoints.start();
       this.scheduleShrink(isReleasing ? shrinkPause.minMs : this.options.vacuumDelayMs);
       return false;
     }

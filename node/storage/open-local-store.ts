@@ -14,7 +14,7 @@ import { FileLockedError } from './storage-error.js';
 import { LocalStoreDirectory, type LocalStoreIdentity, type StorePaths } from './local-store-directory.js';
 import type { WorkerBootIdentity } from './crash-recovery.js';
 import { TableStore } from './table-store.js';
-import { walSizeLimitForDisk } from './wal.js';
+import { isWalOversized, walSizeLimitForDisk } from './wal.js';
 
 export interface OpenLocalStoreOptions extends LocalStoreIdentity {
   /**
@@ -147,7 +147,7 @@ async function openOnce(
     const table = await TableStore.open({ ...options, ...shared, path: paths.table, endOfTurn });
     let closing: Promise<void> | null = null;
     const close = () => (closing ??= closeStore(storeDirectory, opened.log, table));
-    const space = () => fileUsage(opened.log, table);
+    const space = () => ({ ...fileUsage(opened.log, table), isWalOversized: isWalOversized(paths.table) });
     const checkpointBytes = () => pendingGrowth(paths, opened.log, table);
     return { recovered: opened.recovered, log, table, stats, paths, space, checkpointBytes, close };
   } catch (error) {

@@ -7,7 +7,7 @@ import type { TableSettings } from '../../core/ring/ring-record.js';
 import { assert } from '../../core/assert.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../core/protocol/messages/range-read.js';
 import type { Row } from '../../core/protocol/model/operation.js';
-import type { ReceivedSnapshotChunk } from '../../core/replication/state/replica-effect.js';
+import type { ReceivedSnapshotChunk, TableCleanup } from '../../core/replication/state/replica-effect.js';
 import type { StoredJobs, AppliedPosition, IdempotencyRecord, KeyValueTable } from '../ports.js';
 import { packEntryGroups } from './entry-batch.js';
 import { StorageThread, type StoreFileOptions } from './storage-thread.js';
@@ -45,7 +45,7 @@ export interface TableStoreOptions extends StoreFileOptions {
  * The types of response from the table's writer thread that indicate a write to the table file. After such a
  * response, the cached idempotency records may be outdated.
  */
-const writeReplyTypes = new Set<TableReply['type']>(['applied', 'installed', 'done']);
+const writeReplyTypes = new Set<TableReply['type']>(['applied', 'installed', 'cleaned', 'done']);
 
 export class TableStore implements KeyValueTable {
   private readonly thread: StorageThread<TableRequest, TableReply>;
@@ -199,6 +199,11 @@ export class TableStore implements KeyValueTable {
   installSnapshot(partition: number, stageNumber: number, done: (logTime: number) => void): void {
     const id = this.register('installed', ({ logTime }) => done(logTime));
     this.thread.post({ type: 'installSnapshot', id, partition, stageNumber });
+  }
+
+  cleanUp(cleanup: TableCleanup, done: (idempotencyBytes: number) => void): void {
+    const id = this.register('cleaned', ({ idempotencyBytes }) => done(idempotencyBytes));
+    this.thread.post({ type: 'cleanUp', id, cleanup });
   }
 
   drop(partition: number, done: () => void): void {

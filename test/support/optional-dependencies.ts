@@ -51,6 +51,10 @@ const dependencies = {
   curl: { isHere: () => succeeds('curl', '--version'), from: 'apt-get install curl' },
   etcd: { isHere: () => succeeds('etcd', '--version'), from: 'apt-get install etcd-server' },
   etcdctl: { isHere: () => succeeds('etcdctl', 'version'), from: 'apt-get install etcd-client' },
+  'ext4 loop devices': {
+    isHere: () => succeeds('unshare', '--mount', 'losetup', '--find') && succeeds('mkfs.ext4', '-V'),
+    from: 'Linux with e2fsprogs, as root with CAP_SYS_ADMIN',
+  },
   glua: {
     isHere: () => succeeds('glua', '-v'),
     from: 'go install github.com/yuin/gopher-lua/cmd/glua@latest',

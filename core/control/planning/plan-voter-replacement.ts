@@ -21,6 +21,7 @@ import {
   shouldPauseWrites,
   type PlannerInput,
 } from './planner-input.js';
+import { selectStrandedReplicas, storesReplica } from './stranded-replicas.js';
 import type { LearnerChange, ReconfigurationTask } from '../reconfiguration-task.js';
 import { isDegraded, isWorkerUp, isWorkerStable, isLocalStoreVerified } from '../workers/worker-directory.js';
 
@@ -47,8 +48,17 @@ export function planReplacements(
   const { partitions } = view.record;
   let transfers = pending + partitions.filter((record) => record.learners.length > 0).length;
   const pendingChanges: { partition: number; record: PartitionRecord; need: VoterChange }[] = [];
+  const stranded = selectStrandedReplicas(view);
   partitions.forEach((record, partition) => {
     if (record.epoch === 0 || record.attempt > record.epoch || view.isBusy(partition)) return;
+    const leaving = stranded.get(partition);
+    if (leaving !== undefined && !isInBackoff(partition)) {
+      const reason = `${leaving.id} has too little disk space to catch up`;
+      if (record.learners.includes(leaving))
+        plan.changes.push({ partition, learner: leaving, action: 'drop', reason });
+      else pendingChanges.push({ partition, record, need: { reason, lost: false, leaving, joining: null } });
+      return;
+    }
     if (record.learners.length > 0) {
       if (!isInBackoff(partition)) planLearners(view, partition, record, plan);
       return;
@@ -121,6 +131,8 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
   if (joining !== null) {
     if (lost === undefined && (view.unsettled || !isPartitionHealthy(view, partition))) return null;
     if (leaving === null && !mayGrow(view, record)) return null;
+    // A stranded replica must be deleted before it is rebuilt.
+    if (leaving === null && storesReplica(view, partition, joining.id)) return null;
     return { reason, lost: lost !== undefined, leaving, joining };
   }
   // Without a joining worker, remove a voter only if there are more than the replication factor.

@@ -149,12 +149,16 @@ export function isReplicaCorrupt(view: PlannerInput, partition: number, id: Work
   return view.workers.get(id)?.replicas.get(partition)?.corrupt === true;
 }
 
-/** Returns whether every voter is up, free of corruption, and in sync with a serving primary. */
-export function isPartitionHealthy(view: PlannerInput, partition: number): boolean {
+/** Returns whether `voters`, by default all, are up, free of corruption, and in sync with a serving primary. */
+export function isPartitionHealthy(
+  view: PlannerInput,
+  partition: number,
+  voters?: readonly ReplicaIdentity[],
+): boolean {
   const record = view.record.partitions[partition];
   const report = servingPrimaryReport(view, partition);
   if (record === undefined || report === null) return false;
-  return record.voters.every(
+  return (voters ?? record.voters).every(
     (voter) =>
       isWorkerUp(view.workers.get(voter.id), voter) &&
       !isReplicaCorrupt(view, partition, voter.id) &&

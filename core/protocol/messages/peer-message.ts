@@ -2,6 +2,7 @@
  * Messages between workers. A frame batches the pending messages of all partitions for one peer. A connection
  * is ordered and lossless while it lasts, but the state machines rely on neither property.
  */
+import { diskLevels } from '../model/write-class.js';
 import { serializedPolicyCodec } from './access-policy-message.js';
 import {
   consistencyCodec,
@@ -235,11 +236,8 @@ const relay = struct({
   payload: entryBytesCodec,
 });
 
-/**
- * Reports whether the sender's disk is too full for new values. It may still accept deletes. Sent on every
- * change, and at the start of a connection if the disk is full.
- */
-const disk = struct({ full: boolean });
+/** Reports which writes the sender's disk accepts. Sent on every change, and repeated while space is low. */
+const disk = struct({ level: stringEnum(diskLevels) });
 
 /**
  * The W3C `traceparent` of the subsequent `forwardWrite` with this ID. Sent only between workers that have

@@ -20,7 +20,8 @@ export interface RowMetadata {
   readonly job: Uint8Array;
 }
 
-const timesBytes = 16;
+/** Size of encoded metadata without job state. */
+export const timesBytes = 16;
 const noJob = new Uint8Array(0);
 
 /** Returns the metadata with the given fields, or undefined if none of them is set. */

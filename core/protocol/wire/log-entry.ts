@@ -170,6 +170,11 @@ export function readEntryKey({ bytes }: Entry): Uint8Array {
   return bytes.subarray(entryHeaderBytes, entryHeaderBytes + getUint16(bytes, 28));
 }
 
+/** Returns the sizes of the key and the metadata that a single-key entry stores. Both are 0 for a delete. */
+export function readPutSizes({ bytes }: Entry): { key: number; metadata: number } {
+  return { key: bytes[1] === entryKinds.put ? getUint16(bytes, 28) : 0, metadata: bytes[31] ?? 0 };
+}
+
 /** Returns the highest data format among `entries`. */
 export function highestEntryFormat(entries: readonly Entry[]): number {
   let newest = entryFormat;

@@ -288,7 +288,8 @@ export class FollowerCatchUp {
     const { replica, receiver } = found;
     // If space is merely low, staging decides whether the snapshot fits: it may be smaller than the local
     // replica.
-    const isDiskFull = this.context.diskPressure.isFull || this.context.now < replica.snapshotRetryAt;
+    const isDiskFull =
+      !this.context.diskPressure.accepts('catchUp') || this.context.now < replica.snapshotRetryAt;
     const { number, atSeq } = message;
     if (receiver.snapshot?.number === number) return;
     if (isDiskFull) return this.declineSnapshot(found, { number, nextChunk: 0 });

@@ -110,7 +110,8 @@ export class LogReceiver {
     // Entries rejected for lack of capacity are resent later. Leases are still granted, so that the leader
     // can serve reads.
     const kind = message.previousSeq < message.commitSeq ? 'catchUp' : 'writes';
-    const isSaturated = this.context.lagRejects[kind] || this.context.diskPressure.isFull;
+    const hasSpace = this.context.diskPressure.accepts(kind === 'catchUp' ? kind : 'delete');
+    const isSaturated = this.context.lagRejects[kind] || !hasSpace;
     if (isSaturated && message.entries.length > 0) this.refuse(from, message, replica, 'busy');
     const entries = isSaturated ? [] : this.newEntries(replica, message);
     if (entries === null) return;

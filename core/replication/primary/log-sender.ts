@@ -12,7 +12,7 @@ import type { SnapshotSender } from './snapshot-sender.js';
 import type { ReplicaContext, PeerState } from '../state/replica-context.js';
 import type { LeaderState, FollowerProgress } from '../state/leader.js';
 import { sumEntryBytesUpToSeq, takeEntriesUpToBytes, type Replica } from '../state/replica.js';
-import { recordFollowerLag } from '../state/replica-lag.js';
+import { leftBehindMs, recordFollowerLag } from '../state/replica-lag.js';
 import type { Leadership } from '../roles/leadership.js';
 import type { WriteHandler } from './writes.js';
 
@@ -24,11 +24,6 @@ const messageEntriesBytesMax = 2 * 1024 * 1024;
 const probeEntriesBytesMax = 16 * 1024;
 /** Maximum number of unacknowledged entries per follower. Beyond it, sending waits for acknowledgements. */
 const windowEntriesMax = 4_096;
-/**
- * Time that a follower with a full disk may lag behind before the leader offers it a snapshot, in
- * milliseconds.
- */
-const leftBehindMs = 10_000;
 const reofferIntervalMs = 30_000;
 
 /** Replicates a leader's log and tracks the progress of its followers and learners. */

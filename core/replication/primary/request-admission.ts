@@ -9,12 +9,21 @@ import {
   type NotAppliedOutcome,
   type WriteOperation,
 } from '../../protocol/model/operation.js';
+import { writeClasses, type WriteClass } from '../../protocol/model/write-class.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { LeaderState } from '../state/leader.js';
 import type { Replica } from '../state/replica.js';
 import type { LogEntryApplier } from '../table/log-entry-applier.js';
 import { isServingPrimary } from './read-lease.js';
 import { overloadedOutcome } from '../../rejections.js';
+
+/** Maximum size of a value whose write can count as the acquisition of a lock. */
+const lockValueBytesMax = 1_024;
+/**
+ * Fractions of the disk at which idempotency records stop being added. Records that can contain values have a
+ * lower limit, so that a few of them cannot block all other writes.
+ */
+const idempotencyShareMax = { withValues: 1 / 8, all: 1 / 4 };
 
 /** Returns why this worker cannot serve the partition in `epoch`, or null if it can. */
 export function checkCanServePartition(replica: Replica | undefined, epoch: number) {
@@ -38,8 +47,10 @@ export function checkWriteAdmission(
   const { limits, diskPressure } = context;
   if (context.pausedWrites !== null)
     return notAppliedOutcome('moving', 'writes are briefly paused for a backup');
-  const reason = diskPressure.reasonToRefuse(leader, isAllowedWhenFull(operation) ? 'delete' : 'put');
+  const reason = diskPressure.reasonToRefuse(leader, writeClassOf(operation));
   if (reason !== '') return notAppliedOutcome(diskPressure.isLocked ? 'unavailable' : 'full', reason);
+  if (exceedsIdempotencyLimit(operation, diskPressure.idempotencyShare))
+    return overloadedOutcome('idempotency_records');
   if (leader.pending.length >= limits.maxUncommittedEntries) {
     return overloadedOutcome('uncommitted_writes');
   }
@@ -55,7 +66,22 @@ export function checkWriteAdmission(
   return null;
 }
 
-function isAllowedWhenFull({ type, transaction }: WriteOperation): boolean {
-  if (type === 'delete') return true;
-  return transaction?.operations.every((each) => definitionOf(each).isAllowedWhenFull) === true;
+function writeClassOf({ type, transaction, ttlMs, precondition, value }: WriteOperation): WriteClass {
+  if (type === 'delete') return 'delete';
+  if (transaction === undefined) {
+    const isLock = ttlMs !== undefined && precondition.type === 'ifNoneMatch';
+    return isLock && value.length <= lockValueBytesMax ? 'lock' : 'put';
+  }
+  const classes = transaction.operations.map((each) => definitionOf(each).writeClass ?? 'put');
+  return writeClasses.find((each) => classes.includes(each)) ?? 'delete';
+}
+
+/** Returns whether a write would add a record beyond the limit. Evicting another could apply a retry twice. */
+function exceedsIdempotencyLimit(operation: WriteOperation, share: number): boolean {
+  if (share < idempotencyShareMax.withValues || operation.idempotencyKey === '') return false;
+  const { transaction, headOnly = false, isCrossPartition = false } = operation;
+  // The reads of the other partitions are not known here.
+  if (isCrossPartition) return true;
+  if (transaction?.operations.length === 0) return false;
+  return share >= idempotencyShareMax.all || (!headOnly && (transaction?.reads.length ?? 0) > 0);
 }

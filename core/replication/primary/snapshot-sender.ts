@@ -38,8 +38,7 @@ export class SnapshotSender {
       return;
     }
     if (this.context.now - progress.snapshotDeclinedAt < declinedBackoffMs) return;
-    if (replica.tableBusy || this.context.activeTransfers >= this.context.limits.maxConcurrentTransfers)
-      return;
+    if (replica.tableBusy || this.context.activeTransfers >= this.context.diskPressure.snapshotsMax) return;
     this.context.transferCounter += 1;
     const snapshot: OutgoingSnapshot = {
       partition: replica.partition,
@@ -133,7 +132,8 @@ export class SnapshotSender {
   }
 
   tick(progress: FollowerProgress): void {
-    if (progress.snapshot === null || this.context.now - progress.snapshot.usedAt < idleMs) return;
-    this.end(progress);
+    if (progress.snapshot === null) return;
+    const { now, diskPressure } = this.context;
+    if (now - progress.snapshot.usedAt >= idleMs || diskPressure.pausesSnapshots) this.end(progress);
   }
 }

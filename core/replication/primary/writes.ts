@@ -100,11 +100,12 @@ export class WriteHandler {
   write(replica: Replica, operation: WriteOperation, stored: StoredWriteState, done: WriteCallback): void {
     const leader = replica.leader;
     assert(leader !== null && isServingPrimary(replica), 'a write requires a serving primary');
+    // A retry needs no space. If it were rejected until its record has expired, it would be applied again.
+    const before = isRuleEnabled('idempotency-before-precondition');
+    if (before && this.answerRetry(replica, leader, operation, stored.idempotency, done)) return;
     const refuse = checkWriteAdmission(this.context, this.applier, leader, operation);
     if (refuse !== null) return this.context.respond(() => done(refuse));
 
-    const before = isRuleEnabled('idempotency-before-precondition');
-    if (before && this.answerRetry(replica, leader, operation, stored.idempotency, done)) return;
     const request = { operation, stored, done };
     if (operation.transaction !== undefined)
       return this.transact(replica, leader, request, operation.transaction);

@@ -2,11 +2,9 @@
  * Tracks free disk space on this worker and its peers. A write that too few replicas could store is rejected
  * before it is sent to any of them.
  *
- *   enough --below the reserve--> little --below half of the reserve, or a write failed--> none
- *
- * At level `little`, only deletes are accepted, because they free space, and they are sent only to the disks
- * that their quorum needs. The rest of the reserve is for promises, syncs and entries already in the log, so
- * that the partitions on a full disk can still be read and handed over.
+ * New values are rejected when less than the reserve is available. The other classes of writes may use parts of
+ * the reserve (see `floors`), and are sent only to the disks that their quorum needs. The rest is for promises,
+ * syncs and entries already in the log, so that the partitions on a full disk can still be read and handed over.
  *
  * A database file that another process keeps locked is treated like a full disk: other workers take over what
  * they can until it is writable again.
@@ -19,6 +17,12 @@ import { commitQuorumSize, type WorkerId } from '../../ring/ring-record.js';
 import type { Limits } from '../../limits.js';
 import type { PeerMessage } from '../../protocol/messages/peer-message.js';
 import type { QuarantinedStore } from '../../protocol/model/quarantine.js';
+import {
+  levelAccepts,
+  writeClasses,
+  type DiskLevel,
+  type WriteClass,
+} from '../../protocol/model/write-class.js';
 import type { LeaderState } from './leader.js';
 
 /** The parts of `ReplicaContext` that `DiskPressure` uses. */
@@ -31,16 +35,18 @@ interface Dependencies {
   logEvent(message: string, fields: LogFields): void;
 }
 
-type Level = 'enough' | 'little' | 'none';
-
 /** Maximum fraction of a disk that is reserved. It limits the reserve on small disks. */
 const reserveShareMax = 0.05;
-/**
- * Fraction of the disk reserve (the free space that a worker tries to keep) that the replication log needs.
- * If less space than that is available to the log, even deletes are rejected.
- */
-const logReserveShare = 0.5;
-const fileSystemReserveShare = 0.25;
+/** The space that must be available to accept each class of writes, as a fraction of the reserve. */
+const floors: Record<WriteClass, number> = {
+  put: 1,
+  lock: 5 / 8,
+  catchUp: 1 / 2,
+  update: 3 / 8,
+  delete: 1 / 4,
+};
+/** Free fraction of the reserve below which the log and both WALs return all unused space to the disk. */
+export const scarceReserveShare = 3 / 4;
 /**
  * Factor by which free space must exceed a threshold before disk pressure is considered over. It keeps the
  * pressure level from flapping with every checkpoint.
@@ -62,12 +68,15 @@ const logShare = { reject: 0.75, accept: 0.85 };
 const scarce = 2;
 /** Estimated disk usage in the log file per byte of a log entry, in bytes, including storage overhead. */
 const logBytesPerEntryByte = 1.25;
-const tableBytesPerEntryByte = 1.5;
 /**
  * Maximum fraction of the disk used for log entries that are kept so that unavailable workers can catch up.
  * Above this limit, the entries are compacted, and those workers must catch up from a snapshot.
  */
 const logShareMax = 0.125;
+/** Fraction of the disk above which the log no longer retains entries even for a snapshot that is being sent. */
+const pinnedLogShareMax = 0.25;
+/** Time for which no snapshot may be open, so that the log can be compacted and the table's WAL reset. */
+const snapshotPauseMs = 3_000;
 /**
  * Time that a write waits for a quorum before it is also sent to peers that are low on disk space, in
  * milliseconds. Such peers are otherwise skipped while the quorum does not need them.
@@ -93,6 +102,8 @@ export interface DatabaseFileUsage {
   emptyInLogBytes: number;
   /** Size of the log entries that are retained because they may still be needed. */
   keptInLogBytes: number;
+  /** True if the table's WAL exceeds its size limit, usually because readers keep it from being reset. */
+  isWalOversized?: boolean;
 }
 
 /** A measurement of the disk and the database files on it. */
@@ -111,8 +122,8 @@ export function diskReserveBytes(limitBytes: number, totalBytes: number): number
 
 /** Estimates the available disk space and decides which writes can be stored. */
 export class DiskPressure {
-  private level: Level = 'enough';
-  private levelBeforeLock: Level = 'enough';
+  private level: DiskLevel = 'put';
+  private levelBeforeLock: DiskLevel = 'put';
   /** Why the latest write failed, or null if it succeeded. */
   private failure: 'full' | 'locked' | null = null;
   /** Free space on the file system at the last measurement. */
@@ -124,25 +135,56 @@ export class DiskPressure {
    */
   private emptyInLogBytes = 0;
   private emptyInTableBytes = 0;
-  /** True if the log must stop retaining entries for lagging workers, which then receive snapshots. */
-  isLogTooLarge = false;
-  /** The size above which the log is too large for this disk, in bytes. */
-  logBytesMax = Infinity;
+  private totalBytes = Infinity;
+  private keptInLogBytes = 0;
+  private isWalOversized = false;
+  private isCritical = false;
+  private criticalSince = -Infinity;
+  /** Total size of the idempotency records in the table. */
+  idempotencyBytes = 0;
   quarantined: readonly QuarantinedStore[] = [];
-  /** Peers that are low on disk space, with the time of their last announcement. */
-  private readonly shortPeers = new Map<WorkerId, number>();
+  /** Peers that are low on disk space, with their last announcement. */
+  private readonly shortPeers = new Map<WorkerId, { level: DiskLevel; at: number }>();
   private announcedAt = -Infinity;
 
   constructor(private readonly context: Dependencies) {}
 
-  /** True if new values are rejected. Deletes are still accepted unless `isFull` is true. */
+  /** True if new values are rejected. */
   get isHigh(): boolean {
-    return this.level !== 'enough';
+    return this.level !== 'put';
   }
 
-  /** True if even deletes are rejected. */
-  get isFull(): boolean {
-    return this.level === 'none';
+  accepts(writeClass: WriteClass): boolean {
+    return levelAccepts(this.level, writeClass);
+  }
+
+  /** The size above which the log is too large for this disk, in bytes. */
+  get logBytesMax(): number {
+    return logShareMax * this.totalBytes;
+  }
+
+  /** True if the log must stop retaining entries for lagging workers, which then receive snapshots. */
+  get isLogTooLarge(): boolean {
+    return this.keptInLogBytes > this.logBytesMax || this.isCritical;
+  }
+
+  /**
+   * True if outgoing snapshots must be closed, because they make the log and the WAL grow. The pause ends even if
+   * it frees nothing, so that replicas can be moved off a full disk.
+   */
+  get pausesSnapshots(): boolean {
+    return this.context.now - this.criticalSince < snapshotPauseMs;
+  }
+
+  /** Maximum number of outgoing snapshots. The table's WAL can be reset only while none is open. */
+  get snapshotsMax(): number {
+    if (this.pausesSnapshots) return 0;
+    return this.isScarce || this.isWalOversized ? 1 : this.context.limits.maxConcurrentTransfers;
+  }
+
+  /** The fraction of the disk that idempotency records use. */
+  get idempotencyShare(): number {
+    return this.idempotencyBytes / this.totalBytes;
   }
 
   /** True after a failed write. Only a successful write shows that the disk is writable again. */
@@ -185,25 +227,26 @@ export class DiskPressure {
     return Math.max(transactionShare * this.freeBytes, transactionBytesLeast);
   }
 
-  /** Records a disk measurement. `unappliedBytes` is the total size of the unapplied entries. */
+  /** Records a disk measurement. `unappliedBytes` is the space that the unapplied entries need in the table. */
   recordMeasurement(space: DiskSpace, unappliedBytes: number): void {
     const { freeBytes, totalBytes, emptyInTableBytes, emptyInLogBytes, keptInLogBytes } = space;
     this.reserveBytes = diskReserveBytes(this.context.limits.diskReserveBytes, totalBytes);
     this.freeBytes = freeBytes;
     this.quarantined = space.quarantined;
     this.emptyInLogBytes = emptyInLogBytes;
-    this.emptyInTableBytes = emptyInTableBytes - tableBytesPerEntryByte * unappliedBytes;
-    this.logBytesMax = logShareMax * totalBytes;
-    this.isLogTooLarge = keptInLogBytes > this.logBytesMax;
+    this.emptyInTableBytes = emptyInTableBytes - unappliedBytes;
+    this.isWalOversized = space.isWalOversized === true;
+    this.totalBytes = totalBytes;
+    this.keptInLogBytes = keptInLogBytes;
     this.assess();
   }
 
   /**
    * Accounts for new entries, so that a burst of writes cannot exhaust the reserve between two measurements.
    */
-  recordEntry(entryBytes: number): void {
+  recordEntry(entryBytes: number, tableBytes: number): void {
     this.emptyInLogBytes -= logBytesPerEntryByte * entryBytes;
-    this.emptyInTableBytes -= tableBytesPerEntryByte * entryBytes;
+    this.emptyInTableBytes -= tableBytes;
     if (Math.min(this.logFreeBytes, this.tableFreeBytes) < this.reserveBytes) this.assess();
   }
 
@@ -224,19 +267,24 @@ export class DiskPressure {
    */
   private assess(level = this.level): void {
     const { reserveBytes, freeBytes, logFreeBytes, tableFreeBytes } = this;
-    const least = reserveBytes * (level === 'none' ? hysteresis : 1);
     const isLow =
-      tableFreeBytes < reserveBytes * (level === 'enough' ? 1 : hysteresis) ||
-      logFreeBytes < reserveBytes * (level === 'enough' ? logShare.reject : logShare.accept);
-    const isFull = logFreeBytes < logReserveShare * least || freeBytes < fileSystemReserveShare * least;
-    if (this.failure !== null || isFull) this.setLevel('none');
-    else this.setLevel(isLow ? 'little' : 'enough');
+      tableFreeBytes < reserveBytes * (level === 'put' ? 1 : hysteresis) ||
+      logFreeBytes < reserveBytes * (level === 'put' ? logShare.reject : logShare.accept);
+    const availableBytes =
+      freeBytes < floors.delete * reserveBytes ? 0 : Math.min(logFreeBytes, tableFreeBytes);
+    const fits = (each: WriteClass) =>
+      each === 'put' ? !isLow && availableBytes > 0 : availableBytes >= floors[each] * reserveBytes;
+    const isCritical = !fits('update') || this.keptInLogBytes > pinnedLogShareMax * this.totalBytes;
+    if (isCritical && !this.isCritical) this.criticalSince = this.context.now;
+    this.isCritical = isCritical;
+    this.setLevel(this.failure === null ? (writeClasses.find(fits) ?? 'none') : 'none');
   }
 
-  private setLevel(level: Level): void {
+  private setLevel(level: DiskLevel): void {
     const { context, isHigh, level: before } = this;
     if (level === before) return;
     this.level = level;
+    this.announce();
     if (isHigh === this.isHigh) return;
     const { freeBytes, logFreeBytes, tableFreeBytes, failure } = this;
     const full = this.isLocked ? 'cannot write: a database file is locked' : 'disk full';
@@ -246,7 +294,6 @@ export class DiskPressure {
       tableFreeBytes: Math.round(tableFreeBytes),
       writeFailed: failure !== null,
     });
-    this.announce();
   }
 
   /** Repeats the low-space announcement before it expires on the peers. */
@@ -255,37 +302,40 @@ export class DiskPressure {
   }
 
   private announce(): void {
-    const { context, isHigh } = this;
+    const { context, level } = this;
     this.announcedAt = context.now;
-    for (const peer of context.peers.keys()) context.send(peer, { type: 'disk', full: isHigh });
+    for (const peer of context.peers.keys()) context.send(peer, { type: 'disk', level });
   }
 
   /** Handles a new peer connection. Both sides are assumed to have space until they announce otherwise. */
   connected(peer: WorkerId): void {
     this.shortPeers.delete(peer);
-    if (this.isHigh) this.context.send(peer, { type: 'disk', full: true });
+    if (this.isHigh) this.context.send(peer, { type: 'disk', level: this.level });
   }
 
-  handleAnnouncement(peer: WorkerId, full: boolean): void {
-    if (full) this.shortPeers.set(peer, this.context.now);
-    else this.shortPeers.delete(peer);
+  handleAnnouncement(peer: WorkerId, level: DiskLevel): void {
+    if (level === 'put') this.shortPeers.delete(peer);
+    else this.shortPeers.set(peer, { level, at: this.context.now });
   }
 
-  private isShort(peer: WorkerId): boolean {
-    const announcedAt = this.shortPeers.get(peer);
-    return announcedAt !== undefined && this.context.now - announcedAt < announcementTtlMs;
+  private levelOf(peer: WorkerId): DiskLevel {
+    const announced = this.shortPeers.get(peer);
+    return announced !== undefined && this.context.now - announced.at < announcementTtlMs
+      ? announced.level
+      : 'put';
   }
 
   /** Returns why a write on this leader cannot be stored, or '' if it can. */
-  reasonToRefuse(leader: LeaderState, kind: 'put' | 'delete'): string {
+  reasonToRefuse(leader: LeaderState, writeClass: WriteClass): string {
     if (this.isLocked) return 'another process has locked a file of the primary';
-    if (this.isFull || (this.isHigh && kind === 'put')) return 'the disk of the primary is full';
+    if (!this.accepts(writeClass)) return 'the disk of the primary is full';
     if (this.shortPeers.size === 0) return '';
     const { self, peers } = this.context;
     const able = leader.voters.filter(({ id }) => {
       if (id === self.id) return true;
       if (!peers.has(id)) return false;
-      return !this.isShort(id) || (kind === 'delete' && !hasRefused(leader, id));
+      const level = this.levelOf(id);
+      return level === 'put' || (levelAccepts(level, writeClass) && !hasRefused(leader, id));
     });
     if (able.length >= commitQuorumSize(leader.voters.length)) return '';
     return 'too few replicas have free disk space';
@@ -297,7 +347,7 @@ export class DiskPressure {
    * waited `quorumWaitMs`.
    */
   mayFill(leader: LeaderState, peer: WorkerId): boolean {
-    if (this.shortPeers.size === 0 || !this.isShort(peer)) return true;
+    if (this.shortPeers.size === 0 || this.levelOf(peer) === 'put') return true;
     const waitingSince = leader.pending[0]?.acceptedAt ?? Infinity;
     return waitingSince <= this.context.now - quorumWaitMs || this.reasonToRefuse(leader, 'put') !== '';
   }
@@ -305,7 +355,7 @@ export class DiskPressure {
 
 /**
  * Returns whether a peer has rejected log entries and has not caught up since. For a peer that is low on disk
- * space, this indicates that it cannot even store deletes.
+ * space, this indicates that it cannot store the entries that it has missed.
  */
 function hasRefused(leader: LeaderState, peer: WorkerId): boolean {
   const progress = leader.peers.get(peer);

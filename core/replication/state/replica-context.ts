@@ -20,6 +20,7 @@ import { PeerClocks, type PeerClock } from '../primary/peer-clocks.js';
 import type { PeerFlowControl } from '../primary/peer-flow-control.js';
 import type { ReadMode } from '../primary/read-lease.js';
 import { VoteEligibility } from '../roles/vote-eligibility.js';
+import { estimateTableBytes } from '../table/table-growth.js';
 import { DiskPressure } from './disk-pressure.js';
 import type { ReplicaEffect } from './replica-effect.js';
 import { RowCache } from './row-cache.js';
@@ -221,7 +222,7 @@ export class ReplicaContext {
   recordEntry(entry: Entry): void {
     this.unmeasuredBytes += entry.bytes.length;
     this.loggedBytes += entry.bytes.length;
-    this.diskPressure.recordEntry(entry.bytes.length);
+    this.diskPressure.recordEntry(entry.bytes.length, estimateTableBytes(entry));
   }
 
   /**

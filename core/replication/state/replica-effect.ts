@@ -20,6 +20,13 @@ export interface ReceivedSnapshotChunk {
   last: boolean;
 }
 
+/** The state from which the table determines its obsolete internal records. */
+export interface TableCleanup {
+  /** `logTime` is the current log time. `keepsStage` is true while a snapshot is being received. */
+  replicas: { partition: number; logTime: number; keepsStage: boolean }[];
+  partitionCount: number;
+}
+
 export type ReplicaEffect =
   /** Submits a command to the single log writer. Results arrive in submission order. */
   | { type: 'log'; command: LogWriterCommand; done: (result: LogWriterResult) => void }
@@ -55,6 +62,7 @@ export type ReplicaEffect =
    * timestamp of the last log entry that the snapshot includes, or 0 if it is unknown.
    */
   | { type: 'installSnapshot'; partition: number; number: number; done: (logTime: number) => void }
+  | { type: 'cleanUp'; cleanup: TableCleanup; done: (idempotencyBytes: number) => void }
   | { type: 'drop'; partition: number; done: () => void }
   | { type: 'send'; peer: WorkerId; message: PeerMessage }
   | { type: 'report'; controller: string; report: WorkerReport }

@@ -5,6 +5,9 @@
 import type { LeaderState, FollowerProgress } from './leader.js';
 import type { Replica } from './replica.js';
 
+/** Lag from which a follower is not caught up, however few entries it lacks, in milliseconds. */
+export const leftBehindMs = 10_000;
+
 /**
  * Updates the measurement of how long a follower has been behind the commit position. The leader calls this
  * on each tick.

@@ -19,18 +19,15 @@ import { unindexAppliedEntries } from '../state/leader.js';
 import { releaseAppliedEntries, sumEntryBytesUpToSeq, type Replica } from '../state/replica.js';
 import { LogApplySchedule } from './apply-schedule.js';
 import { batchChanges, nextBatchLimit } from './batch-size.js';
+import { estimateTableBytes, maxTableBytesPerEntryByte } from './table-growth.js';
+import { nextLogTime } from '../state/partition-clock.js';
 
 const batchBytesMax = 32 * 1024 * 1024;
 /**
- * Estimated bytes of SQLite pages that are written to the WAL when one log entry is applied to the table, not
- * counting the entry's value.
+ * Estimated bytes of SQLite pages that are written to the WAL when one key is changed in the table, not
+ * counting its value.
  */
-export const pageBytesPerEntry = 12 * 1024;
-/**
- * Safety factor for using an estimate of the size of the unapplied log entries. The estimate is used only if
- * the free disk space is at least this many times larger. Otherwise the exact size is computed.
- */
-const estimateSafetyFactor = 8;
+export const pageBytesPerChange = 12 * 1024;
 /** Delay before a transaction that ran out of disk space is retried at half the size, in milliseconds. */
 const fullRetryMs = 200;
 /**
@@ -63,6 +60,7 @@ interface Batch {
 /** Batches committed entries into the table, limits the apply lag, and compacts the logs. */
 export class LogEntryApplier {
   private isApplying = false;
+  private isCleaning = false;
   /**
    * The entries of the current batch, by replica, that are applied to the table but not yet released from
    * memory.
@@ -177,11 +175,40 @@ export class LogEntryApplier {
       for (const replica of replicas.values()) this.trim(replica);
   }
 
-  /** Returns an upper bound on the size of the entries in memory. It is exact if disk space is short. */
+  /** Returns the space that the entries in memory need in the table, or an upper bound if space is ample. */
   private unappliedBytes({ freeBytes }: DiskSpace): number {
-    const atMost = this.bytesAtMost + this.context.unmeasuredBytes;
-    const isPlenty = atMost * estimateSafetyFactor <= freeBytes && !this.context.diskPressure.isHigh;
-    return isPlenty ? atMost : this.countBytes();
+    const { unmeasuredBytes, diskPressure, replicas } = this.context;
+    const atMost = maxTableBytesPerEntryByte * (this.bytesAtMost + unmeasuredBytes);
+    if (2 * atMost + 4 * diskPressure.reserveSize <= freeBytes) return atMost;
+    let bytes = 0;
+    for (const { log } of replicas.values()) for (const entry of log.tail) bytes += estimateTableBytes(entry);
+    return bytes;
+  }
+
+  /**
+   * Evicts expired idempotency records and discards abandoned snapshots. This needs no log entry, so it also works
+   * in an idle partition, without a quorum and on a full disk.
+   */
+  cleanUp(): void {
+    const { context } = this;
+    if (this.isCleaning) return;
+    this.isCleaning = true;
+    // A busy table may be about to install its staged snapshot.
+    const replicas = [...context.replicas.values()]
+      .filter(({ tableBusy }) => !tableBusy)
+      .map((replica) => ({
+        partition: replica.partition,
+        logTime: nextLogTime(context, replica),
+        keepsStage: (replica.receiver?.snapshot ?? null) !== null,
+      }));
+    context.emit({
+      type: 'cleanUp',
+      cleanup: { replicas, partitionCount: context.ring?.partitionCount ?? 1 },
+      done: (idempotencyBytes) => {
+        this.isCleaning = false;
+        context.diskPressure.idempotencyBytes = idempotencyBytes;
+      },
+    });
   }
 
   private countBytes(): number {
@@ -201,7 +228,7 @@ export class LogEntryApplier {
     let changes = 0;
     let bytes = 0;
     const walBytesMax = Math.min(this.walBytesMax, this.context.diskPressure.transactionBytesMax);
-    const walBytes = () => bytes + count * pageBytesPerEntry;
+    const walBytes = () => bytes + changes * pageBytesPerChange;
     const isLargeEnough = () =>
       changes >= this.changesMax || bytes >= batchBytesMax || walBytes() >= walBytesMax;
     for (const replica of this.waiting) {

@@ -9,6 +9,9 @@ import type {
 import { KeyReaderError, type RestoredRowBatch } from '../../../backup/restore-keys.js';
 import { createChildProcessStarter } from '../child-process-starter.js';
 
+/** Prefix of the directory into which the child process downloads backup files. */
+export const keyReaderDirectoryPrefix = 'kvorum-keys-';
+
 export type BackupKeyReaderRequest = { type: 'begin'; task: BackupKeyReadRequest } | { type: 'next' };
 
 export type BackupKeyReaderResponse =

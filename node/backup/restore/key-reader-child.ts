@@ -5,7 +5,11 @@
 import { BackupKeyBatchReader } from '../../../backup/read/backup-key-batch-reader.js';
 import { KeyReaderError, type RestoredRowBatch } from '../../../backup/restore-keys.js';
 import { createPrivateDirectory } from '../../../platform/private-directory.js';
-import type { BackupKeyReaderResponse, BackupKeyReaderRequest } from './backup-key-reader.js';
+import {
+  keyReaderDirectoryPrefix,
+  type BackupKeyReaderResponse,
+  type BackupKeyReaderRequest,
+} from './backup-key-reader.js';
 
 /** Returns the message handler of the `key-reader` child process. */
 export function createMessageHandler(send: (message: BackupKeyReaderResponse) => void) {
@@ -13,7 +17,7 @@ export function createMessageHandler(send: (message: BackupKeyReaderResponse) =>
   return async (message: BackupKeyReaderRequest): Promise<void> => {
     try {
       if (message.type === 'begin') {
-        const workDirectory = createPrivateDirectory(message.task.workDirectory, 'kvorum-keys-');
+        const workDirectory = createPrivateDirectory(message.task.workDirectory, keyReaderDirectoryPrefix);
         const source = await BackupKeyBatchReader.open({ ...message.task, workDirectory }, () => Date.now());
         batches = source.batches();
         send({ type: 'found', found: source.found });

@@ -5,7 +5,7 @@
  * period count as surplus. They are removed in small transactions between the commits of log entries.
  */
 import { statfsSync } from 'node:fs';
-import { diskReserveBytes } from '../../../core/replication/state/disk-pressure.js';
+import { diskReserveBytes, scarceReserveShare } from '../../../core/replication/state/disk-pressure.js';
 import type { LogBlockAllocator } from './log-block-allocator.js';
 import type { LogShrinkPlan } from './log-rows.js';
 
@@ -14,10 +14,10 @@ const minSurplusBlocks = 4_096;
 /** Number of blocks that one transaction removes (2 MiB). Commits of log entries wait for it. */
 const blocksPerStep = 512;
 /**
- * Replaces both limits while less than `reserveShare` of the disk reserve is free. The table may then need the
+ * Replaces both limits while disk space is scarce. The table may then need the
  * space to apply deletions, and a larger step might not fit into the WAL.
  */
-const scarce = { reserveShare: 0.75, blocks: 128 };
+const scarceBlocks = 128;
 
 export class LogShrinker {
   /** Number of blocks that remain to be removed. */
@@ -37,8 +37,8 @@ export class LogShrinker {
    */
   nextStep(isScarce = false): LogShrinkPlan | null {
     const unused = this.slots.takeLowestFreeCount();
-    if (!this.isActive && unused >= (isScarce ? scarce.blocks : minSurplusBlocks)) this.surplus = unused;
-    const plan = this.slots.planShrink(this.surplus, isScarce ? scarce.blocks : blocksPerStep);
+    if (!this.isActive && unused >= (isScarce ? scarceBlocks : minSurplusBlocks)) this.surplus = unused;
+    const plan = this.slots.planShrink(this.surplus, isScarce ? scarceBlocks : blocksPerStep);
     this.surplus = plan === null ? 0 : this.surplus - plan.removed;
     return plan;
   }
@@ -57,7 +57,7 @@ export class LogShrinker {
 export function isDiskSpaceScarce(file: string, reserveLimitBytes: number): boolean {
   try {
     const { bavail, blocks, bsize } = statfsSync(file);
-    return bavail * bsize < scarce.reserveShare * diskReserveBytes(reserveLimitBytes, blocks * bsize);
+    return bavail * bsize < scarceReserveShare * diskReserveBytes(reserveLimitBytes, blocks * bsize);
   } catch {
     // If the file is inaccessible, the store's own writes will report it.
     return false;

@@ -12,9 +12,9 @@ export type LogWriterRequest =
   | { type: 'shrink'; plan: LogShrinkPlan }
   /**
    * Asks the writer thread to complete a SQLite WAL checkpoint between two commits. It handles the part of
-   * the WAL that the background checkpoint did not reach.
+   * the WAL that the background checkpoint did not reach. With `truncates`, its space is returned to the disk.
    */
-  | { type: 'finishCheckpoint' };
+  | { type: 'finishCheckpoint'; truncates: boolean };
 
 /** Outcome of writing a transaction. `full`: the disk is full. `locked`: another process holds a lock. */
 export type CommitOutcome = 'done' | 'full' | 'locked';

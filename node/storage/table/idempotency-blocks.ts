@@ -22,7 +22,7 @@ type BlockFields = [
   kind: 'put' | 'delete',
   created: 0 | 1,
   logTime: number,
-  /** The encoded result of the request. Present only for a transaction or a write that changed nothing. */
+  /** The result of the request, in Base64. Present only for a transaction or a write that changed nothing. */
   result?: string,
 ];
 
@@ -66,7 +66,9 @@ export function parseIdempotencyBlock(
   return (JSON.parse(records) as BlockFields[]).map(
     ([idempotencyKey, epoch, seq, kind, created, logTime, result]) => {
       const record = { idempotencyKey, epoch, seq, kind, created: created === 1, logTime };
-      return result === undefined ? record : { ...record, result };
+      return result === undefined
+        ? record
+        : { ...record, result: Buffer.from(result, 'base64').toString('latin1') };
     },
   );
 }
@@ -80,12 +82,18 @@ export function isValidIdempotencyBlock(
   return blockChecksum(partition, lastSeq, records) === checksum;
 }
 
+/** SQL for the size of a block, which does not read its content. */
+const blockBytesSql = 'length(hashes) + octet_length(replies)';
+
 /** Adds and deletes blocks of idempotency records. */
 export class IdempotencyBlockWriter {
   private readonly insert;
   private readonly oldest;
   private readonly remove;
   private readonly removeSome;
+  private readonly sumBytes;
+  /** The total size of all blocks, or NaN until it is measured. */
+  private knownBytes = NaN;
 
   constructor(database: Database.Database) {
     this.insert = database.prepare<[number, number, number, number, Uint8Array, string, number]>(
@@ -97,10 +105,24 @@ export class IdempotencyBlockWriter {
         'SELECT id, log_time, reply_count FROM reply_blocks WHERE slot = ? ORDER BY last_seq LIMIT 1',
       )
       .raw();
-    this.remove = database.prepare<[number]>('DELETE FROM reply_blocks WHERE id = ?');
-    this.removeSome = database.prepare<[number, number]>(
-      'DELETE FROM reply_blocks WHERE id IN (SELECT id FROM reply_blocks WHERE slot = ? LIMIT ?)',
-    );
+    const remove = (condition: string) =>
+      database
+        .prepare<number[], number>(`DELETE FROM reply_blocks WHERE ${condition} RETURNING ${blockBytesSql}`)
+        .pluck();
+    this.remove = remove('id = ?');
+    this.removeSome = remove('id IN (SELECT id FROM reply_blocks WHERE slot = ? LIMIT ?)');
+    this.sumBytes = database.prepare<[], number>(`SELECT total(${blockBytesSql}) FROM reply_blocks`).pluck();
+  }
+
+  /** The total size of all blocks. */
+  get bytes(): number {
+    if (Number.isNaN(this.knownBytes)) this.knownBytes = this.sumBytes.get() ?? 0;
+    return this.knownBytes;
+  }
+
+  /** Discards the total after a transaction was rolled back. */
+  clearCache(): void {
+    this.knownBytes = NaN;
   }
 
   /**
@@ -129,13 +151,14 @@ export class IdempotencyBlockWriter {
       hashes[at] = hashIdempotencyRecordId(record.idempotencyKey);
       const { idempotencyKey, epoch, seq, kind, created, logTime, result } = record;
       const row: BlockFields = [idempotencyKey, epoch, seq, kind, created ? 1 : 0, logTime];
-      if (result !== undefined) row.push(result);
+      if (result !== undefined) row.push(Buffer.from(result, 'latin1').toString('base64'));
       return row;
     });
     const text = JSON.stringify(fields);
     const checksum = blockChecksum(partition, last.seq, text);
     const hashBytes = new Uint8Array(hashes.buffer);
     this.insert.run(slot, last.seq, last.logTime, records.length, hashBytes, text, checksum);
+    this.knownBytes += hashBytes.length + text.length;
   }
 
   /**
@@ -159,7 +182,7 @@ export class IdempotencyBlockWriter {
       if (block === undefined) return { count: remaining, oldest: Number.POSITIVE_INFINITY };
       const [id, logTime, records] = block;
       if (!isDue(logTime, remaining - records + 1)) return { count: remaining, oldest: logTime };
-      this.remove.run(id);
+      this.knownBytes -= this.remove.get(id) ?? 0;
       remaining -= records;
     }
   }
@@ -170,6 +193,8 @@ export class IdempotencyBlockWriter {
    * @param slot - The ID under which the table file stored that replica's data.
    */
   reclaim(slot: number, maxBlocks: number): number {
-    return this.removeSome.run(slot, maxBlocks).changes;
+    const sizes = this.removeSome.all(slot, maxBlocks);
+    for (const bytes of sizes) this.knownBytes -= bytes;
+    return sizes.length;
   }
 }

@@ -2,8 +2,8 @@
  * Stores and evicts idempotency records. A record holds the result of a write that had an idempotency key, so
  * that a retry of the write gets the same result.
  *
- * The oldest records are evicted first. A record's age is measured with the timestamps of the replication
- * log, not with the local clock. The retention period depends on how many records the partition has.
+ * The oldest records are evicted first. A record's age is measured in the partition's log time, not with
+ * the wall clock. The retention period depends on how many records the partition has.
  */
 import type Database from 'better-sqlite3';
 import type { EntryContent } from '../../../core/protocol/wire/log-entry.js';
@@ -57,12 +57,21 @@ export class IdempotencyRecords {
     owner.idempotencyCount += records.length;
   }
 
-  prune(replica: TableReplica, partitionCount: number): void {
-    const { partition, slot, idempotencyCount, appliedLogTime } = replica;
-    if (idempotencyCount === 0) return;
+  get bytes(): number {
+    return this.blocks.bytes;
+  }
+
+  /** Returns whether a record may have expired at the log time `now`. */
+  isDue({ partition, idempotencyCount }: TableReplica, now: number, partitionCount: number): boolean {
+    const retentionMs = idempotencyRetentionMs(idempotencyCount, this.limits, partitionCount);
+    return idempotencyCount > 0 && now - (this.oldest.get(partition) ?? 0) > retentionMs;
+  }
+
+  prune(replica: TableReplica, now: number, partitionCount: number): void {
+    if (!this.isDue(replica, now, partitionCount)) return;
+    const { partition, slot, idempotencyCount } = replica;
     const isDue = (logTime: number, remaining: number) =>
-      appliedLogTime - logTime > idempotencyRetentionMs(remaining, this.limits, partitionCount);
-    if (!isDue(this.oldest.get(partition) ?? 0, idempotencyCount)) return;
+      now - logTime > idempotencyRetentionMs(remaining, this.limits, partitionCount);
     const remaining = this.blocks.prune(slot, idempotencyCount, isDue);
     replica.idempotencyCount = remaining.count;
     this.oldest.set(partition, remaining.oldest);
@@ -80,6 +89,7 @@ export class IdempotencyRecords {
   /** Clears all cached state after a transaction was rolled back. */
   clearCache(): void {
     this.oldest.clear();
+    this.blocks.clearCache();
   }
 
   /**

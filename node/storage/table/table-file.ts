@@ -24,7 +24,7 @@ import {
 import type { Row } from '../../../core/protocol/model/operation.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import type { IdempotencyLimits } from '../../../core/replication/state/partition-clock.js';
-import type { ReceivedSnapshotChunk } from '../../../core/replication/state/replica-effect.js';
+import type { ReceivedSnapshotChunk, TableCleanup } from '../../../core/replication/state/replica-effect.js';
 import { oldestDataFormat } from '../../../core/ring/data-format.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { StoredJobs, AppliedPosition, IdempotencyRecord } from '../../ports.js';
@@ -32,6 +32,7 @@ import { truncateWal, makeCommitsDurable, setWalSizeLimit, tryCheckpoint } from 
 import { migrateSchema, migrateForDataFormat, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import {
+  isCorruptionError,
   isDiskFullError,
   isLockError,
   toDatabaseOpenError,
@@ -236,7 +237,7 @@ export class TableFile {
       if (content !== undefined) this.rows.applyContent(partition, slot, content);
     }
     this.idempotencyRecords.add(replica, idempotencyRows);
-    this.idempotencyRecords.prune(replica, partitionCount);
+    this.idempotencyRecords.prune(replica, replica.appliedLogTime, partitionCount);
     this.slots.saveReplica(replica);
   }
 
@@ -300,13 +301,31 @@ export class TableFile {
   }
 
   /**
-   * Discards a partly received snapshot to free its disk space. Called when the rest of the snapshot does not
-   * fit.
+   * Evicts expired idempotency records and discards abandoned snapshots. If the disk is full, a later call does so.
+   *
+   * @returns Whether anything was written or {@link reclaim} has work.
+   * @throws StorageError
    */
-  abortStage(partition: number, number: number): void {
-    const existing = this.slots.stage(partition);
-    if (existing?.number !== number || existing.complete) return;
-    this.transact('cannot abort a snapshot transfer', () => this.slots.dropStage(partition), 'buffered');
+  cleanUp({ replicas, partitionCount }: TableCleanup): boolean {
+    let hasWritten = false;
+    for (const { partition, logTime, keepsStage } of replicas) {
+      if (!keepsStage && this.slots.stage(partition) !== undefined) this.dropStage(partition);
+      const replica = this.slots.replica(partition);
+      if (replica === undefined || !this.idempotencyRecords.isDue(replica, logTime, partitionCount)) continue;
+      const count = replica.idempotencyCount;
+      this.transact('cannot evict idempotency records', () => {
+        this.idempotencyRecords.prune(replica, logTime, partitionCount);
+        if (replica.idempotencyCount === count) return;
+        this.slots.saveReplica(replica);
+      });
+      hasWritten ||= replica.idempotencyCount < count;
+    }
+    return hasWritten || this.slots.discardedSlot() !== undefined;
+  }
+
+  /** Total size of the idempotency records of all partitions. @throws StorageError */
+  get idempotencyBytes(): number {
+    return withStorageError('cannot measure the idempotency records', () => this.idempotencyRecords.bytes);
   }
 
   private putRecords(stage: StagedSnapshot, records: readonly SnapshotRecord[]): void {
@@ -396,12 +415,13 @@ export class TableFile {
       if (isLockError(error) && !this.database.inTransaction) throw toStorageError(operation, error);
       this.failed = true;
       if (this.database.inTransaction) this.database.exec('ROLLBACK');
-      if (!isDiskFullError(error))
+      if (!isDiskFullError(error) && !isCorruptionError(error))
         throw error instanceof AssertionError ? error : toStorageError(operation, error);
       this.slots.load();
       this.idempotencyRecords.clearCache();
       this.format = oldestDataFormat;
       this.failed = false;
+      if (isCorruptionError(error)) throw toStorageError(operation, error);
       return false;
     } finally {
       if (durability === 'durable') this.database.pragma('synchronous = NORMAL');

@@ -3,7 +3,7 @@
  */
 import type { TableSettings } from '../../../core/ring/ring-record.js';
 import type { Limits } from '../../../core/limits.js';
-import type { ReceivedSnapshotChunk } from '../../../core/replication/state/replica-effect.js';
+import type { ReceivedSnapshotChunk, TableCleanup } from '../../../core/replication/state/replica-effect.js';
 import type { AppliedPosition } from '../../ports.js';
 import type { ApplyOutcome, ChunkStagingOutcome } from './table-file.js';
 
@@ -26,6 +26,7 @@ export type TableRequest =
   | { type: 'closeSnapshot'; handle: number }
   | { type: 'stage'; id: number; partition: number; chunk: ReceivedSnapshotChunk }
   | { type: 'installSnapshot'; id: number; partition: number; stageNumber: number }
+  | { type: 'cleanUp'; id: number; cleanup: TableCleanup }
   | { type: 'drop'; id: number; partition: number }
   | { type: 'close'; id: number };
 
@@ -40,6 +41,7 @@ export interface TableResultByRequest {
    * includes.
    */
   installed: { logTime: number };
+  cleaned: { idempotencyBytes: number };
   done: object;
 }
 

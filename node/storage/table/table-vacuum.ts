@@ -93,7 +93,8 @@ export class TableVacuum {
       // The file shrinks on disk only when a step is checkpointed.
       this.isCheckpointed ||= tryCheckpoint(this.database, 'PASSIVE');
       if (!this.isCheckpointed) return pauseMs;
-      if (!this.isDue(now) || !this.shrink(disk())) return checkIntervalMs;
+      const capacity = disk();
+      if (!this.isDue(now, capacity) || !this.shrink(capacity)) return checkIntervalMs;
       const free = freePageBytes(this.database);
       this.isBehind = free >= backlogBytes;
       this.isShrinking = free > 0;
@@ -107,9 +108,10 @@ export class TableVacuum {
     }
   }
 
-  private isDue(now: number): boolean {
+  private isDue(now: number, { freeBytes, reserveBytes }: DiskCapacity): boolean {
     const { database } = this;
-    if (this.isShrinking) return true;
+    // The log and the WALs cannot use the table's free pages.
+    if (this.isShrinking || freeBytes < reserveBytes) return true;
     const delayMs = vacuumDelay(freePageBytes(database), usedPageBytes(database), this.delayMs);
     this.freeSince = delayMs === Infinity ? null : (this.freeSince ?? now);
     return this.freeSince !== null && now - this.freeSince >= delayMs;

@@ -8,13 +8,14 @@ import { performance } from 'node:perf_hooks';
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads';
 import type { TableSettings } from '../../../core/ring/ring-record.js';
 import { assert } from '../../../core/assert.js';
-import { diskReserveBytes } from '../../../core/replication/state/disk-pressure.js';
-import { pageBytesPerEntry } from '../../../core/replication/table/log-entry-applier.js';
+import { diskReserveBytes, scarceReserveShare } from '../../../core/replication/state/disk-pressure.js';
+import type { TableCleanup } from '../../../core/replication/state/replica-effect.js';
+import { pageBytesPerChange } from '../../../core/replication/table/log-entry-applier.js';
 import { unpackEntryGroups } from '../entry-batch.js';
 import { databaseBytes, tableCheckpointBytes, withGrowthLimit } from '../file-growth.js';
 import { freeBuffer } from '../free-buffer.js';
 import { StorageStats } from '../storage-stats.js';
-import { FileLockedError } from '../storage-error.js';
+import { FileLockedError, isCorruptionError } from '../storage-error.js';
 import { toThreadFailure } from '../storage-thread.js';
 import { isWalOversized } from '../wal.js';
 import type { PartitionSnapshotReader } from './partition-snapshot.js';
@@ -45,7 +46,7 @@ const reclaimIntervalMs = 20;
 function estimateWalBytes(batches: readonly EntryBatchToApply[]): number {
   return batches
     .flatMap(({ entries }) => entries)
-    .reduce((sum, { bytes }) => sum + bytes.length + pageBytesPerEntry, 0);
+    .reduce((sum, { bytes }) => sum + bytes.length + pageBytesPerChange, 0);
 }
 
 class TableWriter {
@@ -63,13 +64,8 @@ class TableWriter {
   private vacuumTimer: NodeJS.Timeout | undefined;
   private reclaimTimer: NodeJS.Timeout | null = null;
   private ended = false;
-  /**
-   * Flags that record whether the table file has been written to:
-   *
-   * - `sinceTruncation`: since its WAL was last truncated.
-   * - `sinceHousekeeping`: since the periodic background work last ran.
-   */
-  private written = { sinceTruncation: false, sinceHousekeeping: false };
+  /** True if the table may have been written to since its WAL was last truncated. */
+  private hasWal = true;
   /** True if the latest batch of log entries was rejected for lack of disk space. */
   private isApplyBlocked = false;
   private readonly stats: StorageStats;
@@ -156,14 +152,11 @@ class TableWriter {
       }
       case 'checkpoint':
         this.reply({ type: 'synced', id: request.id, positions: this.table.checkpoint() });
+        this.keepWalSmall();
         return true;
       case 'stage': {
         const { partition, chunk } = request;
         const outcome = this.hasSpaceFor(chunk.rows.length) ? this.table.stage(partition, chunk) : 'full';
-        if (outcome === 'full') {
-          this.table.abortStage(partition, chunk.number);
-          this.scheduleReclaim();
-        }
         this.reply({ type: 'staged', id: request.id, outcome });
         this.keepWalSmall();
         return true;
@@ -174,6 +167,9 @@ class TableWriter {
         const logTime = this.table.replica(partition)?.appliedLogTime ?? 0;
         return this.replyAndReclaim({ type: 'installed', id, logTime });
       }
+      case 'cleanUp':
+        this.reply({ type: 'cleaned', id: request.id, idempotencyBytes: this.cleanUp(request.cleanup) });
+        return true;
       case 'drop':
         if (this.table.drop(request.partition) === 'full') return false;
         return this.replyAndReclaim({ type: 'done', id: request.id });
@@ -216,23 +212,31 @@ class TableWriter {
     return withGrowthLimit(this.table.database, availableBytes, write);
   }
 
+  /** Runs a cleanup, and returns the size of the remaining idempotency records. */
+  private cleanUp(cleanup: TableCleanup): number {
+    try {
+      if (this.table.cleanUp(cleanup)) this.scheduleReclaim();
+      return this.table.idempotencyBytes;
+    } catch (error) {
+      // Exiting would repeat at every start, and the store would never be replaced.
+      if (!isCorruptionError((error as Error).cause)) throw error;
+      this.reply({ type: 'corrupt', partition: null });
+      return 0;
+    }
+  }
+
   private keepWalSmall(): void {
-    this.written = { sinceTruncation: true, sinceHousekeeping: true };
+    this.hasWal = true;
     if (this.diskCapacity().freeBytes < lowSpaceBytes) this.table.checkpointWal();
   }
 
   private runHousekeeping(): void {
     this.runScrub();
-    const { sinceTruncation, sinceHousekeeping } = this.written;
-    this.written.sinceHousekeeping = false;
-    if (!sinceTruncation) return;
+    if (!this.hasWal) return;
     const { freeBytes, reserveBytes } = this.diskCapacity();
-    // Truncating the WAL may free enough space to accept deletions, or puts if a reader has made it grow.
-    const blocksDeletes = freeBytes < reserveBytes / 2 && !sinceHousekeeping;
-    const blocksPuts = freeBytes < 2 * reserveBytes && isWalOversized(this.data.path);
-    // A rejected batch may need that space too, and its retries keep the writer from becoming idle.
-    if ((this.isApplyBlocked || blocksDeletes || blocksPuts) && this.table.checkpointWal())
-      this.written.sinceTruncation = !this.table.emptyWal();
+    const needsSpace = this.isApplyBlocked || freeBytes < scarceReserveShare * reserveBytes;
+    if ((needsSpace || isWalOversized(this.data.path)) && this.table.checkpointWal())
+      this.hasWal = !this.table.emptyWal();
   }
 
   /**

@@ -299,10 +299,12 @@ describe('a local store on a nearly full disk', () => {
     expect(outcome).toBe('applied');
   });
 
-  itOnSmallDisk('returns a small surplus of the log to the disk, so that the table can use it', async () => {
+  itOnSmallDisk('returns the WAL and a small surplus of the log to the disk, for the table', async () => {
     const entries = Array.from({ length: 100 }, (_, index) => put(index + 1));
     await submitDone(store, [promise(1, 1), sync(1, 1, 0, entries)]);
     await until(() => store.checkpointBytes() === 0);
+    writeFileSync(path.join(directory, 'filler'), Buffer.alloc(freeBytes(directory) - 150_000));
+    await until(() => statSync(`${store.paths.log}-wal`).size === 0);
     await submitDone(store, [{ type: 'trim', partition: 1, throughSeq: entries.length }]);
     const logBytes = statSync(store.paths.log).size;
     writeFileSync(path.join(directory, 'ballast'), Buffer.alloc(freeBytes(directory) - 150_000));

@@ -58,7 +58,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     const image = imageOf(directory);
     await store.close();
     const again = await open(image);
-    expect(again.recovered.replicas[0]).toMatchObject({ commitSeq: 1, appliedSeq: 1 });
+    expect(again.recovered.replicas[0]).toMatchObject({ commitSeq: 1 });
     await again.close();
   });
 

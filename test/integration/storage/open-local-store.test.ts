@@ -98,7 +98,7 @@ describe('openStore', () => {
     await again.close();
   });
 
-  it.each(['closed', 'crashed'])('recovers all data and rolls the table forward after it %s', async (how) => {
+  it.each(['closed', 'crashed'])('recovers all data without applying entries after it %s', async (how) => {
     const store = await open(directory);
     await fill(store);
     const image = imageOf(directory);
@@ -112,13 +112,13 @@ describe('openStore', () => {
         baseSeq: 0,
         lastSeq: 5,
         commitSeq: 3,
-        appliedSeq: 3,
+        appliedSeq: 2,
       },
       { partition: 2, promisedEpoch: 1, syncedEpoch: 0, lastSeq: 0, appliedSeq: 0, tail: [] },
     ]);
-    expect(again.recovered.replicas[0]?.tail.map(({ seq }) => seq)).toEqual([4, 5]);
-    expect(valueOf(again, 1, 'key-3')).toBe('value-3');
-    expect(valueOf(again, 1, 'key-4')).toBeNull();
+    expect(again.recovered.replicas[0]?.tail.map(({ seq }) => seq)).toEqual([3, 4, 5]);
+    expect(valueOf(again, 1, 'key-2')).toBe('value-2');
+    expect(valueOf(again, 1, 'key-3')).toBeNull();
     expect((await read(again, 1, 2)).map(({ seq }) => seq)).toEqual([2, 3, 4, 5]);
     await submitDone(again, [append(1, 5, entries(5, 6, 6))]);
     await again.close();

@@ -4,6 +4,7 @@
  */
 import { present } from '../present.js';
 import { AssertionError } from '../../../core/assert.js';
+import type { TableCleanup } from '../../../core/replication/state/replica-effect.js';
 import type { Limits } from '../../../core/limits.js';
 import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import type {
@@ -31,6 +32,7 @@ import {
   packContents,
   emptyPartition,
   partitionOfTable,
+  prune,
   stageChunk,
   tableBytes,
   type ModelIdempotencyRecord,
@@ -193,6 +195,17 @@ export class ModelEngine implements StorageEngine {
     return partitionOfTable(this.table, partition).logTime;
   }
 
+  cleanUp({ replicas }: TableCleanup): void {
+    this.write((table) => {
+      for (const { partition, logTime, keepsStage } of replicas) {
+        const found = table.partitions.get(partition);
+        if (found === undefined) continue;
+        if (!keepsStage) found.stage = null;
+        prune(found, logTime, this.limits);
+      }
+    });
+  }
+
   drop(partition: number): void {
     this.write((table) => table.partitions.delete(partition));
   }
@@ -256,10 +269,6 @@ export class ModelEngine implements StorageEngine {
       return '';
     }
     if (corruptSeq > 0) log.commit([{ type: 'trim', partition, throughSeq: corruptSeq }]);
-    const through = Math.min(replica.commitSeq, replica.index.lastSeq);
-    for (const entry of log.entriesFrom(partition, found.appliedSeq + 1, Infinity)) {
-      if (entry.seq <= through) applyEntry(found, entry, this.limits);
-    }
     return '';
   }
 

@@ -159,7 +159,7 @@ export function applyEntry(partition: ModelTablePartition, entry: Entry, limits:
   prune(partition, content.logTime, limits);
 }
 
-function prune(partition: ModelTablePartition, logTime: number, limits: Limits): void {
+export function prune(partition: ModelTablePartition, logTime: number, limits: Limits): void {
   for (const [key, reply] of partition.replies) {
     if (logTime - reply.logTime <= idempotencyRetentionMs(partition.replies.size, limits)) break;
     partition.replies.delete(key);

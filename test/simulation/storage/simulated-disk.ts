@@ -218,6 +218,11 @@ export class SimulatedDisk {
         later('adopt', () => {
           done(engine.installSnapshot(partition, stageNumber));
         }),
+      cleanUp: (cleanup, done) =>
+        later('cleanup', () => {
+          engine.cleanUp(cleanup);
+          done(0);
+        }),
       drop: (partition, done) =>
         later('drop', () => {
           engine.drop(partition);

@@ -15,6 +15,7 @@ import type { PartitionRangeRead, TableRangeResult } from '../../../core/protoco
 import { blockBytes } from '../../../node/storage/log/log-block.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { DataLossError, StoreIdentityMismatchError } from '../../../node/storage/storage-error.js';
+import type { TableCleanup } from '../../../core/replication/state/replica-effect.js';
 import { recoverLocalStore, type WorkerBootIdentity } from '../../../node/storage/crash-recovery.js';
 import type { PartitionSnapshotReader } from '../../../node/storage/table/partition-snapshot.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
@@ -161,6 +162,10 @@ export class SqliteEngine implements StorageEngine {
     this.openTable().installSnapshot(partition, stageNumber);
     this.markSynced();
     return this.openTable().replica(partition)?.appliedLogTime ?? 0;
+  }
+
+  cleanUp(cleanup: TableCleanup): void {
+    if (this.openTable().cleanUp(cleanup)) this.unsynced = true;
   }
 
   drop(partition: number): void {

@@ -3,6 +3,7 @@
  * files. It has two implementations: the production code on in-memory SQLite, and a faster JavaScript model
  * that can lose part of its page cache.
  */
+import type { TableCleanup } from '../../../core/replication/state/replica-effect.js';
 import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import type {
   EpochStart,
@@ -89,6 +90,7 @@ export interface StorageEngine {
   stage(partition: number, chunk: StagedChunk): 'staged' | 'malformed';
   /** Installs a staged snapshot, and returns the log time of its latest entry. */
   installSnapshot(partition: number, stageNumber: number): number;
+  cleanUp(cleanup: TableCleanup): void;
   drop(partition: number): void;
 
   /**

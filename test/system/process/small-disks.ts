@@ -1,8 +1,9 @@
 /**
- * Small disks for worker processes. Each worker's data directory is a separate tmpfs, mounted in a mount
+ * Small disks for worker processes. Each worker's data directory is a separate file system, mounted in a mount
  * namespace that only the cluster's processes use. The mounts are invisible outside and disappear with the
  * last process, however it exits. The test accesses them through /proc.
  */
+import { execFileSync, spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import {
   closeSync,
   existsSync,
@@ -16,6 +17,15 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { unshareOptions } from '../../support/optional-dependencies.js';
+import { until } from '../../support/until.js';
+
+const mountCommands = {
+  tmpfs: 'mount -t tmpfs -o "size=$size" tmpfs "$1"',
+  // The image outlives the mount, so a cluster can be restarted.
+  ext4:
+    '{ [ -e "$1.img" ] || mkfs.ext4 -q -m0 -Tdefault -b4096 "$1.img" $((size / 4096)); } && ' +
+    'mount -o loop "$1.img" "$1"',
+};
 
 export class SmallDisks {
   private pid = 0;
@@ -24,6 +34,7 @@ export class SmallDisks {
   constructor(
     readonly workers: string[],
     readonly bytesEach: number,
+    private readonly fileSystem: keyof typeof mountCommands = 'tmpfs',
   ) {}
 
   /** Returns a command line that mounts the disks and then execs `command`. */
@@ -33,7 +44,7 @@ export class SmallDisks {
     for (const place of places) mkdirSync(place, { recursive: true });
     const script =
       'n=$1; size=$2; shift 2; while [ "$n" -gt 0 ]; do ' +
-      'mount -t tmpfs -o "size=$size" tmpfs "$1" || exit 1; shift; n=$((n - 1)); done; exec "$@"';
+      `${mountCommands[this.fileSystem]} || exit 1; shift; n=$((n - 1)); done; exec "$@"`;
     const mounting = ['sh', '-c', script, 'sh', String(places.length), String(this.bytesEach), ...places];
     const options = unshareOptions();
     if (options === null) throw new Error('no mounts of its own for a program on this machine');
@@ -74,6 +85,24 @@ export class SmallDisks {
   files(worker: string): Map<string, number> {
     const place = this.place(worker);
     return new Map(readdirSync(place).map((name) => [name, statSync(path.join(place, name)).size]));
+  }
+
+  /** Doubles the size of a worker's ext4 disk. The cluster must be stopped. */
+  async expand(worker: string): Promise<void> {
+    const image = path.join(this.directory, `${worker}.img`);
+    await until(
+      'the disk to be unmounted',
+      () => execFileSync('losetup', ['--associated', image]).length === 0,
+    );
+    execFileSync('resize2fs', ['-f', image, `${(2 * this.bytesEach) / 1_024}K`], { stdio: 'pipe' });
+  }
+
+  /** Starts a process that blocks the checkpoints of a worker's table until its input is closed. */
+  holdReadTransaction(worker: string): ChildProcessWithoutNullStreams {
+    const table = path.join(this.directory, worker, 'table.db');
+    const reader = spawn('nsenter', ['--mount', '--target', String(this.pid), 'sqlite3', '-readonly', table]);
+    reader.stdin.write('BEGIN; SELECT count(*) FROM store;\n');
+    return reader;
   }
 
   lose(worker: string, file: string): void {

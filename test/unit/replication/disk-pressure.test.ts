@@ -75,7 +75,7 @@ describe('a primary that accepts only deletes because its disk is nearly full', 
     a.settle();
     a.from('b', a.ackMessage(2, 2));
     expect(a.replica.log.commitSeq).toBe(2);
-    measure(a, reserve / 3);
+    measure(a, reserve / 5);
     expect(a.remove('another')).toMatchObject([{ type: 'notApplied', reason: 'full' }]);
   });
 
@@ -88,13 +88,11 @@ describe('a primary that accepts only deletes because its disk is nearly full', 
     expect(outcomeOf(a, 'after')).toBeUndefined();
   });
 
-  it('accepts deletes if the log file has free pages, but new keys only if the table file has some too', () => {
+  it('accepts new keys only if both the log file and the table file have free pages', () => {
     const a = holdingOld();
     const freeBytes = 0.4 * reserve;
-    measure(a, freeBytes);
-    expect(a.remove('old')).toMatchObject([{ type: 'notApplied', reason: 'full' }]);
     measure(a, freeBytes, { emptyInTableBytes: 2 * reserve });
-    expect(a.remove('old')).toMatchObject([{ type: 'notApplied', reason: 'full' }]);
+    expect(outcomeOf(a, 'new')).toBe('full');
     measure(a, freeBytes, { emptyInLogBytes: 2 * reserve });
     expect(outcomeOf(a, 'new')).toBe('full');
     expect(a.remove('old')).toEqual([]);
@@ -136,19 +134,19 @@ describe('deletes while the followers are low on disk space', () => {
   it('are sent to those followers, along with the earlier writes that the followers lack', () => {
     const a = holdingOld();
     a.sent.length = 0;
-    a.from('b', { type: 'disk', full: true });
+    a.from('b', { type: 'disk', level: 'lock' });
     a.write('new');
     a.settle();
     const entriesTo = (peer: string) => a.take(peer, 'append').flatMap(({ entries }) => entries).length;
     expect([entriesTo('b'), entriesTo('c')]).toEqual([0, 1]);
-    a.from('c', { type: 'disk', full: true });
+    a.from('c', { type: 'disk', level: 'lock' });
     expect(deletionOf(a)).toEqual([]);
     expect([entriesTo('b'), entriesTo('c')]).toEqual([2, 1]);
   });
 
   it('are replicated to a follower with a full disk if the other follower is down', () => {
     const a = holdingOld();
-    a.from('b', { type: 'disk', full: true });
+    a.from('b', { type: 'disk', level: 'lock' });
     a.worker.peerDisconnected('c');
     a.sent.length = 0;
     expect(outcomeOf(a, 'new')).toBe('full');
@@ -158,7 +156,7 @@ describe('deletes while the followers are low on disk space', () => {
 
   it('are rejected if the followers refused the previous delete, until a quorum has stored it', () => {
     const a = holdingOld();
-    for (const peer of ['b', 'c']) a.from(peer, { type: 'disk', full: true });
+    for (const peer of ['b', 'c']) a.from(peer, { type: 'disk', level: 'lock' });
     expect(deletionOf(a)).toEqual([]);
     const rejection = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2, round: 0 } as const;
     for (const peer of ['b', 'c']) a.from(peer, { ...rejection, reason: 'busy', lastSeq: 1 });
@@ -171,7 +169,7 @@ describe('deletes while the followers are low on disk space', () => {
     const a = holdingOld();
     const rejection = { type: 'refusal', partition: 0, epoch: 2, promisedEpoch: 2, round: 0 } as const;
     for (const peer of ['b', 'c']) {
-      a.from(peer, { type: 'disk', full: true }, { ...rejection, reason: 'busy', lastSeq: 1 });
+      a.from(peer, { type: 'disk', level: 'lock' }, { ...rejection, reason: 'busy', lastSeq: 1 });
     }
     expect(deletionOf(a)).toEqual([]);
   });
@@ -218,17 +216,17 @@ describe('a burst of writes', () => {
 describe('a primary whose followers have full disks', () => {
   it('rejects writes that no quorum could store', () => {
     const a = serving();
-    a.from('b', { type: 'disk', full: true });
+    a.from('b', { type: 'disk', level: 'lock' });
     expect(outcomeOf(a, 'b is full')).toBeUndefined();
-    a.from('c', { type: 'disk', full: true });
+    a.from('c', { type: 'disk', level: 'lock' });
     expect(outcomeOf(a, 'both are full')).toBe('full');
-    a.from('b', { type: 'disk', full: false });
+    a.from('b', { type: 'disk', level: 'put' });
     expect(outcomeOf(a, 'b has space')).toBeUndefined();
   });
 
   it('assumes that a reconnected peer has free space until it reports otherwise', () => {
     const a = serving();
-    for (const peer of ['b', 'c']) a.from(peer, { type: 'disk', full: true });
+    for (const peer of ['b', 'c']) a.from(peer, { type: 'disk', level: 'lock' });
     a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 2, bootId: 'second' });
     expect(outcomeOf(a, 'key')).toBeUndefined();
   });
@@ -237,7 +235,7 @@ describe('a primary whose followers have full disks', () => {
 describe('a disk-full message', () => {
   it('expires after five seconds, because the message that clears it may be lost', () => {
     const a = serving();
-    for (const peer of ['b', 'c']) a.from(peer, { type: 'disk', full: true });
+    for (const peer of ['b', 'c']) a.from(peer, { type: 'disk', level: 'lock' });
     expect(outcomeOf(a, 'at once')).toBe('full');
     a.pass(4_900);
     expect(outcomeOf(a, 'nearly over')).toBe('full');
@@ -250,7 +248,7 @@ describe('a disk-full message', () => {
     measure(a, 0);
     a.take('b', 'disk');
     a.pass(3_050);
-    expect(a.take('b', 'disk')).toEqual(Array(3).fill({ type: 'disk', full: true }));
+    expect(a.take('b', 'disk')).toEqual(Array(3).fill({ type: 'disk', level: 'none' }));
     measure(a, 100 * gibibyte);
     a.take('b', 'disk');
     a.pass(3_000);
@@ -304,13 +302,13 @@ describe('a primary with a follower that rejects entries', () => {
 
   it('sends no entries while the follower reports a full disk, and all of them afterwards', () => {
     const a = serving();
-    a.from('b', { type: 'disk', full: true });
+    a.from('b', { type: 'disk', level: 'lock' });
     write(a, 3);
     expect(entriesTo(a, 'c').length).toBeGreaterThan(0);
     a.from('c', a.ackMessage(2, 3));
     a.pass(1_000);
     expect(entriesTo(a, 'b')).toEqual([]);
-    a.from('b', { type: 'disk', full: false });
+    a.from('b', { type: 'disk', level: 'put' });
     a.pass(2 * defaultLimits.readLeaseRenewIntervalMs);
     expect(entriesTo(a, 'b')[0]?.entries).toHaveLength(3);
   });
@@ -320,7 +318,7 @@ describe('a follower that is the only replica with a full disk', () => {
   function offersTo(a: ScriptedWorker, passMs: number): number {
     let offers = 0;
     for (let passed = 0; passed < passMs; passed += 1_000) {
-      a.from('b', { type: 'disk', full: true }, a.ackMessage(2, 0));
+      a.from('b', { type: 'disk', level: 'lock' }, a.ackMessage(2, 0));
       a.from('c', a.ackMessage(2, a.replica.log.lastSeq));
       a.pass(1_000);
       a.settle();
@@ -331,7 +329,7 @@ describe('a follower that is the only replica with a full disk', () => {
 
   it('is offered a snapshot after it has lagged behind the primary for a long time', () => {
     const a = serving();
-    a.from('b', { type: 'disk', full: true });
+    a.from('b', { type: 'disk', level: 'lock' });
     a.write('key');
     a.settle();
     expect(offersTo(a, 9_000)).toBe(0);
@@ -376,7 +374,7 @@ describe('a snapshot offer to a follower with a full disk', () => {
 describe('a write that is still waiting for a quorum', () => {
   it('is sent after a short delay to the followers that reported a full disk', () => {
     const a = serving();
-    a.from('b', { type: 'disk', full: true });
+    a.from('b', { type: 'disk', level: 'lock' });
     expect(outcomeOf(a, 'key')).toBeUndefined();
     a.pass(200);
     expect(a.take('b', 'append').flatMap(({ entries }) => entries)).toEqual([]);
@@ -389,7 +387,7 @@ describe('a follower with a full disk', () => {
   it('rejects entries, still grants read leases, and notifies its peers', () => {
     const a = new ScriptedWorker();
     measure(a, 0);
-    for (const peer of ['b', 'c']) expect(a.take(peer, 'disk')).toEqual([{ type: 'disk', full: true }]);
+    for (const peer of ['b', 'c']) expect(a.take(peer, 'disk')).toEqual([{ type: 'disk', level: 'none' }]);
     const offered = a.appendMessage({ epoch: 1, previousSeq: 0, commitSeq: 0, entries: [entry(1, 1)] });
     a.from('b', { ...offered, wantsLease: true });
     a.settle();
@@ -397,7 +395,7 @@ describe('a follower with a full disk', () => {
     expect(a.take('b', 'ack')).toMatchObject([{ durableSeq: 0, leaseMs: defaultLimits.readLeaseDurationMs }]);
     expect(a.replica.log.lastSeq).toBe(0);
     measure(a, 100 * gibibyte);
-    expect(a.take('b', 'disk')).toEqual([{ type: 'disk', full: false }]);
+    expect(a.take('b', 'disk')).toEqual([{ type: 'disk', level: 'put' }]);
     a.from('b', a.appendMessage({ epoch: 1, previousSeq: 0, commitSeq: 0, entries: [entry(1, 1)] }));
     a.settle();
     expect(a.take('b', 'ack')).toMatchObject([{ durableSeq: 1 }]);
@@ -408,13 +406,13 @@ describe('a follower with a full disk', () => {
     measure(a, 0);
     a.sent.length = 0;
     a.worker.peerConnected({ id: 'b', storeId: 'store-b', bootCount: 2, bootId: 'second' });
-    expect(a.take('b', 'disk')).toEqual([{ type: 'disk', full: true }]);
+    expect(a.take('b', 'disk')).toEqual([{ type: 'disk', level: 'none' }]);
   });
 
   it('accepts entries while part of the disk space reserve is still free', () => {
     const a = new ScriptedWorker();
     measure(a, 0.75 * reserve);
-    expect(a.take('b', 'disk')).toEqual([{ type: 'disk', full: true }]);
+    expect(a.take('b', 'disk')).toEqual([{ type: 'disk', level: 'lock' }]);
     a.from('b', a.appendMessage({ epoch: 1, previousSeq: 0, commitSeq: 0, entries: [entry(1, 1)] }));
     a.settle();
     expect(a.take('b', 'ack')).toMatchObject([{ durableSeq: 1 }]);

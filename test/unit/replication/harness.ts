@@ -22,6 +22,7 @@ import type { ReadOutcome, Row, Version, WriteOutcome } from '../../../core/prot
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import type { ReadMode } from '../../../core/replication/primary/read-lease.js';
+import type { TableCleanup } from '../../../core/replication/state/replica-effect.js';
 import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { encodeRing } from '../../../core/protocol/wire/ring-codec.js';
@@ -92,6 +93,8 @@ export class ScriptedWorker {
   restoreRequests = 0;
   readonly heartbeats: { at: number; report: WorkerReportOf<'heartbeat'> }[] = [];
   readonly dropped: number[] = [];
+  cleanup: TableCleanup | null = null;
+  idempotencyBytes = 0;
   copiesOpened = 0;
   /** The pending reads of the log file. */
   readonly logReads: { fromSeq: number; done: (entries: Entry[]) => void }[] = [];
@@ -217,6 +220,10 @@ export class ScriptedWorker {
       closeSnapshot: () => undefined,
       stage: (_partition, _stage, done) => this.deferred.push(() => done('staged')),
       installSnapshot: () => undefined,
+      cleanUp: (cleanup, done) => {
+        this.cleanup = cleanup;
+        done(this.idempotencyBytes);
+      },
       drop: (partition, done) => {
         this.dropped.push(partition);
         this.deferred.push(done);

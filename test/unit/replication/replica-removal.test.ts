@@ -43,6 +43,15 @@ describe('a learner that is receiving a snapshot', () => {
     expect(a.dropped).toEqual([0]);
   });
 
+  it('discards the partial snapshot when the transfer is aborted', () => {
+    const a = staging();
+    a.pass(1_000);
+    expect(a.cleanup?.replicas).toMatchObject([{ keepsStage: true }]);
+    a.worker.peerDisconnected('b');
+    a.pass(1_000);
+    expect(a.cleanup?.replicas).toMatchObject([{ keepsStage: false }]);
+  });
+
   it('keeps its partly received snapshot as long as it remains a learner', () => {
     const a = staging();
     a.publish({ epoch: 2, primary, voters: others, learners: voters.slice(0, 1) });

@@ -1,0 +1,180 @@
+/** The limits that keep writes and internal records from using the space that deletes need. */
+import { describe, expect, it } from '@jest/globals';
+import { defaultLimits } from '../../../core/limits.js';
+import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
+import type { OperationType } from '../../../core/protocol/model/transaction-operations.js';
+import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
+import { buildReplicaReport } from '../../../core/replication/heartbeat.js';
+import { op } from '../../support/operations.js';
+import { entry, ScriptedWorker } from './harness.js';
+import { put } from './sample-entries.js';
+
+const reserve = defaultLimits.diskReserveBytes;
+const totalBytes = 1e10;
+
+function serving(...options: ConstructorParameters<typeof ScriptedWorker>): ScriptedWorker {
+  const a = new ScriptedWorker(...options);
+  a.serve(2);
+  return a;
+}
+
+function transaction(type: OperationType, reads: Uint8Array[] = []): WriteOperation {
+  const value = encodeTransaction({ conditions: [], operations: [op(type, '{q}/')], reads });
+  return { ...put('{q}/'), type: 'transaction', value };
+}
+
+/** Submits a write, commits it with follower `c`, and returns its outcome. */
+function submit(a: ScriptedWorker, operation: WriteOperation): WriteOutcome | undefined {
+  const outcomes: WriteOutcome[] = [];
+  a.worker.write(0, 2, { ...operation }, (outcome) => outcomes.push(outcome));
+  a.settle();
+  a.from('c', a.ackMessage(2, a.replica.log.lastSeq, a.replica.leader?.round));
+  return outcomes[0];
+}
+
+function admitted(a: ScriptedWorker, writes: Record<string, WriteOperation>): string[] {
+  return Object.entries(writes).flatMap(([name, write]) =>
+    submit(a, write)?.type === 'notApplied' ? [] : [name],
+  );
+}
+
+function compact(a: ScriptedWorker): number {
+  for (let step = 0; step < 3; step += 1) {
+    a.pass(1_000);
+    a.settle();
+    for (const done of a.checkpoints.splice(0)) done([{ partition: 0, seq: a.replica.log.appliedSeq }]);
+  }
+  return a.replica.log.durable.baseSeq;
+}
+
+describe('a disk that fills up', () => {
+  const lock: WriteOperation = {
+    ...put('lock'),
+    ttlMs: 1_000,
+    precondition: { type: 'ifNoneMatch', versions: null },
+  };
+  const deletes = ['delete', 'deleteExpired', 'releaseExpired'] as const;
+  const updates = ['claim', 'release', 'redrive', 'renew', 'checkpointClock', ...deletes] as const;
+  const writes = {
+    put: put('key'),
+    largeLock: { ...lock, value: new Uint8Array(2_000) },
+    lock,
+    ...Object.fromEntries(
+      (['enqueue', 'increment', ...updates] as const).map((type) => [type, transaction(type)]),
+    ),
+  };
+
+  it.each([
+    [0.9, 'lock', ['lock', ...updates]],
+    [0.4, 'update', updates],
+    [0.3, 'delete', deletes],
+    [0.2, 'none', []],
+  ] as const)(
+    'with %d of the reserve has the level %s, on the primary or the followers',
+    (share, level, names) => {
+      const [full, withFullFollowers] = [serving(), serving()];
+      full.diskMeasured({ freeBytes: 0 });
+      full.diskMeasured({ freeBytes: share * reserve });
+      expect(full.take('b', 'disk').at(-1)).toEqual({ type: 'disk', level });
+      expect(admitted(full, writes)).toEqual(names);
+      for (const peer of ['b', 'c']) withFullFollowers.from(peer, { type: 'disk', level });
+      expect(admitted(withFullFollowers, writes)).toEqual(names);
+    },
+  );
+
+  it.each([
+    ['accepts new', 0, 1],
+    ['rejects missed', 1, 0],
+  ])('%s entries on a follower with less than half of the reserve', (_name, commitSeq, lastSeq) => {
+    const a = new ScriptedWorker();
+    a.diskMeasured({ freeBytes: 0.4 * reserve, emptyInLogBytes: reserve });
+    a.from('b', a.appendMessage({ epoch: 1, previousSeq: 0, commitSeq, entries: [entry(1, 1)] }));
+    expect(a.replica.log.lastSeq).toBe(lastSeq);
+  });
+
+  it('stops retaining entries for a connected follower, which no longer counts as caught up', () => {
+    const a = serving();
+    submit(a, put('key'));
+    a.diskMeasured({ freeBytes: 0.9 * reserve });
+    expect(compact(a)).toBe(0);
+    a.diskMeasured({ freeBytes: 0.3 * reserve });
+    expect(compact(a)).toBe(1);
+    a.pass(5_000);
+    expect(buildReplicaReport(a.replica).followers).toMatchObject([{ caughtUp: false }, { caughtUp: true }]);
+  });
+
+  it.each([
+    ['space runs out', { freeBytes: 0.3 * reserve }],
+    [
+      'the log reaches its limit',
+      { freeBytes: totalBytes / 2, totalBytes, keptInLogBytes: 0.3 * totalBytes },
+    ],
+  ])('aborts an outgoing snapshot when %s, and offers another later', (_name, space) => {
+    const a = serving({ lastSeq: 8, commitSeq: 8, appliedSeq: 8, baseSeq: 8 });
+    a.from('b', a.reportMessage(2, {}));
+    submit(a, put('key'));
+    expect(compact(a)).toBe(8);
+    a.diskMeasured(space);
+    a.pass(500);
+    a.from('b', a.reportMessage(2, {}));
+    expect(a.worker.snapshotsBeingSent).toBe(0);
+    a.diskMeasured(space);
+    expect(compact(a)).toBe(9);
+    a.from('b', a.reportMessage(2, {}));
+    expect(a.worker.snapshotsBeingSent).toBe(1);
+  });
+});
+
+it.each([
+  [2, false],
+  [1, true],
+])('a primary opens %i snapshots at once if isWalOversized is %s', (count, isWalOversized) => {
+  const a = serving({ lastSeq: 8, commitSeq: 8, appliedSeq: 8, baseSeq: 8 });
+  a.diskMeasured({ freeBytes: totalBytes, isWalOversized });
+  for (const peer of ['b', 'c']) a.from(peer, a.reportMessage(2, {}));
+  expect(a.worker.snapshotsBeingSent).toBe(count);
+});
+
+describe('idempotency records', () => {
+  const reading = transaction('increment', [Buffer.from('{q}value')]);
+  const writes = {
+    withoutKey: reading,
+    put: { ...put('key'), idempotencyKey: 'a' },
+    reading: { ...reading, idempotencyKey: 'b' },
+  };
+
+  function fill(a: ScriptedWorker, share: number): void {
+    a.diskMeasured({ freeBytes: totalBytes / 2, totalBytes });
+    a.idempotencyBytes = share * totalBytes;
+    a.pass(1_000);
+  }
+
+  it.each([
+    [0.12, ['withoutKey', 'put', 'reading']],
+    [0.13, ['withoutKey', 'put']],
+    [0.26, ['withoutKey']],
+  ])('that use %d of the disk admit %j', (share, names) => {
+    const a = serving();
+    fill(a, share);
+    expect(admitted(a, writes)).toEqual(names);
+  });
+
+  it('answer a retry at their limit and on a full disk', () => {
+    const a = serving();
+    submit(a, writes.put);
+    fill(a, 0.3);
+    expect(submit(a, writes.reading)).toMatchObject({ reason: 'overloaded' });
+    a.diskMeasured({ freeBytes: 0 });
+    expect(submit(a, writes.put)).toMatchObject({ type: 'applied', replayed: true });
+  });
+
+  it('age without log entries', () => {
+    const a = serving();
+    const logTimeAfter = (ms: number) => {
+      a.pass(ms);
+      return a.cleanup?.replicas[0]?.logTime ?? NaN;
+    };
+    const before = logTimeAfter(1_000);
+    expect(logTimeAfter(5_000)).toBe(before + 5_000);
+  });
+});
