@@ -264,13 +264,13 @@ groups:
           runbook_url: docs/runbooks/KvorumCheckpointLagging.md
       - alert: KvorumOverloaded
         expr: |-
-          rate(kvorum_requests_overloaded_total{cluster!=""}[5m]) > 0
+          rate(kvorum_rejections_total{cluster!="",limit!~"rate_limit|disk_space|request_time|request_size|unauthenticated|pipelining|unread_status"}[5m]) > 0
         for: 5m
         labels:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} in {{ $labels.namespace }}/{{ $labels.cluster }} is overloaded"
-          description: The worker rejects {{ $value | humanize }} requests per second with status 429 because too many are in flight.
+          description: It rejects {{ $value | humanize }} requests per second at the limit {{ $labels.limit }}.
           runbook_url: docs/runbooks/KvorumOverloaded.md
       - alert: KvorumEventLoopLagging
         expr: |-
