@@ -22,6 +22,8 @@ const smallReserve = 1 / 16;
 /** A client is light while its other reservations total at most this many bytes. */
 const lightBytes = 512 * 1024;
 const waitMsMax = 2_000;
+/** Bytes that are granted to waiters at once. Their work starts immediately, and blocks the event loop. */
+const grantBytesMax = 2 * 1024 * 1024;
 
 interface Scheduling {
   clock: { now(): number };
@@ -162,7 +164,11 @@ class Pool {
     this.used += bytes;
     if (held > 0) this.held.set(client, held);
     else this.held.delete(client);
-    if (bytes >= 0 || this.waiting.size === 0 || this.isServeScheduled) return;
+    if (bytes < 0) this.scheduleServe();
+  }
+
+  private scheduleServe(): void {
+    if (this.waiting.size === 0 || this.isServeScheduled) return;
     this.isServeScheduled = true;
     this.scheduling.defer(() => this.serveWaiters());
   }
@@ -196,16 +202,18 @@ class Pool {
     this.isServeScheduled = false;
     if (this.waiting.size === 0) return;
     const now = this.now();
+    const usedMax = this.used + grantBytesMax;
     const results: [Waiter, boolean][] = [];
     for (const [client, queue] of [...this.waiting].sort(([a], [b]) => this.heldBy(a) - this.heldBy(b))) {
       for (const waiter of queue) {
         const isLate = waiter.deadline <= now;
-        if (!isLate && !waiter.tryGrow()) break;
+        if (!isLate && (this.used >= usedMax || !waiter.tryGrow())) break;
         queue.delete(waiter);
         results.push([waiter, !isLate]);
       }
       if (queue.size === 0) this.waiting.delete(client);
     }
+    if (this.used >= usedMax) this.scheduleServe();
     for (const [{ done }, isGranted] of results) done(isGranted);
   }
 }

@@ -84,6 +84,18 @@ describe('a memory pool', () => {
     expect([reservation.grow(1), used()]).toEqual([false, 0]);
   });
 
+  it('spreads the start of many waiters over event loop iterations', async () => {
+    const { budget, open } = setUp();
+    const release = exhaust(budget, 'heavy');
+    let started = 0;
+    for (let count = 0; count < 6; count += 1) open('heavy').growWhenFree(mebibyte, () => (started += 1));
+    release();
+    for (const expected of [2, 4, 6]) {
+      await Promise.resolve();
+      expect(started).toBe(expected);
+    }
+  });
+
   it('serves the waiters of a client in order, and rejects them after two seconds', async () => {
     const { clock, budget, open } = setUp();
     const release = exhaust(budget, 'heavy');

@@ -128,6 +128,7 @@ it.each(['log', 'table'])(
       const value = encodeTransaction({ conditions: [], operations, reads });
       const { lastSeq } = a.replica.log;
       a.worker.write(0, 2, { ...put('x'), type: 'transaction', value }, () => undefined);
+      a.settle();
       return a.replica.log.lastSeq > lastSeq;
     };
     a.write('large', new Uint8Array(1024 * 1024));
@@ -135,7 +136,8 @@ it.each(['log', 'table'])(
     if (source === 'table') a.pass(100);
     a.settle();
     expect(a.replica.log.appliedSeq > 0).toBe(source === 'table');
-    expect(['large', 'large', 'large', 'small'].map(isAdmitted)).toEqual([true, true, false, true]);
+    const reads = ['large', 'large', 'large', 'large', 'small'];
+    expect(reads.map(isAdmitted)).toEqual([true, true, true, false, true]);
     commit();
     expect(isAdmitted('large')).toBe(true);
   },
