@@ -52,6 +52,7 @@ export class HttpServer {
   private leaving = false;
   /** Time at which the connections were last ended, or null if the worker is fit. */
   private dismissedAt: number | null = null;
+  private readonly dismissed = new WeakSet<object>();
   private stopSweeping: (() => void) | null = null;
   /** The number of connections accepted so far. */
   private accepted = 0;
@@ -80,7 +81,10 @@ export class HttpServer {
       handle,
       ({ url = '' }) => url.split('?')[0] === importPath,
     );
-    this.listener.server.on('connection', () => (this.accepted += 1));
+    this.listener.server.on('connection', () => {
+      this.accepted += 1;
+      this.startSweeping();
+    });
     options.authorizer?.onChange(() => this.recheck());
   }
 
@@ -161,7 +165,7 @@ export class HttpServer {
     if (this.options.authorizer?.isOpen !== false) admission.markAuthenticated();
     const connection = new Connection(admission, this.context);
     this.connections.add(connection);
-    this.stopSweeping ??= startAlignedTimer(() => this.sweep(), sweepMs);
+    this.startSweeping();
     return connection;
   }
 
@@ -178,22 +182,31 @@ export class HttpServer {
     };
   }
 
+  private startSweeping(): void {
+    this.stopSweeping ??= startAlignedTimer(() => this.sweep(), sweepMs);
+  }
+
   /** Checks the deadlines of all connections from a single timer, which stops when there are none. */
   private sweep(): void {
     const now = this.options.clock.now();
     for (const connection of [...this.connections]) connection.sweep(now);
     this.dismissIfUnfit(now);
-    if (this.connections.size > 0) return;
+    if (this.connectionCount > 0) return;
     this.stopSweeping?.();
     this.stopSweeping = null;
   }
 
   private dismissIfUnfit(now: number): void {
-    if (this.connections.size === 0 || this.options.isUnfit?.() !== true) {
+    if (this.connectionCount === 0 || this.options.isUnfit?.() !== true) {
       this.dismissedAt = null;
     } else if (now - (this.dismissedAt ?? -Infinity) >= dismissIntervalMs) {
       this.dismissedAt = now;
       for (const connection of [...this.connections]) connection.dismiss();
+      // A first request may be in transit, so an unused connection is closed only in the next round.
+      for (const { socket } of this.listener.pools.new.members.items()) {
+        if (this.dismissed.has(socket)) socket.destroy();
+        this.dismissed.add(socket);
+      }
     }
   }
 
