@@ -10,8 +10,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '17'
-    kvorum.dev/schema-digest: d04fc7dd788f0a7b
+    kvorum.dev/schema-revision: '18'
+    kvorum.dev/schema-digest: 98bb0100e38cfda0
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -69,7 +69,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 17
+          title: KvorumCluster, schema revision 18
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -379,8 +379,8 @@ spec:
                         pattern: ^(\*\.)?[A-Za-z0-9_.:-]+$
                     allowUnauthenticatedLoopback:
                       type: boolean
-                      description: If true (default), requests to a pod's loopback address, such as those of kubectl port-forward, need
-                        neither a token nor TLS. Set it to false if a service mesh forwards traffic to that address.
+                      description: If true (default), requests to 127.0.0.1:8081 in a worker pod, the port for kubectl port-forward, need
+                        neither a token nor TLS.
                   x-kubernetes-validations:
                     - rule: "!has(self.tlsSecretName) || !(has(self.issuerRef) || has(self.caSecretName) && self.caSecretName != '')"
                       message: tlsSecretName cannot be combined with issuerRef or caSecretName
@@ -674,9 +674,9 @@ spec:
                               KVORUM_ALLOWED_HOSTS|KVORUM_ALLOWED_ORIGINS|KVORUM_TLS|KVORUM_TLS_CERT|KVORUM_TLS_KEY|KVO\
                               RUM_BACKUP_CREDENTIALS|KVORUM_BACKUP_IDENTITY|KVORUM_READ_MODE|KVORUM_SHUTDOWN_DELAY|KVOR\
                               UM_SHUTDOWN_DELAY_MS|KVORUM_LOG_LEVEL|KVORUM_LOG_FORMAT|KVORUM_DEGRADED_LATENCY|KVORUM_DE\
-                              GRADED_LATENCY_MS|KVORUM_HEARTBEAT_INTERVAL|KVORUM_HEARTBEAT_INTERVAL_MS|KVORUM_HEARTBEAT\
-                              _TIMEOUT|KVORUM_HEARTBEAT_TIMEOUT_MS|KVORUM_MAX_CONCURRENT_TRANSFERS|KVORUM_MAX_TRANSFER_\
-                              RATE)$')"
+                              GRADED_LATENCY_MS|KVORUM_LOOPBACK_PORT|KVORUM_HEARTBEAT_INTERVAL|KVORUM_HEARTBEAT_INTERVA\
+                              L_MS|KVORUM_HEARTBEAT_TIMEOUT|KVORUM_HEARTBEAT_TIMEOUT_MS|KVORUM_MAX_CONCURRENT_TRANSFERS\
+                              |KVORUM_MAX_TRANSFER_RATE)$')"
                             message: the operator sets this variable; use the corresponding field of the spec, if there is one
                       value:
                         type: string
@@ -1137,6 +1137,8 @@ spec:
                     revision16:
                       type: boolean
                     revision17:
+                      type: boolean
+                    revision18:
                       type: boolean
                 observedGeneration:
                   type: integer
