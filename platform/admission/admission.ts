@@ -16,6 +16,8 @@ export interface ListenerLimits {
   /** Maximum number of authenticated connections, excluding streams. As many new connections may be waiting. */
   connectionsMax: number;
   unauthenticatedMax: number;
+  /** Time for a TLS connection's first request, during which further handshakes of its address cannot evict it. */
+  handshakeGraceMs: number;
   /** Maximum combined size of the request line and header fields. */
   headBytesMax: number;
   /** Timeout for a TLS handshake, and from the first byte of a request to the end of its headers. */
@@ -32,6 +34,7 @@ export interface ListenerLimits {
 export const defaultListenerLimits: ListenerLimits = {
   connectionsMax: 1_024,
   unauthenticatedMax: 128,
+  handshakeGraceMs: 0,
   headBytesMax: 16 * 1024,
   headMs: 10_000,
   bodyMs: 30_000,
@@ -60,6 +63,7 @@ export class Admission {
   /** Returns when the connection became idle, or Infinity if it is in use. The protocol may replace it. */
   idleSince = (): number => Infinity;
   private client = '';
+  private graceEndsAt = 0;
   private pool: Pool | null = null;
   private cancelTurn: (() => void) | null = null;
 
@@ -81,6 +85,21 @@ export class Admission {
   /** False also for a stream, which is in no pool. */
   get isUnauthenticated(): boolean {
     return this.pool === this.pools.unauthenticated;
+  }
+
+  /**
+   * Moves the connection to the unauthenticated pool for its TLS handshake. Returns false if it must keep waiting,
+   * so that a client that opens thousands of connections at once does not evict its own.
+   */
+  beginHandshake(now: number): boolean {
+    const { unauthenticated, limits } = this.pools;
+    const { members } = unauthenticated;
+    // Some room remains for probes and for other addresses.
+    const oldest = members.size >= 0.75 * limits.unauthenticatedMax ? members.oldestOfLargest() : undefined;
+    if (oldest?.address === this.address && now < oldest.graceEndsAt) return false;
+    this.markUnauthenticated();
+    this.graceEndsAt = now + limits.handshakeGraceMs;
+    return true;
   }
 
   /** Makes this the newest connection of the unauthenticated pool. */
@@ -115,6 +134,7 @@ export class Admission {
     this.cancelTurn?.();
     this.pool?.members.delete(this);
     this.pool = null;
+    this.graceEndsAt = 0;
   }
 
   private join(pool: Pool, client: string): void {

@@ -93,10 +93,10 @@ export class Listener {
     const activate = () => {
       timer.cancel();
       socket.off('data', receive).off('end', abandon);
-      admission.markUnauthenticated();
     };
-    const startHandshake = () => {
+    const startHandshake = (): void => {
       if (!tls?.context) return void abandon();
+      if (!admission.beginHandshake(performance.now())) return admission.takeTurn(startHandshake);
       activate();
       socket.pause().unshift(hello);
       hello = null;
@@ -107,6 +107,7 @@ export class Listener {
     const receive = (chunk: Buffer) => {
       if (hello === null && (chunk[0] !== tlsHandshakeByte || !tls?.context)) {
         activate();
+        admission.markUnauthenticated();
         return this.options.onPlaintext(admission, chunk);
       }
       if (hello === null) admission.takeTurn(startHandshake);

@@ -28,6 +28,7 @@ export function httpLimitsFor(memoryLimit: number): Pick<HttpLimits, 'connection
 
 export const defaultHttpLimits: HttpLimits = {
   ...defaultListenerLimits,
+  handshakeGraceMs: 5_000,
   unauthenticatedMax: 512,
   fieldsMax: 64,
   ...httpLimitsFor(defaultMemoryLimit),

@@ -88,7 +88,8 @@ describe('the client port', () => {
     ['no token', () => head('GET /v1/kv/a')],
     ['a token without permissions', (token) => head('GET /v1/kv/a', token)],
   ])('serves clients and probes next to callers that send %s', async (_title, text) => {
-    const { api, port, as } = await startApi({ httpLimits: { connectionsMax: 4, unauthenticatedMax: 4 } });
+    const httpLimits = { connectionsMax: 4, unauthenticatedMax: 4, handshakeGraceMs: 0 };
+    const { api, port, as } = await startApi({ httpLimits });
     const token = await as('shop/cart');
     const idle = open(port, head('GET /v1/kv/a', token));
     await idle.untilReceived('404 Not');
@@ -112,6 +113,13 @@ describe('the client port', () => {
       expect(await post(await as('shop/cart', await FakeTokenIssuer.create()))).toMatch(/^HTTP\/1.1 401/);
     },
   );
+
+  it('serves a burst of TLS connections that exceeds the allowance for unauthenticated callers', async () => {
+    const { port, as } = await startApi({ httpLimits: { unauthenticatedMax: 2, handshakeGraceMs: 60_000 } });
+    const request = head('GET /v1/kv/a', await as('shop/cart'));
+    const send = () => open(port, request, dial({ host, port }, testKeys.forAttempt(0)));
+    await Promise.all(Array.from({ length: 50 }, () => send().untilReceived('404 Not')));
+  });
 
   it('responds in order to pipelined requests with and without a token', async () => {
     const { port, as } = await startApi();
