@@ -1,5 +1,6 @@
 /** Converts the dumps of etcd and Consul to the rows of an export file. Memory use is bounded by one record. */
 import { Buffer, isUtf8 } from 'node:buffer';
+import { tryParseJson } from '../core/json.js';
 import { defaultLimits } from '../core/limits.js';
 
 export const dumpFormats = ['etcd', 'consul'] as const;
@@ -72,7 +73,7 @@ export async function* convertDump(
 /** Returns the line for a record, or an empty string if the record is omitted. */
 function convertRecord(record: Buffer, number: number, options: DumpOptions, report: DumpReporter): string {
   const text = record.toString();
-  const fields = (isUtf8(record) ? parseJson(text) : undefined) as Record<string, unknown> | undefined;
+  const fields = (isUtf8(record) ? tryParseJson(text) : undefined) as Record<string, unknown> | undefined;
   const isEtcd = options.format === 'etcd';
   // etcd omits an empty value.
   const { key: name, value = isEtcd ? '' : undefined } = fields ?? {};
@@ -108,14 +109,6 @@ function findProblem(key: Buffer, valueBytes: number, maxValueBytes: number): st
 function decodeBase64(text: unknown): Buffer | undefined {
   const bytes = typeof text === 'string' ? Buffer.from(text, 'base64') : undefined;
   return bytes?.toString('base64') === text ? bytes : undefined;
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 /**
@@ -165,7 +158,7 @@ class RecordSplitter {
 
   /** Returns the parsed envelope. */
   end(): unknown {
-    const envelope = this.isInRecord ? undefined : parseJson(this.envelope + this.take().toString());
+    const envelope = this.isInRecord ? undefined : tryParseJson(this.envelope + this.take().toString());
     if (envelope === undefined) throw new InvalidDumpError('The file is truncated or is not valid JSON.');
     return envelope;
   }

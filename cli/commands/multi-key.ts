@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { buffer } from 'node:stream/consumers';
 import { InvalidArgumentError, type Command } from 'commander';
+import { tryParseJson } from '../../core/json.js';
 import { sendTransaction } from '../../client/src/operations/transaction-request.js';
 import { asHttpCollection } from '../../client/src/transport/json-request.js';
 import { increment, listKeys } from '../../client/src/index.js';
@@ -73,12 +74,8 @@ async function readText(file: string): Promise<string> {
 }
 
 function parseJsonObject(source: string, file: string): object {
-  try {
-    const content = JSON.parse(source) as unknown;
-    if (typeof content === 'object' && content !== null) return content;
-  } catch {
-    // Invalid JSON is reported below.
-  }
+  const content = tryParseJson(source);
+  if (typeof content === 'object' && content !== null) return content;
   throw new UsageError(`${file} must contain a JSON object such as {"if":[…],"do":[…],"read":[…]}`);
 }
 

@@ -1,4 +1,5 @@
 /** Reads status endpoints of workers or the controller. Unlike key requests, each URL is tried only once. */
+import { tryParseJson } from '../../core/json.js';
 import {
   AccessError,
   InvalidRequestError,
@@ -72,7 +73,7 @@ async function requestStatus<View>(
     const signal = AbortSignal.timeout(limitMs);
     const response = await fetch(url, { ...uncachedGetInit, headers, signal });
     status = response.status;
-    view = parseIfJson(await response.text());
+    view = tryParseJson(await response.text());
   } catch (cause) {
     return new UnavailableError(`No response from ${url}`, { ...noResponse, cause });
   }
@@ -83,15 +84,6 @@ async function requestStatus<View>(
   if (status === 200 && isStatus) return view as View;
   const errorOptions = { code, applied: 'nothing' } as const;
   return new (errorClassFor(status, code))(`${detail} (${status} ${code}, at ${url})`, errorOptions);
-}
-
-function parseIfJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    if (error instanceof SyntaxError) return null;
-    throw error;
-  }
 }
 
 function errorClassFor(status: number, code: string): typeof KvorumError {

@@ -1,6 +1,6 @@
 /** Fetches the cluster status from the controller's public HTTP API. */
+import { isJsonObject } from '../../core/json.js';
 import type { RestoreFailure } from '../../core/backup/restore-message.js';
-import { isJsonObject } from '../../platform/access/field-validation.js';
 
 export interface WorkerStatus {
   id: string;

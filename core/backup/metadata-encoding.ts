@@ -5,6 +5,7 @@
  * release can therefore verify it, even if the object has properties that the release does not know. The
  * checksum detects accidental corruption, not tampering.
  */
+import { isJsonObject, tryParseJson } from '../json.js';
 import { obsoleteFormatMessage, oldestDataFormat } from '../ring/data-format.js';
 
 /** Thrown if a backup metadata file, such as a manifest, is corrupt or has an unsupported format. */
@@ -41,11 +42,7 @@ export const createListValidator =
     Array.isArray(value) && value.every(isItem);
 
 export function createObjectValidator(checks: Record<string, JsonValidator>): JsonValidator {
-  return (value) => isObject(value) && invalidField(value, checks) === undefined;
-}
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+  return (value) => isJsonObject(value) && invalidField(value, checks) === undefined;
 }
 
 function invalidField(value: Fields, checks: Record<string, JsonValidator>): string | undefined {
@@ -70,13 +67,9 @@ export function encodeMetadata(document: object, indent = 0): Uint8Array {
 export function parseMetadata(text: string, schema: MetadataSchema): object {
   const { subject, format, checks } = schema;
   const corrupt = (reason: string) => new InvalidMetadataError(`${subject} is corrupt: ${reason}.`);
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw corrupt('the file is truncated or is not JSON');
-  }
-  if (!isObject(value)) throw corrupt('the content is not a JSON object');
+  const value = tryParseJson(text);
+  if (value === undefined) throw corrupt('the file is truncated or is not JSON');
+  if (!isJsonObject(value)) throw corrupt('the content is not a JSON object');
   const { checksum, ...document } = value;
   if (checksum !== undefined && !hasChecksum(document, checksum))
     throw corrupt('the checksum does not match the content');

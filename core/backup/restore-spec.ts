@@ -1,4 +1,5 @@
 /** Specifies the backup from which to restore. It is transmitted as ASCII JSON and parsed by its consumer. */
+import { tryParseJson } from '../json.js';
 import { validateTargetSpec, type TargetSpec } from './target-spec.js';
 
 export interface RestoreSpec {
@@ -22,12 +23,7 @@ export function formatRestoreSpec(restore: RestoreSpec): string {
 
 /** Parses the output of {@link formatRestoreSpec}. Returns null if the text is invalid. */
 export function parseRestoreSpec(text: string): RestoreSpec | null {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return null;
-  }
+  const value = tryParseJson(text);
   if (typeof value !== 'object' || value === null) return null;
   const { target, store, backup, at } = value as Record<string, unknown>;
   const spec = validateTargetSpec(target);

@@ -2,6 +2,7 @@
  * JSON encoding of the ring, as persisted by ring stores. Parsing validates everything, because the text may
  * be corrupt or edited by hand. Invalid text is an error, and is never treated as a missing ring.
  */
+import { isJsonObject, tryParseJson } from '../json.js';
 import {
   maxReservationOwners,
   type EpochReservation,
@@ -53,12 +54,8 @@ export function formatRing(record: RingRecord): string {
 
 /** Parses and validates a persisted ring. @throws RingJsonError */
 export function parseRing(text: string): RingRecord {
-  let document: unknown;
-  try {
-    document = JSON.parse(text);
-  } catch {
-    throw new RingJsonError('the ring is not valid JSON');
-  }
+  const document = tryParseJson(text);
+  if (document === undefined) throw new RingJsonError('the ring is not valid JSON');
   return parseRingJson(document);
 }
 
@@ -107,7 +104,7 @@ function parseReservation(value: unknown, epochCounter: number): EpochReservatio
 
 /** Returns the data format. It is checked first, because other formats may have different fields. */
 function dataFormatOf(document: unknown): number {
-  require(isObject(document), 'ring is not an object');
+  require(isJsonObject(document), 'ring is not an object');
   const version = document.formatVersion;
   require(isInteger(version) && version > 0, 'formatVersion is not a positive integer');
   const format = version - documentFormatOffset;
@@ -123,12 +120,8 @@ function require(condition: boolean, problem: string): asserts condition {
 
 const isInteger = (value: unknown): value is number => Number.isSafeInteger(value);
 
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 function parseFields(value: unknown, path: string, names: readonly string[]): Record<string, unknown> {
-  require(isObject(value), `${path} is not an object`);
+  require(isJsonObject(value), `${path} is not an object`);
   for (const name of names) require(Object.hasOwn(value, name), `${path} has no field ${name}`);
   // Reject unknown fields, because they would be lost when this process writes the ring again.
   for (const name of Object.keys(value))
@@ -172,7 +165,7 @@ function workerId(value: unknown, path: string): WorkerId {
 }
 
 function parseMembers(value: unknown): Record<WorkerId, RingMember> {
-  require(isObject(value), 'members is not an object');
+  require(isJsonObject(value), 'members is not an object');
   const entries = Object.entries(value);
   require(entries.length <= membersMax, `members has more than ${membersMax} entries`);
   const members: Record<WorkerId, RingMember> = {};

@@ -7,6 +7,7 @@
  */
 import { open, readFile, rename } from 'node:fs/promises';
 import path from 'node:path';
+import { tryParseJson } from '../../core/json.js';
 import { formatRing, RingJsonError, parseRingJson } from '../../core/ring/ring-json.js';
 import { parseRingMetadata, type RingMetadata } from '../../core/ring/ring-metadata.js';
 import { checksum } from '../../platform/checksum.js';
@@ -166,12 +167,8 @@ function checksumOf(formatted: string): number {
  * @throws RingJsonError if it is malformed or the ring's checksum does not match.
  */
 function parseStored(text: string): Stored {
-  let document: unknown;
-  try {
-    document = JSON.parse(text);
-  } catch {
-    throw new RingJsonError('the ring file is not JSON');
-  }
+  const document = tryParseJson(text);
+  if (document === undefined) throw new RingJsonError('the ring file is not JSON');
   if (typeof document !== 'object' || document === null)
     throw new RingJsonError('the content of the ring file is not an object');
   const { revision, checksum, ring, notes, notesChecksum } = document as Record<string, unknown>;

@@ -8,10 +8,11 @@
  * resource, it ignores those and enforces the rest.
  */
 import { z } from 'zod';
+import { isJsonObject } from '../../core/json.js';
 import { AccessDocumentError, parseGrantSpec, type AccessGrant } from './policy-parser.js';
 import { auditLevels, type AuditLevel, authModes, type AuthMode } from './auth-mode.js';
 import { tlsModes, type TlsMode } from '../configuration/tls-settings.js';
-import { isJsonObject, parseWithSchema } from './field-validation.js';
+import { parseWithSchema } from './field-validation.js';
 import { parsePublicKeys } from './public-keys.js';
 import type { TokenIssuer } from './jwt-verifier.js';
 

@@ -6,12 +6,6 @@ export class AccessDocumentError extends Error {
   override readonly name = 'AccessDocumentError';
 }
 
-type Fields = Readonly<Record<string, unknown>>;
-
-export function isJsonObject(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 /**
  * Parses `value` with `schema`.
  *

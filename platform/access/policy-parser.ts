@@ -1,9 +1,10 @@
 /** Parses access policies: YAML files with one or more `KvorumAccess` documents, and single documents. */
 import { parseAllDocuments, type Document } from 'yaml';
 import { z } from 'zod';
+import { isJsonObject } from '../../core/json.js';
 import type { PermissionRule, AccessVerb } from '../../core/access/permissions.js';
 import { accessSpecSchema, type Subject } from './access-schema.js';
-import { AccessDocumentError, isJsonObject, parseWithSchema } from './field-validation.js';
+import { AccessDocumentError, parseWithSchema } from './field-validation.js';
 import { keyPatternRange } from './key-pattern.js';
 import type { RateLimits } from './rate-limits.js';
 

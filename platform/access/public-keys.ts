@@ -1,5 +1,5 @@
 /** Validation of JSON Web Key Sets (RFC 7517), as published by token issuers and stored in policies. */
-import { isJsonObject } from './field-validation.js';
+import { isJsonObject } from '../../core/json.js';
 import type { PublicKey } from './jwt-verifier.js';
 
 const maxKeys = 64;

@@ -1,5 +1,6 @@
 /** Sends requests to the Kubernetes API with the user's kubeconfig credentials. */
 import { IsomorphicFetchHttpLibrary, KubeConfig, RequestContext } from '@kubernetes/client-node';
+import { isJsonObject, tryParseJson } from '../../../core/json.js';
 import {
   AccessError,
   InvalidRequestError,
@@ -157,12 +158,8 @@ function toApiError(method: Method, response: ApiResponse): KvorumError {
 }
 
 function parseBody({ text }: ApiResponse): { items?: unknown[]; message?: string } {
-  try {
-    const body: unknown = JSON.parse(text);
-    return typeof body === 'object' && body !== null ? body : {};
-  } catch {
-    return {};
-  }
+  const body = tryParseJson(text);
+  return isJsonObject(body) ? body : {};
 }
 
 /** Formats an error with its causes, because a message such as "fetch failed" is not informative. */

@@ -6,6 +6,7 @@
 import { type Buffer, isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { setImmediate as nextIteration } from 'node:timers/promises';
+import { isJsonObject, tryParseJson } from '../../../core/json.js';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import { KvorumError, type ErrorCode } from '../../../core/errors.js';
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
@@ -207,13 +208,8 @@ export class FileImporter {
   }
 
   private parseObject(text: string): Record<string, unknown> {
-    try {
-      const parsed = JSON.parse(text) as unknown;
-      if (typeof parsed === 'object' && parsed !== null && !Array.isArray(parsed))
-        return parsed as Record<string, unknown>;
-    } catch {
-      // Reported below.
-    }
+    const parsed = tryParseJson(text);
+    if (isJsonObject(parsed)) return parsed;
     throw this.invalidLine('not a JSON object');
   }
 

@@ -4,6 +4,7 @@
  */
 import { Buffer } from 'node:buffer';
 import { gunzip, gzip } from 'node:zlib';
+import { isJsonObject, tryParseJson } from '../../../core/json.js';
 import type { RequiredPermission } from '../../../core/access/permissions.js';
 import {
   notAppliedOutcome,
@@ -60,12 +61,8 @@ export type UpdateStateResult =
 /** Returns the `ID` field of Terraform's lock information, or null if `info` is not valid as such. */
 export function parseLockId(info: Uint8Array): string | null {
   if (info.length > maxLockBytes) return null;
-  try {
-    const { ID: id } = JSON.parse(Buffer.from(info).toString()) as { ID?: unknown };
-    return typeof id === 'string' && id !== '' ? id : null;
-  } catch {
-    return null;
-  }
+  const lock = tryParseJson(Buffer.from(info).toString());
+  return isJsonObject(lock) && typeof lock.ID === 'string' && lock.ID !== '' ? lock.ID : null;
 }
 
 export const getStateOperation: Operation<GetStateCommand, GetStateResult | NotAppliedOutcome> = {

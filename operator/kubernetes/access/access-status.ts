@@ -1,11 +1,11 @@
 /** Builds the statuses that report access policy propagation, for KvorumAccess and KvorumCluster objects. */
+import { isJsonObject } from '../../../core/json.js';
 import { maxEpochNumber } from '../../../core/ring/epoch-bounds.js';
 import { parseIssuers } from '../../../platform/access/compiled-policy.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
 import type { TokenIssuer } from '../../../platform/access/jwt-verifier.js';
 import { nameOf, uidOf, buildCondition, type ApiObject, type Condition } from '../api/api-objects.js';
 import type { ReportedPolicyVersion } from '../controller-host.js';
-import { isJsonObject } from '../../../platform/access/field-validation.js';
 import { asObject, asArray } from '../objects/untrusted-fields.js';
 import { accessObjectStatus } from '../schemas/access.js';
 import { clusterAccessStatusSchema } from '../schemas/cluster.js';

@@ -5,6 +5,7 @@
  * use.
  */
 import { IsomorphicFetchHttpLibrary, RequestContext, Watch, type KubeConfig } from '@kubernetes/client-node';
+import { tryParseJson } from '../../../core/json.js';
 import {
   toApiResponse,
   type ApiResponse,
@@ -78,11 +79,8 @@ export class ClientTransport implements ApiTransport {
 
 /** Parses a response body as JSON, falling back to the raw text (for example, a proxy's error page). */
 function parseBody(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return text;
-  }
+  const body = tryParseJson(text);
+  return body === undefined ? text : body;
 }
 
 /** Formats an error with its chain of causes, because 'fetch failed' is uninformative without them. */

@@ -3,13 +3,13 @@
  * data. Determines the PVC and Secrets that the workers need to read that backup. They are used only while
  * the cluster is being created. Afterwards they can be deleted, even if `spec.restore` remains set.
  */
+import { isJsonObject } from '../../../core/json.js';
 import { formatRestoreSpec } from '../../../core/backup/restore-spec.js';
 import type { ApiObject, PodSpec } from '../api/api-objects.js';
 import type { ClusterSpecFields } from '../schemas/cluster.js';
 import { asObject } from './untrusted-fields.js';
 import { toBackupTargetSpec } from './backup-volume.js';
 import { clusterObjectNames } from './object-names.js';
-import { isJsonObject } from '../../../platform/access/field-validation.js';
 
 export interface RestoreSource {
   /** A `RestoreSpec` as JSON. */

@@ -2,8 +2,7 @@
  * Accessors for the JSON of custom resources. The installed CRD can differ from the one that this operator
  * was built for, so no field is assumed to have the type that the schema specifies.
  */
-
-import { isJsonObject } from '../../../platform/access/field-validation.js';
+import { isJsonObject } from '../../../core/json.js';
 
 export type UntrustedObject = Record<string, unknown>;
 

@@ -4,6 +4,7 @@
  * sends all of it.
  */
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { tryParseJson } from '../../../core/json.js';
 import { parseRing, toPersistedRing } from '../../../core/ring/ring-json.js';
 import { parseRingMetadata, type RingMetadata } from '../../../core/ring/ring-metadata.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
@@ -51,11 +52,7 @@ export function decodeRingConfigMapData(contents: RingConfigMapData): DecodedRin
  * is treated as absent.
  */
 function parseMetadata(json: string | undefined): RingMetadata | null {
-  try {
-    return json === undefined ? null : parseRingMetadata(JSON.parse(json));
-  } catch {
-    return null;
-  }
+  return parseRingMetadata(tryParseJson(json ?? ''));
 }
 
 function unpack(packed: string): string {

@@ -3,7 +3,7 @@
  * against the installed CRD, which can be newer than this operator or edited by hand.
  */
 import type { z } from 'zod';
-import { isJsonObject } from '../../../platform/access/field-validation.js';
+import { isJsonObject } from '../../../core/json.js';
 import { asObject, truncateNesting, type UntrustedObject } from '../objects/untrusted-fields.js';
 
 export interface ParsedFields<T> {
