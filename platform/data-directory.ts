@@ -79,3 +79,12 @@ export function rejectObsoleteRingStore(directory: string): void {
     if (error instanceof ObsoleteRingError) throw new StartupError(obsoleteFormatMessage(file));
   }
 }
+
+/** Returns the parsed content of a file, or null if it is missing or invalid. */
+export function readJsonFile(file: string): Record<string, unknown> | null {
+  try {
+    return JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown> | null;
+  } catch {
+    return null;
+  }
+}

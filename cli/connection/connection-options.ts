@@ -1,4 +1,5 @@
 /** Connection options shared by all commands: the target cluster, credentials and timeout. */
+import { readEnvironment } from '../../client/src/runtime/node-modules.js';
 import { bytes, connect, whoami, type Codec, type Collection } from '../../client/src/index.js';
 import { createTokenSource } from '../../client/src/runtime/credentials.js';
 import type { AgentFetch } from './http-agent-fetch.js';
@@ -82,11 +83,6 @@ export function createClient(options: ConnectionOptions, contentType?: string): 
     '',
     codec,
   );
-}
-
-function readEnvironment(name: string): string | undefined {
-  const text = process.env[name];
-  return text === '' ? undefined : text;
 }
 
 /**

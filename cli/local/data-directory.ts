@@ -12,6 +12,7 @@ import {
   rejectObsoleteRingStore,
   toDataDirectoryError,
   prepareDataDirectory,
+  readJsonFile,
 } from '../../platform/data-directory.js';
 import { ProcessLock } from '../../platform/process-lock.js';
 import { randomId } from '../../platform/random.js';
@@ -179,7 +180,7 @@ function lockDirectory(directory: string): ProcessLock {
  * @throws StartupError with the upgrade path
  */
 function rejectObsoleteDirectory(directory: string): void {
-  const version = readJson(metadataFile(directory))?.formatVersion;
+  const version = readJsonFile(metadataFile(directory))?.formatVersion;
   if (typeof version === 'number' && version < metadataFormatVersion)
     throw new StartupError(obsoleteFormatMessage(directory));
   rejectObsoleteRingStore(path.dirname(ringFile(directory)));
@@ -197,15 +198,6 @@ function listDirectory(directory: string): string[] {
     return readdirSync(directory);
   } catch {
     return [];
-  }
-}
-
-/** Returns the parsed content of a file, or null if it is missing or invalid. */
-function readJson(file: string): Record<string, unknown> | null {
-  try {
-    return JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown> | null;
-  } catch {
-    return null;
   }
 }
 
@@ -239,7 +231,7 @@ function readMetadata(directory: string): ClusterMetadata | null {
 function rejectUnsafeScaleDown(directory: string, workers: number): void {
   let ring: RingRecord;
   try {
-    ring = parseRingJson(readJson(ringFile(directory))?.ring);
+    ring = parseRingJson(readJsonFile(ringFile(directory))?.ring);
   } catch {
     return;
   }
@@ -253,7 +245,7 @@ function rejectUnsafeScaleDown(directory: string, workers: number): void {
  * that file is missing or invalid.
  */
 function metadataFromRing(directory: string): ClusterMetadata | null {
-  const ring = readJson(ringFile(directory))?.ring as Partial<RingRecord> | undefined;
+  const ring = readJsonFile(ringFile(directory))?.ring as Partial<RingRecord> | undefined;
   const { clusterId, partitionCount: partitions = NaN, replicationFactor = NaN } = ring ?? {};
   const isValid = Number.isSafeInteger(partitions) && Number.isSafeInteger(replicationFactor);
   if (typeof clusterId !== 'string' || !isValid) return null;

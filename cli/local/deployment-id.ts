@@ -5,8 +5,9 @@
  * The file that stores the ID also records its own path, inode and creation time. If these no longer match at
  * startup, the directory was copied, restored or moved, and gets a new ID.
  */
-import { closeSync, fstatSync, fsyncSync, openSync, readFileSync, writeSync, statSync } from 'node:fs';
+import { closeSync, fstatSync, fsyncSync, openSync, writeSync, statSync } from 'node:fs';
 import path from 'node:path';
+import { readJsonFile } from '../../platform/data-directory.js';
 import { randomId } from '../../platform/random.js';
 
 interface DeploymentRecord {
@@ -35,14 +36,10 @@ export function ensureDeploymentId(directory: string): string {
  * the caller generates a new ID.
  */
 function readRecord(file: string): DeploymentRecord | null {
-  try {
-    const record = JSON.parse(readFileSync(file, 'utf8')) as Partial<DeploymentRecord> | null;
-    const { home, path: at, inode, bornAt } = record ?? {};
-    const isValid = [home, at, inode, bornAt].every((field) => typeof field === 'string') && home !== '';
-    return isValid ? (record as DeploymentRecord) : null;
-  } catch {
-    return null;
-  }
+  const record: Partial<DeploymentRecord> | null = readJsonFile(file);
+  const { home, path: at, inode, bornAt } = record ?? {};
+  const isValid = [home, at, inode, bornAt].every((field) => typeof field === 'string') && home !== '';
+  return isValid ? (record as DeploymentRecord) : null;
 }
 
 function isOriginal(file: string, record: DeploymentRecord): boolean {

@@ -5,8 +5,9 @@
  *
  *   lock ▶ compare the revision ▶ write a temporary file, fsync ▶ rename ▶ fsync the directory ▶ unlock
  */
-import { open, readFile, rename } from 'node:fs/promises';
+import { readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { syncDirectoryAsync } from '../../platform/file-sync.js';
 import { tryParseJson } from '../../core/json.js';
 import { formatRing, RingJsonError, parseRingJson } from '../../core/ring/ring-json.js';
 import { parseRingMetadata, type RingMetadata } from '../../core/ring/ring-metadata.js';
@@ -91,7 +92,7 @@ export class LocalRingStore implements RingStore {
     if (stored === null) return { status: 'absent' };
     // The previous writer may have crashed between the rename and the directory fsync. Sync first, so that
     // the controller never acts on a ring that could be lost.
-    await this.syncDirectory();
+    await syncDirectoryAsync(path.dirname(this.file));
     return { status: 'loaded', ...stored };
   }
 
@@ -105,15 +106,9 @@ export class LocalRingStore implements RingStore {
     const revision = `${record.version}-${randomId()}`;
     const text = formatStored(revision, record, notes);
     const temporaryFile = `${this.file}.new`;
-    const handle = await open(temporaryFile, 'w', 0o600);
-    try {
-      await handle.writeFile(text);
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
+    await writeFile(temporaryFile, text, { mode: 0o600, flush: true });
     await rename(temporaryFile, this.file);
-    await this.syncDirectory();
+    await syncDirectoryAsync(path.dirname(this.file));
     this.parsed = { text, stored: { revision, record, notes } };
     return { status: 'swapped', revision };
   }
@@ -133,15 +128,6 @@ export class LocalRingStore implements RingStore {
     } catch (error) {
       if (!(error instanceof RingJsonError)) throw error;
       throw new Error(`${this.file} cannot be read: ${error.message}`, { cause: error });
-    }
-  }
-
-  private async syncDirectory(): Promise<void> {
-    const directory = await open(path.dirname(this.file), 'r');
-    try {
-      await directory.sync();
-    } finally {
-      await directory.close();
     }
   }
 }

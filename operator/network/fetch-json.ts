@@ -1,6 +1,8 @@
 /**
  * Fetches a small JSON document from an untrusted HTTPS URL, with a timeout, a size limit and no redirects.
  */
+import { readStreamWithLimit } from '../../platform/read-stream-with-limit.js';
+
 const timeoutMs = 5_000;
 const maxBytes = 256 * 1024;
 
@@ -11,12 +13,7 @@ export async function fetchPublicJson(url: string): Promise<unknown> {
     await response.body?.cancel();
     throw new Error(`${url} returned status ${response.status}`);
   }
-  const chunks: Uint8Array[] = [];
-  let length = 0;
-  for await (const chunk of response.body as AsyncIterable<Uint8Array>) {
-    length += chunk.length;
-    if (length > maxBytes) throw new Error(`the response of ${url} exceeds ${maxBytes} bytes`);
-    chunks.push(chunk);
-  }
-  return JSON.parse(Buffer.concat(chunks).toString('utf8')) as unknown;
+  const body = await readStreamWithLimit(response.body as AsyncIterable<Uint8Array>, maxBytes);
+  if (body === null) throw new Error(`the response of ${url} exceeds ${maxBytes} bytes`);
+  return JSON.parse(body.toString('utf8')) as unknown;
 }
