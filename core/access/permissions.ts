@@ -4,7 +4,7 @@
  * For each verb, such as `read`, the key ranges of all rules are sorted, and ranges that overlap or touch are
  * merged. A request is allowed if one merged range contains all of the keys that it requests.
  */
-import { rangeBoundAfterKey, type KeyRange } from '../protocol/model/key-range.js';
+import { rangeBoundAfterKey, type KeyRange, compareKeys } from '../protocol/model/key-range.js';
 
 export const accessVerbs = ['read', 'write', 'delete', 'view'] as const;
 /**
@@ -58,8 +58,8 @@ export class Permissions {
     if (range === undefined) return false;
     if (range.end === null) return true;
     // A single key is allowed if it is below the exclusive end of the range.
-    if (isKey) return compareBytes(start, range.end) < 0;
-    return keys.end !== null && compareBytes(keys.end, range.end) <= 0;
+    if (isKey) return compareKeys(start, range.end) < 0;
+    return keys.end !== null && compareKeys(keys.end, range.end) <= 0;
   }
 
   /** Returns the last range that starts at or before `key`, using binary search. */
@@ -68,7 +68,7 @@ export class Permissions {
     let high = ranges.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (compareBytes(ranges[middle]?.start ?? key, key) <= 0) low = middle + 1;
+      if (compareKeys(ranges[middle]?.start ?? key, key) <= 0) low = middle + 1;
       else high = middle;
     }
     return ranges[low - 1];
@@ -77,13 +77,13 @@ export class Permissions {
 
 /** Sorts ranges and merges those that are adjacent or overlap. */
 function mergeRanges(ranges: readonly KeyRange[]): KeyRange[] {
-  const sorted = [...ranges].sort((a, b) => compareBytes(a.start, b.start));
+  const sorted = [...ranges].sort((a, b) => compareKeys(a.start, b.start));
   const found: KeyRange[] = [];
   for (const range of sorted) {
     const last = found.at(-1);
-    if (last === undefined || (last.end !== null && compareBytes(last.end, range.start) < 0)) {
+    if (last === undefined || (last.end !== null && compareKeys(last.end, range.start) < 0)) {
       found.push({ ...range });
-    } else if (last.end !== null && (range.end === null || compareBytes(last.end, range.end) < 0)) {
+    } else if (last.end !== null && (range.end === null || compareKeys(last.end, range.end) < 0)) {
       last.end = range.end;
     }
   }
@@ -93,14 +93,4 @@ function mergeRanges(ranges: readonly KeyRange[]): KeyRange[] {
 /** Returns the range that contains exactly one key. */
 export function singleKeyRange(key: Uint8Array): KeyRange {
   return { start: key, end: rangeBoundAfterKey(key) };
-}
-
-/** Compares byte arrays lexicographically, which is the order of keys. */
-export function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const length = Math.min(a.length, b.length);
-  for (let at = 0; at < length; at += 1) {
-    const difference = (a[at] ?? 0) - (b[at] ?? 0);
-    if (difference !== 0) return difference;
-  }
-  return a.length - b.length;
 }

@@ -1,7 +1,6 @@
 /** Reads the value that a key had in a specific version. */
-import type { Row, Version } from '../../../core/protocol/model/operation.js';
+import { type Row, type Version, isSameVersion } from '../../../core/protocol/model/operation.js';
 import type { Operation, OperationContext } from '../operation.js';
-import { matchesVersionList } from '../key-versions.js';
 import { evaluateReadConditions, type ReadConditions, type ReadResult } from './get.js';
 import { keyHistoryOperation } from './history.js';
 
@@ -57,8 +56,7 @@ function readIfCurrent(
   const { key, version } = command;
   store.read({ key, consistency: 'linearizable', minVersion: null, headOnly: false }, (outcome) => {
     if (outcome.type === 'notApplied') return done(outcome);
-    const isCurrent =
-      outcome.type === 'found' && matchesVersionList({ versions: [version] }, outcome.row.version);
+    const isCurrent = outcome.type === 'found' && isSameVersion(outcome.row.version, version);
     done(isCurrent ? found(command, outcome.row) : { type: 'noValue', cause: 'compacted' });
   });
 }
