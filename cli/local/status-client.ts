@@ -1,13 +1,7 @@
 /** Fetches the cluster status from the controller's public HTTP API. */
+import type { WorkerStatus } from '../diagnostics.js';
 import { isJsonObject } from '../../core/json.js';
 import type { RestoreFailure } from '../../core/backup/restore-message.js';
-
-export interface WorkerStatus {
-  id: string;
-  state: string;
-  primaries: number;
-  replicas: number;
-}
 
 export interface ClusterStatus {
   message: string;

@@ -5,11 +5,9 @@
  * Unread entries are protected from log compaction only up to a size limit. A reader that falls too far
  * behind therefore misses entries, which is reported through `onGap`.
  */
+import type { LocalReplicas } from '../ports.js';
 import type { Entry } from '../../core/protocol/wire/log-entry.js';
-import type {
-  LogRangeReadOutcome,
-  LogRangeReadRequest,
-} from '../../core/protocol/messages/history-message.js';
+import type { LogRangeReadOutcome } from '../../core/protocol/messages/history-message.js';
 import { retainLogAfterCursor } from '../../core/replication/state/archive-cursors.js';
 import { hasReadableLog, type Replica } from '../../core/replication/state/replica.js';
 import { packEntryGroups } from '../storage/entry-batch.js';
@@ -18,11 +16,7 @@ import { packEntryGroups } from '../storage/entry-batch.js';
 export interface CommittedEntrySource {
   inspect(): readonly Replica[];
   /** Reads committed entries from a partition's log. */
-  readHistory(
-    partition: number,
-    read: LogRangeReadRequest,
-    done: (outcome: LogRangeReadOutcome) => void,
-  ): void;
+  readHistory: LocalReplicas['readHistory'];
 }
 
 /** Returns the logs that can be read, by partition. A replica that has moved to another worker has none. */

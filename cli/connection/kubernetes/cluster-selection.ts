@@ -1,4 +1,5 @@
 /** Selects a `KvorumCluster` from the command-line options. The cluster does not need to be running. */
+import type { V1PodSpec, V1PodStatus } from '@kubernetes/client-node';
 import { UnavailableError } from '../../../client/src/index.js';
 import { UsageError } from '../../exit-codes.js';
 import { KubernetesApi, readKubeConfig, resourcePath, type NamedObject } from './api-client.js';
@@ -34,20 +35,8 @@ interface Condition {
 }
 
 export interface Pod extends NamedObject {
-  spec: {
-    serviceAccountName?: string;
-  };
-  status?: {
-    conditions?: Condition[];
-    initContainerStatuses?: ContainerStatus[];
-    containerStatuses?: ContainerStatus[];
-  };
-}
-
-interface ContainerStatus {
-  name: string;
-  state?: { waiting?: object };
-  lastState?: { terminated?: object };
+  spec: Pick<V1PodSpec, 'serviceAccountName'>;
+  status?: V1PodStatus;
 }
 
 export class SelectedCluster {
