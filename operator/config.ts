@@ -10,6 +10,8 @@ import {
   validateClusterKeySettings,
   clusterKeySettings,
   restoreSetting,
+  partitionsSetting,
+  replicationFactorSetting,
 } from '../platform/configuration/shared-settings.js';
 import {
   enumSetting,
@@ -81,17 +83,8 @@ export const controllerSettings = {
     placeholder: 'LIST',
     parseItem: parseWorkerListEntry,
   }),
-  partitions: integerSetting({
-    description:
-      'number of partitions, a power of two that cannot be changed later; 0 means about 8 per worker, at least 32',
-    default: 0,
-    range: { min: 0, max: 65_536 },
-  }),
-  replicationFactor: integerSetting({
-    description: 'number of replicas per partition; 0 means one per worker, up to 3',
-    default: 0,
-    range: { min: 0, max: 15 },
-  }),
+  partitions: partitionsSetting,
+  replicationFactor: replicationFactorSetting,
   clientTls: booleanSetting({ description: 'advertise https URLs for the workers', default: false }),
   acceptDataLoss: acceptDataLossSetting,
   restore: restoreSetting,

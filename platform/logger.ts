@@ -24,8 +24,6 @@ export interface Logger {
   info(message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;
   error(message: string, fields?: LogFields): void;
-  /** Returns a child logger that adds `fields` to every entry. */
-  with(fields: LogFields): Logger;
 }
 
 export interface LoggerOptions {
@@ -49,10 +47,8 @@ export function createLogger(options: LoggerOptions): Logger {
     timestamp: pino.stdTimeFunctions.isoTime,
     formatters: { level: (label: string) => ({ level: label }) },
   };
-  return wrap(pino(settings, destination), options.counts ?? createLogCounts());
-}
-
-function wrap(inner: pino.Logger, counts: LogCounts): Logger {
+  const inner = pino(settings, destination);
+  const counts = options.counts ?? createLogCounts();
   const at = (level: keyof LogCounts) => (message: string, fields?: LogFields) => {
     counts[level] += 1;
     inner[level](fields ?? {}, message);
@@ -62,7 +58,6 @@ function wrap(inner: pino.Logger, counts: LogCounts): Logger {
     info: at('info'),
     warn: at('warn'),
     error: at('error'),
-    with: (fields) => wrap(inner.child(fields), counts),
   };
 }
 

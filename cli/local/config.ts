@@ -10,6 +10,7 @@ import {
   allowedOriginSettings,
   acceptDataLossSetting,
   readModeSetting,
+  partitionsSetting,
 } from '../../platform/configuration/shared-settings.js';
 import {
   backupDecryptionKeySetting,
@@ -44,12 +45,7 @@ export const launcherSettings = {
     default: 0,
     range: { min: 0, max: 15 },
   }),
-  partitions: integerSetting({
-    description:
-      'number of partitions, a power of two that cannot be changed later; 0 means about 8 per worker, at least 32',
-    default: 0,
-    range: { min: 0, max: 65_536 },
-  }),
+  partitions: partitionsSetting,
   dataDir: stringSetting({
     description: 'data directory, with one subdirectory per process',
     default: './kvorum-data',

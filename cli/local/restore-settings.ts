@@ -1,4 +1,5 @@
 /** The settings of `kvorum restore-cluster`. */
+import { replicationFactorSetting } from '../../platform/configuration/shared-settings.js';
 import { parseTarget } from '../../core/backup/target-spec.js';
 import {
   backupDecryptionKeySetting,
@@ -38,11 +39,7 @@ export const restoreSettings = {
     placeholder: 'ID',
   }),
   workers: integerSetting({ description: 'number of workers', default: 4, range: { min: 1, max: 64 } }),
-  replicationFactor: integerSetting({
-    description: 'number of replicas per partition; 0 means one per worker, up to 3',
-    default: 0,
-    range: { min: 0, max: 15 },
-  }),
+  replicationFactor: replicationFactorSetting,
   ...backupDecryptionKeySetting,
   ...limitSettings,
 };

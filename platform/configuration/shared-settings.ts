@@ -1,5 +1,5 @@
 /** Settings that several programs share, or that the launcher forwards to the controller and the workers. */
-import { stringSetting, enumSetting, listSetting, SettingError } from './setting.js';
+import { stringSetting, enumSetting, listSetting, SettingError, integerSetting } from './setting.js';
 import { auditLevels } from '../access/auth-mode.js';
 import { readModes } from '../../core/replication/primary/read-lease.js';
 
@@ -105,3 +105,16 @@ export const allowedOriginSettings = {
     },
   }),
 };
+
+export const partitionsSetting = integerSetting({
+  description:
+    'number of partitions, a power of two that cannot be changed later; 0 means about 8 per worker, at least 32',
+  default: 0,
+  range: { min: 0, max: 65_536 },
+});
+
+export const replicationFactorSetting = integerSetting({
+  description: 'number of replicas per partition; 0 means one per worker, up to 3',
+  default: 0,
+  range: { min: 0, max: 15 },
+});

@@ -124,7 +124,7 @@ export class WorkerApi {
       // After a fatal error, the caller would exit the real process.
       throw failure;
     };
-    const logger: Logger = { debug: ignore, info: ignore, warn: ignore, error, with: () => logger };
+    const logger: Logger = { debug: ignore, info: ignore, warn: ignore, error };
     return logger;
   }
 }

@@ -145,7 +145,7 @@ describe('ThreadClock', () => {
 describe('createLogger', () => {
   it('writes one JSON object per line, with a constant message and data in fields', () => {
     const { logger, lines } = linesLogger();
-    logger.with({ partition: 3 }).warn('stream closed', { reason: 'silent' });
+    logger.warn('stream closed', { partition: 3, reason: 'silent' });
     logger.debug('not shown');
     expect(lines).toEqual([
       expect.objectContaining({
