@@ -10,8 +10,8 @@ import {
   addKeyRestoreCounts,
   emptyKeyRestoreCounts,
   maxReportedSampleKeys,
+  type KeyRestoreCounts,
 } from '../core/backup/key-restore-message.js';
-import type { RestoredKeyCounts } from '../platform/restore-summary.js';
 
 /** A restored row, in the format that `/v1/import` accepts. */
 export interface RestoredRow {
@@ -58,13 +58,13 @@ type KeySamples = Record<'created' | 'replaced' | 'kept', readonly string[]>;
 
 /** The cumulative result of a key restore. */
 export interface KeyRestoreTotals {
-  counts: RestoredKeyCounts;
+  counts: KeyRestoreCounts;
   samples: KeySamples;
 }
 
 /** The result of writing one batch. */
 export interface KeyBatchResult {
-  counts: Omit<RestoredKeyCounts, 'ended'>;
+  counts: Omit<KeyRestoreCounts, 'ended'>;
   samples: KeySamples;
 }
 

@@ -2,19 +2,7 @@
  * Formats a human-readable summary of restoring keys from a backup: how many keys were created, overwritten
  * or skipped.
  */
-
-/** The number of keys with each outcome. */
-export interface RestoredKeyCounts {
-  created: number;
-  replaced: number;
-  equal: number;
-  /**
-   * Number of keys that were not restored because they already exist in the cluster with a different value.
-   */
-  kept: number;
-  /** Keys that were skipped because they have expired. */
-  ended: number;
-}
+import type { KeyRestoreCounts } from '../core/backup/key-restore-message.js';
 
 /** Example key names to show in the summary of a restore from a backup. */
 export interface RestoreSampleKeys {
@@ -27,7 +15,7 @@ const maxSamples = 3;
 
 /** Returns one message per outcome with a non-zero count. A dry run describes what would happen. */
 export function formatRestoreSummary(
-  keys: RestoredKeyCounts,
+  keys: KeyRestoreCounts,
   samples: RestoreSampleKeys,
   isDryRun: boolean,
 ): string[] {

@@ -3,6 +3,7 @@
  * no cluster to do so. The rule is the same as in a cluster's recovery: an intent is applied exactly when the
  * coordinator partition has a commit record with the intent's token.
  */
+import { buildDeleteChange } from '../../core/protocol/wire/log-entry-changes.js';
 import {
   attemptIdOfKey,
   commitRecordRange,
@@ -47,7 +48,6 @@ export async function resolveIntents(
     const isCommitted = hasToken(intent, token) || !isRuleEnabled('restore-checks-commit-record');
     const isApplied = isCommitted && isRuleEnabled('restore-keeps-intents');
     const changes = isApplied ? intent.changes : [];
-    const removal = { kind: 'delete', key, contentType: '', value: new Uint8Array(0) } as const;
-    participant.applyChanges([...changes, removal], { epoch, seq });
+    participant.applyChanges([...changes, buildDeleteChange(key)], { epoch, seq });
   }
 }

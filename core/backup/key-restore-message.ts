@@ -67,6 +67,7 @@ export const keyRestoreReportCodec = struct({
     created: safeIntegerCodec,
     replaced: safeIntegerCodec,
     equal: safeIntegerCodec,
+    /** Keys that were not restored because they already exist in the cluster with a different value. */
     kept: safeIntegerCodec,
     ended: safeIntegerCodec,
   }),

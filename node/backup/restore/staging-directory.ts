@@ -11,14 +11,15 @@
  * Complete files are retained until the worker has a ring configuration. One controller may already have
  * written a configuration that uses them, while another controller, unaware of it, commands a new restore.
  */
-import { writeFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
+import { readJsonFile } from '../../../platform/data-directory.js';
 import {
   isSameRestoreCommand,
   type RestoreSourceBackup,
   type RestoreCommand,
 } from '../../../core/backup/restore-message.js';
-import { syncPath } from '../../../platform/file-sync.js';
+import { syncPath, replaceFile } from '../../../platform/file-sync.js';
 import { LocalStoreDirectory } from '../../storage/local-store-directory.js';
 
 export interface StartedRestore {
@@ -40,7 +41,7 @@ export class RestoreStagingDirectory {
 
   /** Returns the restore that is recorded in the staging directory, or null if there is none to resume. */
   readStarted(): StartedRestore | null {
-    return readJson(this.directory, 'order.json') as StartedRestore | null;
+    return readJsonFile(path.join(this.directory, 'order.json')) as StartedRestore | null;
   }
 
   /**
@@ -136,23 +137,12 @@ export class RestoreStagingDirectory {
 }
 
 function readStoreId(directory: string): string {
-  const marker = readJson(directory, 'whole.json') as { storeId?: unknown } | null;
+  const marker = readJsonFile(path.join(directory, 'whole.json'));
   return typeof marker?.storeId === 'string' ? marker.storeId : '';
 }
 
-/** Reads a JSON file. Returns null if it is missing or malformed. */
-function readJson(directory: string, file: string): unknown {
-  try {
-    return JSON.parse(readFileSync(path.join(directory, file), 'utf8'));
-  } catch {
-    return null;
-  }
-}
-
 function writeAtomically(directory: string, file: string, text: string): void {
-  const target = path.join(directory, file);
-  writeFileSync(`${target}.new`, text, { flush: true });
-  renameSync(`${target}.new`, target);
+  replaceFile(path.join(directory, file), text);
   syncPath(directory);
 }
 
