@@ -3,13 +3,13 @@
  * world. Incoming calls become events for the state machine. The actions that the state machine returns, such
  * as sending a message, are executed through the injected I/O interfaces.
  */
+import type { ControllerMachineOptions } from '../core/control/controller-components.js';
 import type { LogFields } from '../core/log-event.js';
 import { buildClusterStatus, type ClusterStatus } from '../core/control/status/cluster-status.js';
 import type { ConsistentCut } from '../core/backup/consistent-cut.js';
 import type { ControlEffect, ControlEvent, WorkerHandshake } from '../core/control/control-event.js';
 import { ControllerStateMachine } from '../core/control/controller-state-machine.js';
 import type { ControllerStatusInput } from '../core/control/status/controller-status-input.js';
-import type { Limits } from '../core/limits.js';
 import type { SerializedPolicy } from '../core/protocol/messages/access-policy-message.js';
 import type { WorkerReport } from '../core/protocol/messages/control-message.js';
 import { LogArchiveRunner } from './backup/log-archive-runner.js';
@@ -31,33 +31,13 @@ export interface ControllerLogEvent {
  */
 export const idleTickIntervalFactor = 4;
 
-export interface ControllerOptions {
-  /** ID of this controller. It determines the owner of reserved epochs, so no other run may ever use it. */
-  id: string;
-  /** See `ControllerMachineOptions.reservedEpochs`. */
-  reservedEpochs?: number;
-  clusterId: string;
-  limits: Limits;
-  /** Number of partitions of a new cluster, or null for the default. Ignored once a ring exists. */
-  partitionCount: number | null;
-  /**
-   * Desired replication factor. A change is first recorded in the ring configuration, and partitions then add
-   * or remove one voter at a time. Null selects the default: the number of workers, up to three.
-   */
-  replicationFactor: number | null;
+export interface ControllerOptions extends Omit<ControllerMachineOptions, 'home' | 'stats'> {
   /**
    * Identifies this installation of the cluster. The ID is not stored on the workers' disks, so a cluster
    * that is started elsewhere from copies of those disks has a different one. See
    * `core/protocol/model/negotiation.ts`.
    */
   deploymentId: string;
-  /**
-   * Returns the token that an administrator has supplied to accept a data loss, or '' if there is none. The
-   * cluster status shows this token when recovery is impossible without losing data.
-   */
-  confirmedLossToken?: () => string;
-  /** The backup from which to restore a new cluster, as a JSON-encoded `RestoreSpec`; '' to start empty. */
-  restore?: string;
   /** Kvorum version to record in backups. */
   release?: string;
   clock: Clock;

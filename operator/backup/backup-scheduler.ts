@@ -42,7 +42,7 @@ export class BackupScheduler {
     stats: BackupStats,
   ) {
     const wall = timers.wall();
-    stats.setSchedules([{ cron: schedule.cron, timeZone: null, createdAtMs: wall }]);
+    stats.schedules = [{ cron: schedule.cron, timeZone: null, createdAtMs: wall }];
     this.dueAt = nextScheduledTime(schedule.cron, null, wall);
   }
 

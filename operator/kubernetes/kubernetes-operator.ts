@@ -2,6 +2,7 @@
  * The Kubernetes operator for one cluster. Every replica maintains watch caches, runs a controller and takes part
  * in leader election. Only the elected replica changes Kubernetes objects, the placement and the backups.
  */
+import type { Logger } from '../../platform/logger.js';
 import type { TargetSpec } from '../../core/backup/target-spec.js';
 import type { ClusterStatus } from '../../core/control/status/cluster-status.js';
 import { replicaHostingWorkers } from '../../core/control/ring/membership.js';
@@ -46,11 +47,6 @@ import {
 import { RestoreReconciler } from './restores/restore-reconciler.js';
 import { operatorLabels } from './objects/velero.js';
 
-export interface OperatorLog {
-  info(message: string, fields?: Record<string, unknown>): void;
-  warn(message: string, fields?: Record<string, unknown>): void;
-}
-
 export interface KubernetesOperatorOptions extends ApiContext {
   cluster: string;
   identity: string;
@@ -63,7 +59,7 @@ export interface KubernetesOperatorOptions extends ApiContext {
   /** The port on which all operator replicas listen. */
   port: number;
   stats?: OperatorStats;
-  log: OperatorLog;
+  log: Pick<Logger, 'info' | 'warn'>;
   /** Receives a copy of every event that is sent to the Kubernetes API server. */
   emit: ClusterEventSink;
   /** Receives the events of previous operators when this one becomes active. */

@@ -44,36 +44,23 @@ export class BackupStats {
   lastSuccessAtMs = 0;
   /** Size of the latest successful backup. */
   lastSuccessBytes = 0;
-  private schedules: readonly ActiveSchedule[] = [];
-  /** Time of the last successful test restore; 0 if none is known. */
-  lastTestMs = 0;
-  /** Interval between test restores; 0 if they are disabled. */
-  private testEveryMs = 0;
-  private testSinceMs = 0;
-
-  /** Records the schedules that determine when a backup is overdue. */
-  setSchedules(schedules: readonly ActiveSchedule[]): void {
-    this.schedules = schedules;
-  }
+  /** The schedules that determine when a backup is overdue. */
+  schedules: readonly ActiveSchedule[] = [];
 
   /**
-   * Records the schedule of test restores, which check periodically that a backup can be restored. `everyMs`
-   * is the interval between tests, `sinceMs` is the time at which the current interval started, and `lastMs`
-   * is the time of the last successful test.
+   * The schedule of test restores, which check periodically that a backup can be restored. `everyMs` is the
+   * interval between tests (0 if they are disabled), `sinceMs` is the time at which the current interval
+   * started, and `lastMs` is the time of the last successful test (0 if none is known).
    */
-  setTestSchedule({ everyMs, sinceMs, lastMs }: { everyMs: number; sinceMs: number; lastMs: number }): void {
-    this.testEveryMs = everyMs;
-    this.testSinceMs = sinceMs;
-    this.lastTestMs = lastMs;
-  }
+  testSchedule = { everyMs: 0, sinceMs: 0, lastMs: 0 };
 
   /**
    * Returns the milliseconds by which the next successful test restore is overdue, after a grace period of
    * one day. Returns 0 if it is not overdue.
    */
   testLateMs(wallMs: number): number {
-    if (this.testEveryMs === 0) return 0;
-    return Math.max(0, wallMs - this.testSinceMs - this.testEveryMs - testGraceMs);
+    const { everyMs, sinceMs } = this.testSchedule;
+    return everyMs === 0 ? 0 : Math.max(0, wallMs - sinceMs - everyMs - testGraceMs);
   }
 
   /** Sets the current backup target. If it has changed, discards the statistics of the previous one. */

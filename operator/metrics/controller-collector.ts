@@ -162,7 +162,7 @@ function registerBackups(metrics: Metrics, { backups, log }: OperatorStats): voi
   metrics.gauge(backupMetrics.lastSuccess, () => backups.lastSuccessAtMs / 1_000);
   metrics.gauge(backupMetrics.lastSuccessBytes, () => backups.lastSuccessBytes);
   metrics.gauge(backupMetrics.late, () => backups.lateMs(Date.now()) / 1_000);
-  metrics.gauge(backupMetrics.lastTest, () => backups.lastTestMs / 1_000);
+  metrics.gauge(backupMetrics.lastTest, () => backups.testSchedule.lastMs / 1_000);
   metrics.gauge(backupMetrics.testLate, () => backups.testLateMs(Date.now()) / 1_000);
   metrics.gauge(backupMetrics.logLag, () => log.lagMs(Date.now()) / 1_000);
   metrics.gauge(backupMetrics.objective, () => log.objectiveMs / 1_000);

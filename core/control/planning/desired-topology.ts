@@ -9,7 +9,10 @@ export interface ConfiguredTopology {
   clusterId: string;
   /** Partition count of a new cluster, or null to derive it from the number of workers. */
   partitionCount: number | null;
-  /** Configured replication factor, or null to follow the number of workers, up to three. */
+  /**
+   * Desired replication factor. A change is first recorded in the ring configuration, and partitions then add
+   * or remove one voter at a time. Null selects the default: the number of workers, up to three.
+   */
   replicationFactor: number | null;
 }
 

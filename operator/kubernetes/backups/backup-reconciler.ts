@@ -105,7 +105,7 @@ export class BackupReconciler {
     const schedules = all.filter((schedule) => schedule.cluster === cluster);
     for (const schedule of schedules) await this.reconcileSchedule(schedule, own);
     const { stats, target } = this.options;
-    stats.setSchedules(schedules.filter(isScheduleActive));
+    stats.schedules = schedules.filter(isScheduleActive);
     stats.hasTarget = target() !== null;
     this.applyRetention(schedules, own, runner);
     // Stop at the first failed request: the next reconciliation continues.

@@ -147,7 +147,7 @@ export class TestRestoreReconciler {
       return { everyMs, lastMs, sinceMs: Math.max(lastMs, createdAtMs) };
     });
     const [first] = due.sort((a, b) => a.sinceMs + a.everyMs - b.sinceMs - b.everyMs);
-    this.options.stats.setTestSchedule(first ?? { everyMs: 0, lastMs: 0, sinceMs: 0 });
+    this.options.stats.testSchedule = first ?? { everyMs: 0, lastMs: 0, sinceMs: 0 };
   }
 
   private isDue({ name, status }: KvorumBackupSchedule, everyMs: number, digest: string): boolean {

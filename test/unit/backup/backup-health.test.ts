@@ -25,7 +25,7 @@ it('the backup health status tracks the state of daily backups through success, 
     state: 'failed',
     message: expect.stringContaining('AccessDenied') as unknown,
   });
-  measured.setSchedules([{ cron: '0 0 * * *', timeZone: null, createdAtMs: startMs }]);
+  measured.schedules = [{ cron: '0 0 * * *', timeZone: null, createdAtMs: startMs }];
   measured.recordListing([]);
   expect(at(1)).toMatchObject({ state: 'none', message: 'Waiting for the first scheduled backup' });
   expect(at(1.2)).toMatchObject({
