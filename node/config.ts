@@ -7,6 +7,7 @@ import {
   validateClusterKeySettings,
   clusterKeySettings,
   readModeSetting,
+  clusterIdSetting,
 } from '../platform/configuration/shared-settings.js';
 import { backupDecryptionKeySetting } from '../platform/configuration/backup-decryption-key-setting.js';
 import { limitSettings, limitsFromSettings } from '../platform/configuration/limit-settings.js';
@@ -24,7 +25,6 @@ import type { Limits } from '../core/limits.js';
 import { defaultMemoryLimit } from '../core/memory/memory-plan.js';
 
 const port = { min: 0, max: 65_535 };
-const identifier = { pattern: /^[!-~]{1,128}$/, expected: 'at most 128 ASCII characters without spaces' };
 const name = { pattern: /^[\w.-]{1,128}$/, expected: 'at most 128 letters, digits, _ . -' };
 
 /** Returns the memory limit of the process's cgroup in bytes, or null if it has none. */
@@ -40,12 +40,7 @@ export const workerSettings = {
     placeholder: 'ID',
     ...name,
   }),
-  clusterId: stringSetting({
-    description: 'ID of the cluster (required)',
-    default: null,
-    placeholder: 'ID',
-    ...identifier,
-  }),
+  clusterId: clusterIdSetting,
   dataDir: stringSetting({ description: 'data directory (required)', default: null, placeholder: 'DIR' }),
   deploymentId: deploymentIdSetting,
   ...clusterKeySettings,

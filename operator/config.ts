@@ -12,6 +12,7 @@ import {
   restoreSetting,
   partitionsSetting,
   replicationFactorSetting,
+  clusterIdSetting,
 } from '../platform/configuration/shared-settings.js';
 import {
   enumSetting,
@@ -31,8 +32,6 @@ import type { Limits } from '../core/limits.js';
 
 /** Deployment modes. The mode determines where workers run and how the controller discovers them. */
 export const deploymentModes = ['local', 'kubernetes'] as const;
-
-const identifier = { pattern: /^[!-~]{1,128}$/, expected: 'at most 128 ASCII characters without spaces' };
 
 /**
  * Returns the deployment mode. It is read first, and only from the environment, because the other settings
@@ -65,12 +64,7 @@ export const processSettings = {
 
 /** Settings of the controller in local mode. */
 export const controllerSettings = {
-  clusterId: stringSetting({
-    description: 'ID of the cluster (required)',
-    default: null,
-    placeholder: 'ID',
-    ...identifier,
-  }),
+  clusterId: clusterIdSetting,
   dataDir: stringSetting({
     description: 'directory in which the ring configuration is stored (required)',
     default: null,

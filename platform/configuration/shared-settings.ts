@@ -118,3 +118,11 @@ export const replicationFactorSetting = integerSetting({
   default: 0,
   range: { min: 0, max: 15 },
 });
+
+export const clusterIdSetting = stringSetting({
+  description: 'ID of the cluster (required)',
+  default: null,
+  placeholder: 'ID',
+  pattern: /^[!-~]{1,128}$/,
+  expected: 'at most 128 ASCII characters without spaces',
+});
