@@ -74,6 +74,8 @@ export class ChangeFeed {
     () => this.poll(),
   );
   private isPaused = false;
+  /** Size of the last response in bytes, which predicts the next. A failed one may have been too large to send. */
+  private responseBytes = 0;
 
   constructor(
     private readonly options: ChangeFeedOptions,
@@ -172,6 +174,8 @@ export class ChangeFeed {
     const memory = this.client === undefined ? null : this.options.memory.open('requests', this.client);
     const onResponse = (parts: PartitionChanges[] | null) => {
       memory?.release();
+      this.responseBytes = parts === null ? thresholds.watchResponseBytes : 0;
+      for (const { entries } of parts ?? []) for (const { length } of entries) this.responseBytes += length;
       this.onResponse(number, partitions, parts);
     };
     if (memory === null) return this.send(worker, partitions, onResponse);
@@ -179,7 +183,7 @@ export class ChangeFeed {
       thresholds.watchResponseBytes,
       (partitions.length + 1) * thresholds.watchReadBytes,
     );
-    memory.growWhenFree(bytes, (isGranted) => {
+    memory.growWhenFree(Math.max(bytes, 2 * this.responseBytes), (isGranted) => {
       if (isGranted && this.feeds.size > 0) this.send(worker, partitions, onResponse);
       else onResponse(null);
     });
