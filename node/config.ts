@@ -99,7 +99,7 @@ export const workerSettings = {
   ...logSettings,
   ...observabilitySettings,
   ...limitSettings,
-  memoryLimit: { ...limitSettings.memoryLimit, default: containerMemoryLimit() ?? defaultMemoryLimit },
+  memoryLimit: { ...limitSettings.memoryLimit, defaultValue: containerMemoryLimit() ?? defaultMemoryLimit },
 };
 
 export type WorkerSettingValues = SettingValues<typeof workerSettings>;

@@ -96,7 +96,10 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
     const memory = this.context.memory.open('requests', this.request.memory.client);
     const streams = new Set<ResponseStream>([this]);
     unsentEvents.set(key, { memory, streams });
-    const evictAll = () => streams.forEach(({ request }) => request.evict());
+    const evictAll = () => {
+      unsentEvents.delete(key);
+      for (const { request } of streams) request.evict();
+    };
     if (memory.grow(Math.max(smallReservationBytes, this.socket.writableLength)))
       memory.allowReclaim(evictAll, watchGraceMs);
     else evictAll();

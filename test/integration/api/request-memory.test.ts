@@ -162,6 +162,15 @@ describe('a watch', () => {
     release();
   });
 
+  it('cannot share an event that did not fit', async () => {
+    const watches = [await watch(), await watch()];
+    const release = exhaust(memory, self);
+    const change = changeOf(15 * mebibyte);
+    for (const { sink } of watches) sink.changes([change]);
+    release();
+    expect(watches.map(({ serverSocket }) => serverSocket.destroyed)).toEqual([true, true]);
+  });
+
   it('by long polling is rejected if its changes do not fit', async () => {
     const { connection, sink } = await watch('&wait=30');
     const release = exhaust(memory, self);
