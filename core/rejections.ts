@@ -22,6 +22,7 @@ const limitDescriptions = {
   request_memory: 'the requests in progress have used up the memory that this client may use',
   peer_send_queue: 'the send queue to another worker is full',
   peer_requests: 'another worker has too many requests from its peers in flight',
+  bulk_queue: 'this client sends more large requests than can run next to small ones',
   large_writes: 'large values are arriving faster than the disks can store them',
   status_viewers: 'the status page has too many viewers',
   connections: 'this worker has too many connections',

@@ -90,9 +90,14 @@ export class Listener {
     const { tls } = this.options;
     let hello: Buffer | null = null;
     const abandon = () => socket.destroy();
+    // A client that exits can close thousands of connections at once.
+    const onEnd = () => {
+      if (hello === null) admission.takeTurn(abandon);
+      else abandon();
+    };
     const activate = () => {
       timer.cancel();
-      socket.off('data', receive).off('end', abandon);
+      socket.off('data', receive).off('end', onEnd);
     };
     const startHandshake = (): void => {
       if (!tls?.context) return void abandon();
@@ -116,6 +121,6 @@ export class Listener {
       this.pools.countRejection('request_size');
       abandon();
     };
-    socket.on('data', receive).on('end', abandon);
+    socket.on('data', receive).on('end', onEnd);
   }
 }

@@ -14,12 +14,19 @@ import { TimeSlicer } from './time-slicer.js';
 /** Time after the last small request for which bulk work stays limited, in milliseconds. */
 const contentionMs = 1_000;
 /**
- * Time after its start at which a request no longer counts toward the limit, in milliseconds. If it is still in
- * progress, it is probably waiting, for example for an unavailable partition, and must not hold up others.
+ * Time after its start at which a request no longer counts toward the limit, in milliseconds per MiB. If it is
+ * still in progress, it is probably waiting, for example for an unavailable partition, and must not hold up others.
  */
-const holdMsMax = 250;
-/** Time after which a queued request starts regardless of the limit, in milliseconds. */
+const holdMs = { perMebibyte: 250, max: 1_000 };
+/** Time after which a queued request starts regardless of the limit, or is rejected, in milliseconds. */
 const waitMsMax = 2_000;
+/**
+ * Rate at which one client's requests may start regardless of the limit, in bytes per millisecond. Without it, enough
+ * connections would bypass the scheduler.
+ */
+const overdueBytesPerMs = 1024;
+/** Number of size predictions at which all are forgotten. */
+const predictionsMax = 4_096;
 /**
  * Time for which completed work still counts toward the limit, as a multiple of its duration. Without this pause,
  * a backlog would keep the CPUs and disks of its replicas busy, however little of it ran concurrently. The factor
@@ -51,11 +58,31 @@ export interface BulkRequest {
   bytes: number;
   /** Executes the request. It must call `done` when the request has completed. */
   start(done: () => void): void;
+  /** Called instead of `start` if the client has too much work queued. Without it, the request always starts. */
+  reject?: () => void;
+}
+
+/** Predicts the cost of the next response in a series. */
+export class CostPrediction {
+  /**
+   * Equals the cost of the last response only after several large responses, so that an occasional large read does
+   * not delay the small request that follows it.
+   */
+  expected = 0;
+  /** One bit for each of the last three responses, which is set if the response was large. */
+  private largeResponses = 0;
+
+  record(cost: number): void {
+    this.expected = this.largeResponses === 0 ? 0 : cost;
+    this.largeResponses = ((this.largeResponses << 1) | Number(isBulkCost(cost))) & 0b111;
+  }
 }
 
 interface ClientQueue {
   /** Bytes charged to the client. The client with the lowest charge is served next. */
   charged: number;
+  /** Time until which the client's overdue requests are rejected. */
+  rejectsUntil: number;
   requests: Set<BulkRequest>;
 }
 
@@ -66,6 +93,7 @@ export class BulkScheduler {
   /** Charge of the client that was served last. A client that starts waiting begins there. */
   private currentCharge = 0;
   private bytesInProgress = 0;
+  private readonly predictions = new Map<string, CostPrediction>();
   private hasSmallRequest = false;
   private contendedUntil = -Infinity;
   private isDispatchScheduled = false;
@@ -84,15 +112,27 @@ export class BulkScheduler {
     this.hasSmallRequest = true;
   }
 
+  /** Returns the prediction for a series of requests that spans connections. */
+  predictionFor(series: string): CostPrediction {
+    if (this.predictions.size >= predictionsMax) this.predictions.clear();
+    const prediction = this.predictions.get(series) ?? new CostPrediction();
+    this.predictions.set(series, prediction);
+    return prediction;
+  }
+
   /** Starts `request` immediately, or when it is its turn. */
   submit(request: BulkRequest): void {
     if (this.queues.size === 0 && this.hasCapacity()) return this.start(request);
-    const queue = this.queues.get(request.client) ?? { charged: this.currentCharge, requests: new Set() };
+    const queue = this.queues.get(request.client) ?? {
+      charged: this.currentCharge,
+      rejectsUntil: -Infinity,
+      requests: new Set(),
+    };
     this.queues.set(request.client, queue);
     queue.requests.add(request);
     this.cancelTimeouts.set(
       request,
-      this.timers.after(waitMsMax, () => this.startQueued(queue, request)),
+      this.timers.after(waitMsMax, () => this.endWait(queue, request)),
     );
     this.scheduleDispatch();
   }
@@ -143,12 +183,27 @@ export class BulkScheduler {
     }
   }
 
-  private startQueued(queue: ClientQueue, request: BulkRequest): void {
+  private endWait(queue: ClientQueue, request: BulkRequest): void {
+    const now = this.clock.now();
+    if (request.reject !== undefined && now < queue.rejectsUntil) {
+      this.dequeue(queue, request);
+      return request.reject();
+    }
+    // An allowance that was not used during the wait permits a burst.
+    queue.rejectsUntil = Math.max(queue.rejectsUntil, now - waitMsMax) + request.bytes / overdueBytesPerMs;
+    this.startQueued(queue, request);
+  }
+
+  private dequeue(queue: ClientQueue, request: BulkRequest): void {
     this.cancelTimeouts.get(request)?.();
     this.cancelTimeouts.delete(request);
     queue.requests.delete(request);
-    queue.charged += request.bytes;
     if (queue.requests.size === 0) this.queues.delete(request.client);
+  }
+
+  private startQueued(queue: ClientQueue, request: BulkRequest): void {
+    this.dequeue(queue, request);
+    queue.charged += request.bytes;
     this.start(request);
   }
 
@@ -162,7 +217,8 @@ export class BulkScheduler {
       this.bytesInProgress -= request.bytes;
       this.scheduleDispatch();
     };
-    const cancelTimeout = this.timers.after(holdMsMax, release);
+    const mebibytes = Math.max(1, request.bytes / 2 ** 20);
+    const cancelTimeout = this.timers.after(Math.min(holdMs.max, mebibytes * holdMs.perMebibyte), release);
     this.bytesInProgress += request.bytes;
     request.start(() => {
       const factor = Math.min(pauseFactor.max, pauseFactor.perQueuedRequest * this.cancelTimeouts.size);

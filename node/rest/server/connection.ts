@@ -357,17 +357,21 @@ export class Connection {
     this.state = 'performing';
     // The service enforces its own deadline and always responds.
     this.deadline = Infinity;
-    if (!this.traffic.isBulk(body.length)) return this.request.perform(route, body, this.respond);
-    this.traffic.schedule(this.request.clientName, () => {
-      if (this.state !== 'closed') return this.request.performQueued(route, body, this.respond);
-      this.traffic.completed(0);
-      this.request.memory.release();
-    });
+    const { request, traffic } = this;
+    if (!traffic.isBulk(body.length, request.series)) return request.perform(route, body, this.respond);
+    const start = () => {
+      if (this.state !== 'closed') return request.performQueued(route, body, this.respond);
+      traffic.completed(null);
+      request.memory.release();
+    };
+    const reject = () => this.send(request.rejectionResponse(overloadedError('bulk_queue')));
+    traffic.schedule(request.clientName, start, reject);
   }
 
   private readonly respond = (response: HttpResponse): void => {
+    if (response.status === 400 || response.status === 429) this.traffic.completed(null);
     // A finite stream completes when it ends.
-    if (response.source?.isEndless !== false)
+    else if (response.source?.isEndless !== false)
       this.traffic.completed(costOf(response.body.length, response.keyCount));
     this.send(response);
   };

@@ -27,6 +27,17 @@ import { droppedResponse } from './response-writer.js';
 /** The memory for each byte of input that is parsed: the bytes, their text and the result. */
 const parsedFactor = 3;
 
+/** The requests whose response can be many times as large as a value. */
+const largeResponseTypes = new Set<ApiRequest['type']>([
+  'batch',
+  'transaction',
+  'list',
+  'export',
+  'history',
+  'deleteRange',
+  'getTerraformState',
+]);
+
 export class CurrentRequest implements AuthContext, HttpCaller {
   method = '';
   route: Route | null = null;
@@ -138,6 +149,15 @@ export class CurrentRequest implements AuthContext, HttpCaller {
     if (bytes <= requestOverheadBytes || this.admission.isUnauthenticated) return true;
     this.input = this.context.memory.open('requests', this.lastClientName);
     return this.input.grow(bytes);
+  }
+
+  /**
+   * Names the client's requests of the same type, so that new connections do not bypass the bulk scheduler. Undefined
+   * outside `largeResponseTypes`, so that a small read never waits because of another connection.
+   */
+  get series(): string | undefined {
+    const type = this.apiRequest?.type;
+    return type !== undefined && largeResponseTypes.has(type) ? `${type} ${this.clientName}` : undefined;
   }
 
   /** The client that last authenticated on this connection. It is available before the next request is parsed. */

@@ -74,10 +74,14 @@ export const batchOperation: Operation<BatchCommand, BatchResult> = {
       keyOf: ({ key }) => toKeyString(key),
       weightOf: ({ type }) => (type === 'get' ? readConcurrencyWeight : 1),
       run: (item, index, onItemDone) =>
-        runItem(item, (result) => {
-          results[index] = retained(result);
-          onItemDone();
-        }),
+        // A value that cannot be returned is not loaded. One batch could otherwise transfer a gigabyte.
+        runItem(
+          item.type === 'get' && valueBytes > batchBytesMax ? { ...item, headOnly: true } : item,
+          (result) => {
+            results[index] = retained(result);
+            onItemDone();
+          },
+        ),
       done: () => done({ type: 'completed', results }),
     }).start();
   },

@@ -4,6 +4,7 @@ import { TimeSlicer } from '../../../node/rest/server/time-slicer.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 import { until } from '../../support/until.js';
 import { RunningApi } from './running-api.js';
+import { createBudget } from '../../support/memory-budget.js';
 
 let running: RunningApi | undefined;
 afterEach(async () => {
@@ -69,4 +70,37 @@ it('a line of an import has a limited number of JSON values', async () => {
     applied: 'nothing',
     reason: 'it has more than 16384 JSON values',
   });
+});
+
+it('a batch stops loading values once its response is full', async () => {
+  const api = (running = await new RunningApi().start());
+  await api.put('large', 'v'.repeat(2 ** 20));
+  const read = api.store.read.bind(api.store);
+  let loaded = 0;
+  api.store.read = (operation, done) => {
+    loaded += Number(!operation.headOnly);
+    read(operation, done);
+  };
+  const body = JSON.stringify(
+    [...Array<string>(99).fill('large'), 'missing'].map((key) => ({ op: 'get', key })),
+  );
+  const { results } = (await (await api.fetch('/v1/batch', { method: 'POST', body })).json()) as {
+    results: { status: number }[];
+  };
+  expect([7, 8, 98, 99].map((index) => results[index]?.status)).toEqual([200, 413, 413, 404]);
+  expect(loaded).toBe(9);
+});
+
+it('pipelined input that waits for an earlier request is charged to the memory budget', async () => {
+  const memory = createBudget();
+  const api = (running = await new RunningApi({}, { memory }).start());
+  api.store.held = [];
+  const connection = api.connect();
+  connection.send('PUT /v1/kv/a HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\nv');
+  await until(() => api.store.writes.length === 1);
+  const before = memory.utilization('requests');
+  connection.send('GET /v1/kv/a HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(1_000));
+  await until(() => memory.utilization('requests') > before);
+  api.store.release();
+  await until(() => memory.utilization('requests') === 0);
 });

@@ -98,7 +98,7 @@ describe('the bulk scheduler', () => {
     expect(started).toHaveLength(2);
   });
 
-  it('starts every request exactly once within two seconds', () => {
+  it('starts every request that cannot be rejected exactly once within two seconds', () => {
     scheduler.recordSmallRequest();
     submit('a', 100);
     for (let step = 0; step < 20; step += 1) {
@@ -109,6 +109,24 @@ describe('the bulk scheduler', () => {
     expect(started).toHaveLength(100);
     jest.runAllTimers();
     expect(started).toHaveLength(100);
+  });
+
+  it('rejects the overdue requests of a client with a long backlog, but not those of another client', () => {
+    const rejected: string[] = [];
+    scheduler.recordSmallRequest();
+    for (const client of 'a'.repeat(100) + 'bbbb')
+      scheduler.submit({
+        client,
+        bytes: mebibyte,
+        start: (done) => started.push({ client, done }),
+        reject: () => rejected.push(client),
+      });
+    for (let step = 0; step < 30; step += 1) {
+      scheduler.recordSmallRequest();
+      jest.advanceTimersByTime(100);
+    }
+    expect(started.length).toBeLessThan(15);
+    expect(rejected).toEqual(Array(104 - started.length).fill('a'));
   });
 
   it('lifts the limit once the small requests have stopped', () => {
@@ -127,4 +145,14 @@ it('a request without a body counts as bulk work after a large response, unless 
   });
   expect(verdicts).toEqual([false, false, true, true, false, false, false, false]);
   expect(traffic.isBulk(mebibyte)).toBe(true);
+});
+
+it('neither a new connection nor a rejection resets the prediction for a series', () => {
+  const verdicts = [mebibyte, mebibyte, null, 10, 10].map((responseBytes) => {
+    const traffic = new ConnectionTraffic(scheduler);
+    const isBulk = traffic.isBulk(0, 'list a');
+    traffic.completed(responseBytes);
+    return isBulk;
+  });
+  expect(verdicts).toEqual([false, false, true, true, false]);
 });
