@@ -7,6 +7,7 @@ import type { LimitName } from '../../core/rejections.js';
 import { HandshakeTimer } from '../stream/handshake-timer.js';
 import { ServerTlsSocket, type ServerTls } from '../tls/server-socket.js';
 import { Admission, ConnectionPools, defaultListenerLimits, type ListenerLimits } from './admission.js';
+import { acceptCounter } from '../time/end-of-tick.js';
 
 export interface ListenerOptions {
   /** Overrides for `defaultListenerLimits`. */
@@ -73,6 +74,7 @@ export class Listener {
     const admission = new Admission(this.pools, socket, isLoopbackPort);
     const timer = new HandshakeTimer(() => admission.socket.destroy());
     timer.start(this.pools.limits.idleMs, 'idle');
+    acceptCounter.count += 1;
     this.open.add(admission);
     // A `close` event follows every error.
     socket.on('error', () => undefined);

@@ -16,6 +16,14 @@ import { socketReadCounter } from '../socket-read-buffer.js';
  * arriving. A higher value batches more work together but increases tail latency.
  */
 const maxPolls = 4;
+/**
+ * Further postponement while connections keep arriving, in milliseconds. Node.js accepts only one per iteration, so
+ * a busy process would otherwise leave them in the kernel's queue for seconds.
+ */
+const maxAcceptMs = 3;
+
+/** Counts the connections that this process has accepted. */
+export const acceptCounter = { count: 0 };
 
 /** Counts the batches of deferred work that this process has run at the end of an event loop iteration. */
 export const endOfTickFlushCounter = { count: 0 };
@@ -26,6 +34,8 @@ export class EndOfTickScheduler {
   private finalTasks: (() => void)[] = [];
   private scheduled = false;
   private pollsLeft = 0;
+  private acceptsUntil: number | null = null;
+  private previousAcceptCount = 0;
   private previousReadCount = 0;
 
   /**
@@ -59,6 +69,8 @@ export class EndOfTickScheduler {
     if (this.scheduled) return;
     this.scheduled = true;
     this.pollsLeft = maxPolls;
+    this.acceptsUntil = null;
+    this.previousAcceptCount = acceptCounter.count;
     this.previousReadCount = socketReadCounter.count;
     setImmediate(this.pollAgain);
   }
@@ -69,6 +81,11 @@ export class EndOfTickScheduler {
    * know yet whether input is still arriving.
    */
   private readonly pollAgain = (): void => {
+    if (acceptCounter.count !== this.previousAcceptCount) {
+      this.previousAcceptCount = acceptCounter.count;
+      this.acceptsUntil ??= performance.now() + maxAcceptMs;
+      if (performance.now() < this.acceptsUntil) return void setImmediate(this.pollAgain);
+    }
     this.pollsLeft -= 1;
     const isFirst = this.pollsLeft === maxPolls - 1;
     if (this.pollsLeft > 0 && (isFirst || socketReadCounter.count !== this.previousReadCount)) {
