@@ -6,6 +6,7 @@ import { largeValueThresholdBytes } from '../../core/limits.js';
 import type { ControlRequest, ControlRequestOf } from '../../core/protocol/messages/control-message.js';
 import type { PeerBootRecord } from '../../core/protocol/messages/log-writer-command.js';
 import {
+  omittedValueOutcome,
   notAppliedOutcome,
   type ReadOperation,
   type WriteOperation,
@@ -343,8 +344,10 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     if (this.effects.ended) return done(shuttingDown);
     const { largeReads, machine } = this;
     if (machine.transactions.hasLocks && this.locks.delaysRead(partition, epoch, operation, done)) return;
-    if (this.mustWaitToLoad(partition, operation.key))
+    if (this.mustWaitToLoad(partition, operation.key)) {
+      if (operation.isMultiplexed === true) return done(omittedValueOutcome);
       return this.waitToLoad(() => this.read(partition, epoch, operation, done), done);
+    }
     const row = this.lookup.row(partition, operation);
     if (row === 'corrupt') return done(corruptRow);
     if (row !== null && row.value.length >= largeValueThresholdBytes) largeReads.spend(row.value.length);

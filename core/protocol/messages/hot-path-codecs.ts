@@ -169,6 +169,7 @@ export const forwardReadCodec: Codec<PeerMessageOf<'forwardRead'>> = {
     consistencyCodec.write(writer, message.consistency);
     optionalVersionCodec.write(writer, message.minVersion);
     boolean.write(writer, message.headOnly);
+    boolean.write(writer, message.isMultiplexed);
     u32.write(writer, message.deadlineMs);
   },
   read: (reader) => ({
@@ -180,6 +181,7 @@ export const forwardReadCodec: Codec<PeerMessageOf<'forwardRead'>> = {
     consistency: consistencyCodec.read(reader),
     minVersion: optionalVersionCodec.read(reader),
     headOnly: boolean.read(reader),
+    isMultiplexed: boolean.read(reader),
     deadlineMs: u32.read(reader),
   }),
 };

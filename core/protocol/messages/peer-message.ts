@@ -189,6 +189,7 @@ const forwardRead = struct({
   consistency: consistencyCodec,
   minVersion: optionalVersionCodec,
   headOnly: boolean,
+  isMultiplexed: boolean,
   deadlineMs: u32,
 });
 

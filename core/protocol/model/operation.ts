@@ -167,11 +167,19 @@ export interface ReadOperation {
   minVersion: Version | null;
   /** True if the value is not needed (HEAD). */
   headOnly: boolean;
+  /** If true, a large value that cannot be loaded immediately yields {@link omittedValueOutcome}. */
+  isMultiplexed?: boolean;
   /** Cached `toKeyString` of the key, set on the first lookup. */
   keyText?: string;
   /** See {@link WriteOperation.isFromLightClient}. */
   isFromLightClient?: boolean;
 }
+
+/** Asks the client to repeat a multiplexed read as a separate request, which the bulk scheduler can pace. */
+export const omittedValueOutcome = notAppliedOutcome(
+  'overloaded',
+  'Values are too large to multiplex: send this request alone.',
+);
 
 export type Operation = ReadOperation | WriteOperation;
 

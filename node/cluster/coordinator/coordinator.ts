@@ -15,14 +15,15 @@
 import { assert } from '../../../core/assert.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { largeValueThresholdBytes, lockWaitMs } from '../../../core/limits.js';
-import type {
-  ReadOperation,
-  ReadOutcome,
-  WriteOperation,
-  WriteOutcome,
-  NotAppliedReason,
-  ReadCallback,
-  WriteCallback,
+import {
+  omittedValueOutcome,
+  type ReadOperation,
+  type ReadOutcome,
+  type WriteOperation,
+  type WriteOutcome,
+  type NotAppliedReason,
+  type ReadCallback,
+  type WriteCallback,
 } from '../../../core/protocol/model/operation.js';
 import type { PeerMessage, PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
@@ -310,7 +311,11 @@ export class Coordinator {
 
   private onReadOutcome(request: ReadRequest, outcome: ReadOutcome, ringVersion: number): void {
     if (request.stage.type === 'finished') return;
-    if (outcome.type === 'notApplied' && this.mayRetry(request, outcome.reason))
+    if (
+      outcome.type === 'notApplied' &&
+      outcome.detail !== omittedValueOutcome.detail &&
+      this.mayRetry(request, outcome.reason)
+    )
       return this.retryQueue.pause(request, outcome.reason, outcome.detail, ringVersion);
     this.finish(request);
     request.done(outcome);

@@ -72,14 +72,25 @@ export function fromForwardWriteMessage(message: PeerMessageOf<'forwardWrite'>):
 
 export function toForwardReadMessage(
   { id, partition, epoch, deadlineMs }: ForwardedRequestHeader,
-  { key, consistency, minVersion, headOnly }: ReadOperation,
+  { key, consistency, minVersion, headOnly, isMultiplexed = false }: ReadOperation,
 ): PeerMessageOf<'forwardRead'> {
-  return { type: 'forwardRead', id, partition, epoch, key, consistency, minVersion, headOnly, deadlineMs };
+  return {
+    type: 'forwardRead',
+    id,
+    partition,
+    epoch,
+    key,
+    consistency,
+    minVersion,
+    headOnly,
+    isMultiplexed,
+    deadlineMs,
+  };
 }
 
 export function fromForwardReadMessage(message: PeerMessageOf<'forwardRead'>): ReadOperation {
-  const { key, consistency, minVersion, headOnly } = message;
-  return { key, consistency, minVersion, headOnly };
+  const { key, consistency, minVersion, headOnly, isMultiplexed } = message;
+  return { key, consistency, minVersion, headOnly, isMultiplexed };
 }
 
 export function toWriteReply(id: number, outcome: WriteOutcome, ringVersion: number): WriteReply {

@@ -1,6 +1,11 @@
 /** Formats the results of single-key commands as HTTP responses. */
 import type { ErrorCode } from '../../../core/errors.js';
-import type { NotAppliedOutcome, NotAppliedReason, Version } from '../../../core/protocol/model/operation.js';
+import {
+  omittedValueOutcome,
+  type NotAppliedOutcome,
+  type NotAppliedReason,
+  type Version,
+} from '../../../core/protocol/model/operation.js';
 import { toAsciiJson, problemResponse, type HttpResponse } from '../../../platform/http/response.js';
 import type { DeleteCommand } from '../../service/operations/delete.js';
 import type { GetVersionCommand, GetVersionResult } from '../../service/operations/get-version.js';
@@ -146,6 +151,8 @@ export function formatGetVersionResponse(command: GetVersionCommand, result: Get
 }
 
 function readResponse(result: ReadResult): HttpResponse {
+  if (result.type === 'notApplied' && result.detail === omittedValueOutcome.detail)
+    return problemResponse('body-too-large', result.detail);
   if (result.type === 'notApplied') return notAppliedResponse(result, 'The key could not be read');
   const headers = result.staleMs === null ? [] : ['Kvorum-Stale-Ms', String(Math.ceil(result.staleMs))];
   if (result.expiresInMs !== undefined) headers.push('Kvorum-Expires-In', String(result.expiresInMs / 1_000));

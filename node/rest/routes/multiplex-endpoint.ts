@@ -150,6 +150,7 @@ export class NonBlockingKvEndpoint extends KvEndpoint {
     const command = super.accept(head, target);
     if ('waitMs' in command && (command.waitMs ?? 0) > 0)
       throw malformedQueryError('a request with wait cannot be multiplexed');
+    if (command.type === 'get') command.isMultiplexed = true;
     return command;
   }
 }

@@ -14,6 +14,7 @@ import {
 } from '../../../platform/http/response.js';
 import { droppedResponse } from '../server/response-writer.js';
 import type { Reservation } from '../../../core/memory/memory-budget.js';
+import { omittedValueOutcome } from '../../../core/protocol/model/operation.js';
 
 export const multiplexMediaType = 'application/vnd.kvorum.multiplex';
 
@@ -139,7 +140,7 @@ export class MultiplexStream implements ResponseBodySource {
 
 /** Returns the response that asks the client to repeat a read as a separate request. */
 export function omittedValueResponse(): HttpResponse {
-  return problemResponse('body-too-large', 'Values are too large to multiplex: send this request alone.');
+  return problemResponse('body-too-large', omittedValueOutcome.detail);
 }
 
 /** Returns the headers as JSON members, without the preformatted ones that only concern browsers. */

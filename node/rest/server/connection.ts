@@ -372,7 +372,7 @@ export class Connection {
     if (response.status === 400 || response.status === 429) this.traffic.completed(null);
     // A finite stream completes when it ends.
     else if (response.source?.isEndless !== false)
-      this.traffic.completed(costOf(response.body.length, response.keyCount));
+      this.traffic.completed(costOf(response.bodyBytes ?? response.body.length, response.keyCount));
     this.send(response);
   };
 

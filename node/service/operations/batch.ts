@@ -73,15 +73,15 @@ export const batchOperation: Operation<BatchCommand, BatchResult> = {
     new KeyOrderedBatchExecutor(items, {
       keyOf: ({ key }) => toKeyString(key),
       weightOf: ({ type }) => (type === 'get' ? readConcurrencyWeight : 1),
-      run: (item, index, onItemDone) =>
+      run: (item, index, onItemDone) => {
+        const finish = (result: BatchItemResult) => {
+          results[index] = retained(result);
+          onItemDone();
+        };
         // A value that cannot be returned is not loaded. One batch could otherwise transfer a gigabyte.
-        runItem(
-          item.type === 'get' && valueBytes > batchBytesMax ? { ...item, headOnly: true } : item,
-          (result) => {
-            results[index] = retained(result);
-            onItemDone();
-          },
-        ),
+        if (item.type === 'get' && valueBytes > batchBytesMax) finish({ type: 'responseFull' });
+        else runItem(item, finish);
+      },
       done: () => done({ type: 'completed', results }),
     }).start();
   },

@@ -36,6 +36,8 @@ export interface GetCommand extends ReadConditions {
   minVersion: Version | null;
   /** Requests the size of the value instead of the value. */
   headOnly: boolean;
+  /** See `ReadOperation.isMultiplexed`. */
+  isMultiplexed?: boolean;
   /** Requests the remaining TTL. */
   includeTtl: boolean;
   /**
@@ -95,8 +97,15 @@ function read(
   { store }: OperationContext,
   done: (result: ReadResult) => void,
 ): void {
-  const { key, consistency, minVersion, headOnly } = command;
-  const operation = { key, consistency, minVersion, headOnly, isFromLightClient: memory.isLight };
+  const { key, consistency, minVersion, headOnly, isMultiplexed } = command;
+  const operation = {
+    key,
+    consistency,
+    minVersion,
+    headOnly,
+    isMultiplexed,
+    isFromLightClient: memory.isLight,
+  };
   if (command.ifMatch === null && command.ifNoneMatch === null) store.read(operation, done);
   else store.read(operation, (outcome) => done(evaluateReadConditions(command, outcome)));
 }

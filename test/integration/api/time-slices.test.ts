@@ -78,7 +78,7 @@ it('a batch stops loading values once its response is full', async () => {
   const read = api.store.read.bind(api.store);
   let loaded = 0;
   api.store.read = (operation, done) => {
-    loaded += Number(!operation.headOnly);
+    loaded += 1;
     read(operation, done);
   };
   const body = JSON.stringify(
@@ -87,7 +87,7 @@ it('a batch stops loading values once its response is full', async () => {
   const { results } = (await (await api.fetch('/v1/batch', { method: 'POST', body })).json()) as {
     results: { status: number }[];
   };
-  expect([7, 8, 98, 99].map((index) => results[index]?.status)).toEqual([200, 413, 413, 404]);
+  expect([7, 8, 98, 99].map((index) => results[index]?.status)).toEqual([200, 413, 413, 413]);
   expect(loaded).toBe(9);
 });
 

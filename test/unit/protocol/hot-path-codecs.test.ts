@@ -65,6 +65,7 @@ const messages: Record<string, fc.Arbitrary<PeerMessage>> = {
     deadlineMs: u32,
   }),
   forwardRead: of('forwardRead', {
+    isMultiplexed: fc.boolean(),
     id: position,
     partition,
     epoch: position,

@@ -97,3 +97,14 @@ it('rejects reads and writes that have waited too long to load a large value', (
   };
   expect(outcomes).toMatchObject([rejection, rejection]);
 });
+
+it('does not queue a multiplexed read behind other large reads', () => {
+  const a = new ScriptedWorker();
+  a.serve(2);
+  a.rows.set('k', { ...row, value: new Uint8Array(1024 * 1024) });
+  a.startRead('k');
+  const outcomes: unknown[] = [];
+  const read = { key: put('k').key, consistency: 'linearizable', minVersion: null, headOnly: false } as const;
+  a.worker.read(0, 0, { ...read, isMultiplexed: true }, (outcome) => outcomes.push(outcome));
+  expect(outcomes).toMatchObject([{ detail: 'Values are too large to multiplex: send this request alone.' }]);
+});
