@@ -3,6 +3,7 @@
  * worker is also paused periodically, to simulate a disk stall.
  */
 import { fork } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { get } from 'node:http';
 import {
   formatCounts,
@@ -85,6 +86,10 @@ async function soak(monitored: MonitoredCluster, seconds: number, harness: Harne
   // A process that has exited fails the run, and the others still have metrics to report.
   const after = await scrape(probed.filter((_url, index) => peaks[index]?.peak !== null));
   const exitedProcesses = peaks.filter(({ peak }) => peak === null).length;
+  for (const { name } of peaks.filter(({ peak }) => peak === null)) {
+    const log = readFileSync(`${cluster.dataDirectory}/logs/${name}.log`, 'utf8');
+    harness.log(`${name} has exited. Its log ends with:\n${log.slice(-2_000)}`);
+  }
   const processes = peaks.map(({ name, peak }) => ({
     process: name,
     'peak anonymous memory, MiB': peak?.mebibytes ?? 'exited',
