@@ -192,6 +192,7 @@ export class Connection {
     // A request that is executing keeps its memory until it responds.
     if (this.state !== 'performing') this.request.memory.release();
     this.state = 'closed';
+    this.request.endWaiting?.();
     this.stream?.abandon();
     this.body.release();
     this.unread = nothing;

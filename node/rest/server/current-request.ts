@@ -148,6 +148,7 @@ export class CurrentRequest implements AuthContext, HttpCaller {
     this.input = null;
     if (bytes <= requestOverheadBytes || this.admission.isUnauthenticated) return true;
     this.input = this.context.memory.open('requests', this.lastClientName);
+    this.input.allowReclaim(() => this.evict());
     return this.input.grow(bytes);
   }
 
@@ -178,6 +179,8 @@ export class CurrentRequest implements AuthContext, HttpCaller {
 
   onRevoked(end: () => void): void {
     this.endWaiting = end;
+    // Waiting costs a client nothing, so it must not keep memory from lighter ones.
+    this.memory.allowReclaim(() => this.evict(), Infinity);
   }
 
   /** Whether the current request is a write. False if the request has not been parsed and accepted yet. */

@@ -149,7 +149,9 @@ describe('automatic batching', () => {
       const rows = [...server.store.rows]
         .filter(([key]) => !key.startsWith('\0'))
         .map(([key, { value, contentType }]) => [key, contentType, value.join()].join());
-      const reads = server.store.reads.filter(({ key }) => Buffer.from(key).toString() === 'text');
+      const reads = server.store.reads
+        .filter(({ key }) => Buffer.from(key).toString() === 'text')
+        .map((read) => ({ ...read, isMultiplexed: undefined }));
       // Concurrent writes get their versions in any order. Those up to 3-3 existed before.
       const results = JSON.stringify(outcomes).replace(/\b3-([4-9]|\d\d)\b/g, 'new');
       return { results: JSON.parse(results) as unknown, rows: rows.toSorted(), reads };

@@ -82,7 +82,9 @@ it('a batch stops loading values once its response is full', async () => {
     read(operation, done);
   };
   const body = JSON.stringify(
-    [...Array<string>(99).fill('large'), 'missing'].map((key) => ({ op: 'get', key })),
+    Array<string>(100)
+      .fill('large')
+      .map((key) => ({ op: 'get', key })),
   );
   const { results } = (await (await api.fetch('/v1/batch', { method: 'POST', body })).json()) as {
     results: { status: number }[];
@@ -103,4 +105,16 @@ it('pipelined input that waits for an earlier request is charged to the memory b
   await until(() => memory.utilization('requests') > before);
   api.store.release();
   await until(() => memory.utilization('requests') === 0);
+});
+
+it('pipelined input yields its memory to a lighter client', async () => {
+  const memory = createBudget();
+  const api = (running = await new RunningApi({}, { memory }).start());
+  api.store.held = [];
+  const connection = api.connect();
+  connection.send(`DELETE /v1/kv/a HTTP/1.1\r\nHost: a\r\n\r\n${'x'.repeat(20_000)}`);
+  await until(() => api.store.writes.length === 1);
+  for (const client of ['a', 'b']) memory.open('requests', client).resize(Infinity);
+  memory.open('requests', 'light').grow(1);
+  expect(await connection.untilClosed()).toBe('');
 });

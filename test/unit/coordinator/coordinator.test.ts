@@ -135,7 +135,7 @@ describe('a request whose primary is on another worker', () => {
     read({});
     workers.deliver();
     const requested = workers.b.replicas.takeRead();
-    expect(requested.operation).toEqual(get({}));
+    expect(requested.operation).toEqual(get({ isMultiplexed: false }));
     requested.done(outcome);
     workers.deliver();
     expect(readBack).toEqual([outcome]);
@@ -146,7 +146,7 @@ describe('a request whose primary is on another worker', () => {
     read({ headOnly: true });
     workers.deliver();
     const requested = workers.b.replicas.takeRead();
-    expect(requested.operation).toEqual(get({ headOnly: true }));
+    expect(requested.operation).toEqual(get({ headOnly: true, isMultiplexed: false }));
     requested.done(found);
     workers.deliver();
     const row = { version: { epoch: 1, seq: 7 }, contentType: 'text/plain', value: new Uint8Array(0) };
