@@ -17,7 +17,7 @@ import { resolveWatchPositions, type WatchCommand, type WatchScope } from './wat
 import type { MemoryBudget } from '../../core/memory/memory-budget.js';
 import { largeValueThresholdBytes } from '../../core/limits.js';
 import { overloadedError, withoutResult } from '../../core/rejections.js';
-import { mapEntryBytes, outOfMemory, resultFactor } from './request-memory.js';
+import { mapEntryBytes, outOfMemory, resultFactor, watchTargetBytes } from './request-memory.js';
 
 /** Enforces the access policy and writes the audit log. Methods throw `KvorumError` to reject a request. */
 export interface Authorizer {
@@ -157,7 +157,8 @@ export class KvService {
     if (caller.authorized !== command) this.authorize(caller, command);
     const { store, clock, timers, memory: budget } = this.options;
     const resolved = resolveWatchPositions(command, store.ring());
-    if (!caller.memory.grow(resolved.partitions.length * mapEntryBytes))
+    const targetBytes = (command.watched.length - 1) * watchTargetBytes;
+    if (!caller.memory.grow(resolved.partitions.length * mapEntryBytes + targetBytes))
       throw overloadedError('request_memory');
     return { ...resolved, store, clock, timers, budget, caller };
   }

@@ -10,6 +10,8 @@ import { thresholds } from '../../core/performance-thresholds.js';
 export const resultFactor = 2;
 /** Approximate size of an entry in a `Map`, without the content of its key, in bytes. */
 export const mapEntryBytes = 64;
+/** Approximate size of the objects for each key or prefix of a watch after the first, in bytes. */
+export const watchTargetBytes = 512;
 export const outOfMemory = overloadedOutcome('request_memory');
 
 /** The expected size of a listed key, and of the first round of a listing with values, in bytes. */

@@ -83,6 +83,14 @@ it.each<[string, string, unknown, number]>([
   },
 );
 
+it('a watch reserves memory for each of its keys', async () => {
+  const keys = Array.from({ length: 64 }, (_, index) => `key=${index}`).join('&');
+  const { connection } = await stall(`GET /v1/watch?${keys}&wait=1 HTTP/1.1\r\nHost: a\r\n\r\n`);
+  await until(() => memory.utilization('requests') > 0);
+  expect(memory.utilization('requests') * 64 * mebibyte).toBeGreaterThan(30_000);
+  connection.socket.destroy();
+});
+
 it('a write whose result does not fit has an unknown outcome', async () => {
   const release = exhaust(memory, self);
   const transaction = { do: [{ op: 'put', key: 'written', value: 'v' }], read: ['large'] };
