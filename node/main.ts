@@ -139,8 +139,7 @@ async function run(): Promise<void> {
   const bootId = randomId();
   const identity = { id, clusterId, deploymentId: values.deploymentId, bootId };
   const tracer = await startWorkerTracer();
-  const onCorruption = (partition: number | null): void => worker.foundCorruption(partition);
-  const store = await openStore(bootId, endOfTick, onCorruption);
+  const store = await openStore(bootId, endOfTick, (partition): void => worker.foundCorruption(partition));
   const { storeId, bootCount } = store.recovered;
   const streamMetrics = new StreamMetrics(metrics);
   const streams = {

@@ -139,6 +139,18 @@ export function createApi(options: ApiOptions): Api {
       failures.record(request);
     },
   });
+  registerServerMetrics(options, http, tls);
+  return {
+    server: http.listener.server,
+    loopbackServer: http.listener.loopbackServer,
+    faults,
+    leave: () => http.leave(),
+    recheck: () => http.recheck(),
+    close: (timeoutMs) => http.close(timeoutMs),
+  };
+}
+
+function registerServerMetrics({ metrics, memory }: ApiOptions, http: HttpServer, tls: ClientTls): void {
   metrics.gauge(requestMetrics.connections, () => http.connectionCount);
   metrics.gauge(requestMetrics.memoryUtilization, () =>
     memoryPools.map((pool) => [{ pool }, memory.utilization(pool)] as const),
@@ -148,12 +160,4 @@ export function createApi(options: ApiOptions): Api {
     [{ result: 'served' }, tls.plaintextCounts.served],
     [{ result: 'rejected' }, tls.plaintextCounts.rejected],
   ]);
-  return {
-    server: http.listener.server,
-    loopbackServer: http.listener.loopbackServer,
-    faults,
-    leave: () => http.leave(),
-    recheck: () => http.recheck(),
-    close: (timeoutMs) => http.close(timeoutMs),
-  };
 }

@@ -111,7 +111,7 @@ export class Listener {
       admission.socket = new ServerTlsSocket(socket, tls.context, tls).once('secure', () => timer.cancel());
       this.options.onTls?.(admission);
     };
-    const receive = (chunk: Buffer) => {
+    const receive = (chunk: Buffer): void => {
       if (hello === null && (chunk[0] !== tlsHandshakeByte || !tls?.context)) {
         activate();
         admission.markUnauthenticated();

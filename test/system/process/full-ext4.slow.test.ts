@@ -140,7 +140,10 @@ describeWith('ext4 loop devices', 'sqlite3')('a cluster with full ext4 volumes r
   it('through deletes during a slow rebuild', async () => {
     await start('--restart-delay', '1s', '--max-transfer-rate', '256KiB');
     for (let index = 0; index < 300; index += 1) await putValue(index);
-    await cluster.whileKilled('worker-3', () => Promise.resolve(disks.lose('worker-3', 'table.db')));
+    await cluster.whileKilled('worker-3', () => {
+      disks.lose('worker-3', 'table.db');
+      return Promise.resolve();
+    });
     await fill();
     await deletePrefix('data/');
     await recovered();

@@ -1,13 +1,13 @@
 /** Tests how a backlog of one client's transactions affects another client on the same partition. */
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import type { ReplicaContext } from '../../../core/replication/state/replica-context.js';
+import { ReplicaStats } from '../../../core/replication/state/replica-stats.js';
 import { LockTable, type LockTicket } from '../../../core/replication/transactions/lock-table.js';
 
 function createTable() {
   const steps: (() => void)[] = [];
-  const context = { now: 0, limits: defaultLimits, stats: { transactions: { conflicts: 0 } } };
-  const table = new LockTable(context as ReplicaContext, (step) => steps.push(step));
+  const context = { now: 0, limits: defaultLimits, stats: new ReplicaStats() };
+  const table = new LockTable(context, (step) => steps.push(step));
   const ignore = () => undefined;
   return {
     lock: (written: string, ...shared: string[]) =>
