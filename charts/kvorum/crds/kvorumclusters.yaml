@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '18'
-    kvorum.dev/schema-digest: 98bb0100e38cfda0
+    kvorum.dev/schema-revision: '19'
+    kvorum.dev/schema-digest: ada7d2a9d87f3ce7
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -64,7 +64,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 18
+          title: KvorumCluster, schema revision 19
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -669,9 +669,9 @@ spec:
                               KVORUM_ALLOWED_HOSTS|KVORUM_ALLOWED_ORIGINS|KVORUM_TLS|KVORUM_TLS_CERT|KVORUM_TLS_KEY|KVO\
                               RUM_BACKUP_CREDENTIALS|KVORUM_BACKUP_IDENTITY|KVORUM_READ_MODE|KVORUM_SHUTDOWN_DELAY|KVOR\
                               UM_SHUTDOWN_DELAY_MS|KVORUM_LOG_LEVEL|KVORUM_LOG_FORMAT|KVORUM_DEGRADED_LATENCY|KVORUM_DE\
-                              GRADED_LATENCY_MS|KVORUM_LOOPBACK_PORT|KVORUM_HEARTBEAT_INTERVAL|KVORUM_HEARTBEAT_INTERVA\
-                              L_MS|KVORUM_HEARTBEAT_TIMEOUT|KVORUM_HEARTBEAT_TIMEOUT_MS|KVORUM_MAX_CONCURRENT_TRANSFERS\
-                              |KVORUM_MAX_TRANSFER_RATE)$')"
+                              GRADED_LATENCY_MS|KVORUM_LOOPBACK_PORT|KVORUM_MEMORY_LIMIT|KVORUM_HEARTBEAT_INTERVAL|KVOR\
+                              UM_HEARTBEAT_INTERVAL_MS|KVORUM_HEARTBEAT_TIMEOUT|KVORUM_HEARTBEAT_TIMEOUT_MS|KVORUM_MAX_\
+                              CONCURRENT_TRANSFERS|KVORUM_MAX_TRANSFER_RATE)$')"
                             message: the operator sets this variable; use the corresponding field of the spec, if there is one
                       value:
                         type: string
@@ -1134,6 +1134,8 @@ spec:
                     revision17:
                       type: boolean
                     revision18:
+                      type: boolean
+                    revision19:
                       type: boolean
                 observedGeneration:
                   type: integer

@@ -10,7 +10,7 @@ const reservedSettings = [
   ...['clusterKeyFile', 'accessPolicyFile', 'waitForAccessPolicy', 'allowUnauthenticatedLoopback'],
   ...['auditLevel', 'allowedHosts', 'allowedOrigins', 'tls', 'tlsCert', 'tlsKey'],
   ...['backupCredentials', 'backupIdentity', 'readMode', 'shutdownDelayMs', 'logLevel', 'logFormat'],
-  ...['degradedLatencyMs', 'loopbackPort'],
+  ...['degradedLatencyMs', 'loopbackPort', 'memoryLimit'],
   ...['heartbeatIntervalMs', 'heartbeatTimeoutMs', 'maxConcurrentTransfers', 'maxTransferRate'],
 ];
 
