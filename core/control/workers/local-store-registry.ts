@@ -163,6 +163,17 @@ export class LocalStoreRegistry {
     return isFirst && !report.votes;
   }
 
+  /**
+   * Postpones the verdict on an unknown local store that starts to report a later ring than `record`. Another
+   * controller may have just written that ring. Returns true if the caller must reread the persisted one.
+   */
+  noteRingVersion(worker: WorkerRecord, version: number, record: RingRecord | null, now: number): boolean {
+    if (record === null || version <= Math.max(worker.ringVersion, record.version)) return false;
+    if (worker.store === null || !this.isUnknownStore(worker.id, worker.storeId, record)) return false;
+    worker.store.lastSeenAt = now;
+    return true;
+  }
+
   private trackUnverified(
     id: string,
     { storeId, bootCount, bootId, position, runs, home, distrustReason }: StoreReport,

@@ -77,7 +77,7 @@ export interface WorkerRecord {
   health: { at: number; disk: Delay; network: Map<WorkerId, Delay>; busyMs: Record<Suspect, number> } | null;
   /**
    * The worker's latest report about its database files, or null if it has sent none. `lastSeenAt` is the
-   * time of the first such report from the worker's current process.
+   * time after which the ring must have been read for the files to be verified.
    */
   store: { report: WorkerReportOf<'store'>; lastSeenAt: number } | null;
   /**

@@ -75,6 +75,7 @@ export class WorkerEventHandler {
     if (via !== null || worker.connected || worker.liveness !== 'dead') this.handleContact(worker, via, now);
     switch (report.type) {
       case 'heartbeat':
+        if (stores.noteRingVersion(worker, report.ringVersion, updater.record, now)) updater.reload(now);
         // Plan on the next tick, so that changes from several workers are handled together.
         if (mergeHeartbeat(worker, report, now)) schedule.planWithNextTick();
         requests.refreshReport(worker, now);

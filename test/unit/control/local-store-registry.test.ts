@@ -15,6 +15,7 @@ import { report, PlannerFixture } from './planner-fixture.js';
 function answerTo(
   change: (fixture: PlannerFixture) => void,
   epochsAbove = 5,
+  laterRingSeenAt?: number,
 ): { distrustReason: string; isOfAnotherCluster: boolean } | null {
   const fixture = new PlannerFixture((created) => {
     created.wiped('c');
@@ -36,7 +37,12 @@ function answerTo(
   };
   register.startIncarnation([], epochsAbove);
   fixture.worker('c').store = { report: store, lastSeenAt: 0 };
-  register.compare(fixture.view().record, 1);
+  const { record } = fixture.view();
+  if (laterRingSeenAt !== undefined) {
+    register.noteRingVersion(fixture.worker('c'), record.version + 1, record, laterRingSeenAt);
+    fixture.worker('c').ringVersion = record.version + 1;
+  }
+  register.compare(record, 1);
   const [response] = reported.flatMap((effect) =>
     effect.type === 'send' && effect.request.type === 'compared' ? [effect.request] : [],
   );
@@ -60,6 +66,11 @@ it('the controller treats a worker’s unknown data directory as left over from 
 
 it('the controller trusts a worker’s unknown data directory if its epochs were issued by this cluster', () => {
   expect(answerTo(served, 4)).toEqual({ distrustReason: '', isOfAnotherCluster: false });
+});
+
+it('a later ring version marks a local store as left over only if the ring was read after it was reported', () => {
+  expect(answerTo(() => undefined, 5, 2)).toBeNull();
+  expect(answerTo(() => undefined, 5, 1)).toMatchObject({ isOfAnotherCluster: true });
 });
 
 it('the controller waits for a worker to report all its replicas before deciding whether to trust the data on its disk', () => {
