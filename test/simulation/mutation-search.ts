@@ -29,6 +29,8 @@ const coveredElsewhere: Partial<Record<MutationName, string>> = {
   // Under tolerated faults, a reported position is never overwritten.
   'position-matches-epoch': 'unit/replication/change-feed-reads',
   'quarantine-retained': 'unit/control/plan-storage-cleanup',
+  // A disk must be replaced during one fence. `store-id-in-record` disables the same check in random seeds.
+  'fence-store-ids': 'unit/control/leader-selection',
   // This rule only shortens the window in which a read lease is wrong; it does not eliminate it.
   'clock-lag-drops-leases': 'unit/replication/clock-jump-detector',
   // The controller never sends a command that this rule forbids.
