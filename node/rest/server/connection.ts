@@ -360,7 +360,7 @@ export class Connection {
     this.deadline = Infinity;
     const { request, traffic } = this;
     if (!traffic.isBulk(body.length, request.series)) return request.perform(route, body, this.respond);
-    const start = () => {
+    const start = (): void => {
       if (this.state !== 'closed') return request.performQueued(route, body, this.respond);
       traffic.completed(null);
       request.memory.release();
