@@ -126,7 +126,7 @@ export class Reservation {
 
   private tryResize(total: number, largeHeadroom: number): boolean {
     if (total <= this.bytes) return true;
-    if (this.isReleased || !this.pool.makeRoom(this, total, largeHeadroom)) return false;
+    if (this.isReleased || !this.pool.ensureCapacity(this, total, largeHeadroom)) return false;
     this.resize(total);
     return true;
   }
@@ -174,7 +174,7 @@ class Pool {
   }
 
   /** Returns whether `reservation` may grow to `total`, after reclaiming others if necessary. */
-  makeRoom(reservation: Reservation, total: number, largeHeadroom: number): boolean {
+  ensureCapacity(reservation: Reservation, total: number, largeHeadroom: number): boolean {
     const added = this.chargeFor(total) - this.chargeFor(reservation.bytes);
     if (added === 0 || this.used + added <= this.size / 2) return true;
     const [least, most] = total < smallReservationBytes ? [0, headroom.small] : [smallReserve, largeHeadroom];

@@ -5,7 +5,7 @@ import { malformedBodyError, ownerUnsupported } from './json-fields.js';
 const shownLength = 60;
 /** Maximum number of values in a JSON text. The largest valid transaction has about 12,000. */
 export const jsonValuesMax = 16_384;
-/** V8 hashes longer strings by their length only, so many such field names would take quadratic time. */
+/** V8 hashes longer strings by their length only, which makes parsing them as field names quadratic. */
 const nameLengthMax = 16_000;
 
 /**

@@ -107,7 +107,7 @@ export class Admission {
     this.joinByAddress(this.pools.unauthenticated, this.pools.limits.unauthenticatedMax);
   }
 
-  /** Moves the connection to the authenticated pool. If there is no room, returns false and treats it as unauthenticated. */
+  /** Moves the connection to the authenticated pool. If that is full, returns false and treats it as unauthenticated. */
   markAuthenticated(client = this.client): boolean {
     if (this.isAuthenticated && client === this.client) return true;
     const { authenticated, limits } = this.pools;

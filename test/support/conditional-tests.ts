@@ -1,4 +1,7 @@
-/** Variants of `it` and `describe` that skip tests when a required dependency is not installed. */
+/**
+ * Variants of `it` and `describe` that skip tests when a required dependency is not installed, so that the others
+ * can run on any machine. `.ci/run` installs the dependencies, and fails if a test is skipped.
+ */
 import { describe, it } from '@jest/globals';
 import { isAvailable, type Dependency } from './optional-dependencies.js';
 

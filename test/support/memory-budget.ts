@@ -2,7 +2,7 @@
 import { MemoryBudget, smallReservationBytes, type PoolName } from '../../core/memory/memory-budget.js';
 import { defaultMemoryLimit, planMemory, type MemoryPlan } from '../../core/memory/memory-plan.js';
 
-/** Returns a budget with the default pools, except for `sizes`. By default, its clock stands still. */
+/** Returns a budget with the default pools, except for `sizes`. By default, its clock does not advance. */
 export function createBudget(sizes: Partial<MemoryPlan> = {}, clock = { now: () => 0 }): MemoryBudget {
   return new MemoryBudget({ ...planMemory(defaultMemoryLimit), ...sizes }, { clock, defer: queueMicrotask });
 }

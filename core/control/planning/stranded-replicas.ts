@@ -1,6 +1,6 @@
 /**
  * Finds stranded replicas: those that cannot catch up because their disk is full. A stranded replica misses the
- * deletes that would free its space, and has no room for a snapshot next to its outdated rows.
+ * deletes that would free its space, and cannot store a snapshot next to its outdated rows.
  *
  * It is removed from its partition, deleted like any other unlisted replica, and rebuilt once its worker has space.
  */

@@ -22,7 +22,7 @@ export interface ReceivedSnapshotChunk {
 
 /** The state from which the table determines its obsolete internal records. */
 export interface TableCleanup {
-  /** `logTime` is the current log time. `keepsStage` is true while a snapshot is being received. */
+  /** `logTime` is the current log time. `keepsStage` preserves a snapshot that is being received. */
   replicas: { partition: number; logTime: number; keepsStage: boolean }[];
   partitionCount: number;
 }

@@ -1,6 +1,6 @@
 /**
  * Sizes the batches that are applied to the table. A change costs from microseconds to a disk read, depending on
- * whether its pages are cached. A batch that takes several seconds cannot be told apart from a stalled disk.
+ * whether its pages are cached. A batch that takes several seconds is indistinguishable from a stalled disk.
  */
 
 export const batchChanges = { min: 1_000, max: 40_000 };

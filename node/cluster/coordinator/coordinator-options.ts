@@ -18,7 +18,7 @@ export interface CoordinatorOptions {
   /** Returns whether a peer is degraded. Defaults to false. */
   isDegraded?: (peer: WorkerId) => boolean;
   memory: MemoryBudget;
-  /** Returns whether the send queue to a peer has room for a response of `bytes`. Defaults to true. */
+  /** Returns whether the send queue to a peer has capacity for a response of `bytes`. Defaults to true. */
   canQueue?: (peer: WorkerId, bytes: number) => boolean;
   /**
    * Calls `run` when the connection to a peer has capacity for a large message. It is never called if the

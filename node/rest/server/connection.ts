@@ -228,8 +228,8 @@ export class Connection {
         if (!slices.measure(this.readNext)) break;
       }
       if (this.unread.length === 0) this.request.holdInput(0);
-      const hasRoom = this.state !== 'waiting' && this.unread.length < pipelinedBytesMax;
-      if (hasRoom && this.socket.isPaused()) this.socket.resume();
+      const hasCapacity = this.state !== 'waiting' && this.unread.length < pipelinedBytesMax;
+      if (hasCapacity && this.socket.isPaused()) this.socket.resume();
     } catch (error) {
       this.request.abort(error);
     } finally {

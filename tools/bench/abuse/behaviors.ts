@@ -85,7 +85,7 @@ class Exchange {
   }
 }
 
-/** Resets an event stream, which never ends by itself, once it has sent its initial content. */
+/** Resets an unbounded event stream once it has sent its initial content. */
 function leaveEventStream(chunk: Buffer, socket: Socket): boolean {
   if (chunk.subarray(0, 1_024).includes('text/event-stream')) socket.setTimeout(100);
   if (chunk.includes('event: synced')) socket.resetAndDestroy();

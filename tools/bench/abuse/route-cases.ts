@@ -5,7 +5,7 @@
 import { times } from '../harness/indexing.js';
 
 export interface RouteRequest {
-  /** What makes the request expensive. */
+  /** The property that makes the request expensive. */
   name: string;
   method: string;
   target: string;

@@ -83,7 +83,7 @@ async function waitUntilDue(dueAt: number): Promise<number> {
 
 /**
  * Runs `perSecond` steps of `load` per second. Every scheduled step runs, even if that takes longer than
- * `seconds`. Of the steps in the lead-in, only the failures are reported.
+ * `seconds`. Steps in the lead-in are reported only if they fail.
  */
 export async function measureAtRate<Client extends { close(): void }>(
   load: Load<Client>,

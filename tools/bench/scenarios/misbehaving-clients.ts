@@ -27,7 +27,7 @@ import { programPath } from '../systems/build.js';
 /** The timeout of a worker's readiness probe on Kubernetes. */
 const probeTimeoutMs = 2_000;
 
-/** What happened during a run. */
+/** The measurements of one run. */
 export interface Impact {
   exitedProcesses: number;
   client: Responses;

@@ -78,7 +78,7 @@ export class LocalRangePageReader {
     this.local.readRange(group, { ...missing, limit: isCount ? countedKeysMax : rows }, (outcome) => {
       if (outcome.type === 'notApplied') return this.reject(group, outcome);
       budget.spend(isCount ? rowCosts.count * outcome.count : byteCost * outcome.packed.length);
-      if (before === 0 && isWholePage(outcome, missing)) return this.finishGroup(outcome);
+      if (before === 0 && isCompletePage(outcome, missing)) return this.finishGroup(outcome);
       const added = merge.add([outcome]).count - before;
       const wanted = added < outcome.count ? 2 * added + spareRows : 2 * rows;
       this.readRows(group, merge, Math.min(wanted, added === 0 ? skippedKeysMax : missing.limit - added));
@@ -104,7 +104,7 @@ export class LocalRangePageReader {
 }
 
 /** Returns true if `chunk` answers `query` as it is, so that it need not be copied. */
-function isWholePage(
+function isCompletePage(
   { packed, count, next }: RangeChunk,
   { wanted, limit, bytesMax, delimiter }: RangeQuery,
 ): boolean {
