@@ -2,6 +2,7 @@
  * Runs seeds in parallel, one per thread at a time. Results arrive in any order, but each result is
  * deterministic across machines.
  */
+import { once } from 'node:events';
 import { Worker, isMainThread, parentPort } from 'node:worker_threads';
 import { availabilityProfile } from './availability/availability-profile.js';
 import { applyMutation, faultProfileOf, type Mutation } from './mutations.js';
@@ -58,28 +59,27 @@ export async function runBatch(
   await Promise.all(Array.from({ length: threads }, () => runThread(nextUnlessOver, doneUnlessOver)));
 }
 
-function runThread(
+/** Number of seeds after which a thread is replaced. It retains about 5 MB per seed, which a long run cannot afford. */
+const seedsPerThread = 250;
+
+async function runThread(
   next: () => SeedJob | null,
   done: (job: SeedJob, result: SeedResult) => void,
 ): Promise<void> {
-  const thread = new Worker(new URL(import.meta.url));
-  return new Promise((resolve, reject) => {
-    let job = next();
-    const give = () => {
-      if (job === null) void thread.terminate().then(() => resolve());
-      else thread.postMessage(job);
-    };
-    thread.on('message', (result: SeedResult) => {
-      if (job !== null) done(job, result);
-      job = next();
-      give();
-    });
-    thread.on('error', reject);
-    thread.on('exit', () => {
-      if (job !== null) reject(new Error(`the thread exited while running seed ${job.seed}`));
-    });
-    give();
-  });
+  for (let job = next(); job !== null;) {
+    const thread = new Worker(new URL(import.meta.url));
+    const onExit = () => thread.emit('error', new Error(`the thread exited while running seed ${job?.seed}`));
+    thread.once('exit', onExit);
+    try {
+      for (let count = 0; count < seedsPerThread && job !== null; count += 1, job = next()) {
+        thread.postMessage(job);
+        const [result] = (await once(thread, 'message')) as [SeedResult];
+        done(job, result);
+      }
+    } finally {
+      await thread.off('exit', onExit).terminate();
+    }
+  }
 }
 
 if (!isMainThread) {

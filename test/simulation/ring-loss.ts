@@ -111,7 +111,9 @@ export class RingLoss {
     );
     if (profile.replicationFactor === 2 && !areKnown) return false;
     return ring.partitions.every(({ epoch, attempt, voters, learners }, partition) => {
-      if (epoch === attempt && epoch > 0) return true;
+      // The ring does not record an attempt in a reserved epoch.
+      const promises = nodes.map(({ disk }) => disk.engine.logView(partition)?.promisedEpoch ?? 0);
+      if (epoch >= Math.max(1, attempt, ...promises)) return true;
       const outside = others.filter(({ id }) => !voters.some((voter) => voter.id === id));
       const isVoter = wiped === null || voters.some(({ id }) => id === wiped.id);
       return (

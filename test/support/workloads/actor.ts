@@ -39,6 +39,7 @@ export class Actor {
   readonly now: () => number;
   readonly signal: AbortSignal;
   private names = 0;
+  private silentEndpoint: string | null = null;
 
   constructor(private readonly options: ActorOptions) {
     ({ name: this.name, random: this.random, history: this.history } = options);
@@ -131,10 +132,22 @@ export class Actor {
       if (key.startsWith(prefix)) reads.push({ key, start, end: this.now(), row: rows.get(key) ?? null });
   }
 
-  /** Sends a GET request to a random endpoint, for the features that the client does not use. */
-  fetch(target: string, headers: Record<string, string>, signal: AbortSignal): ReturnType<Fetch> {
-    const url = this.random.pick(this.options.endpoints) + target;
-    return this.options.fetch(url, { method: 'GET', headers, signal, redirect: 'manual', cache: 'no-store' });
+  /** Sends a GET request, for the features that the client does not use. Avoids the endpoint that last timed out. */
+  async fetch(target: string, headers: Record<string, string>, signal: AbortSignal): ReturnType<Fetch> {
+    const { endpoints } = this.options;
+    const others = endpoints.filter((url) => url !== this.silentEndpoint);
+    const url = this.random.pick(others.length > 0 ? others : endpoints);
+    try {
+      return await this.options.fetch(url + target, {
+        method: 'GET',
+        headers,
+        signal,
+        redirect: 'manual',
+        cache: 'no-store',
+      });
+    } finally {
+      this.silentEndpoint = signal.aborted ? url : null;
+    }
   }
 
   /** Records rejections as the server sent them. The client reports `unknown` for any that follow a retry. */
