@@ -4,11 +4,11 @@
  *   preamble: 'KVRM' | format version u16 | purpose u16     once in each direction
  *   frame:    length u32 | payload                          a frame of length 0 is a keepalive
  *
- * Input chunks are in a reused buffer, so each payload is copied, as is any incomplete frame at the end of a
- * chunk. Memory is allocated only for bytes that have arrived, never for a declared length.
+ * Input chunks are in a reused buffer, so each payload is copied. Its memory is allocated when its length arrives,
+ * which is safe because only a peer that has completed the handshake may declare more than a few kilobytes.
  */
 import { getUint32 } from '../../core/protocol/wire/big-endian.js';
-import { allocateArenaBytes, copyIntoArena } from '../../core/protocol/wire/byte-arena.js';
+import { allocateArenaBytes } from '../../core/protocol/wire/byte-arena.js';
 import { WireError } from '../../core/protocol/wire/wire.js';
 
 export const streamFormatVersion = 1;
@@ -29,13 +29,10 @@ export class FrameParser {
    * first bytes of the connection, which declare this, have been received.
    */
   purpose: ConnectionPurpose | null = null;
-  private readonly chunks: Uint8Array[] = [];
-  private buffered = 0;
-  /** Number of bytes of the first buffered chunk that have already been parsed. */
-  private consumed = 0;
-  /** Payload length of the frame being read; -1 between frames. */
-  private payloadBytes = -1;
-  private readonly head = new Uint8Array(preambleBytes);
+  private readonly lengthField = new Uint8Array(lengthBytes);
+  /** The part of the stream that is being received: the preamble, `lengthField` or a payload. */
+  private part: Uint8Array = new Uint8Array(preambleBytes);
+  private received = 0;
 
   /** @param maxFrameBytes - The maximum frame size. It starts small and is raised after the handshake. */
   constructor(public maxFrameBytes: number) {}
@@ -46,103 +43,36 @@ export class FrameParser {
    * @throws WireError if the data is malformed, after which the connection must be closed.
    */
   push(chunk: Uint8Array, onFrame: (payload: Uint8Array) => boolean): void {
-    const from = this.isBetweenFrames ? this.takeFromChunk(chunk, onFrame) : 0;
-    if (from === chunk.length) return;
-    this.chunks.push(from === 0 ? chunk : chunk.subarray(from));
-    this.buffered += chunk.length - from;
-    this.takeFrames(onFrame);
-    this.copyRemainder();
-  }
-
-  private get isBetweenFrames(): boolean {
-    return this.purpose !== null && this.buffered === 0 && this.payloadBytes < 0;
-  }
-
-  /** Fast path for the frames that are entirely within `chunk`. Returns the offset of the remaining bytes. */
-  private takeFromChunk(chunk: Uint8Array, onFrame: (payload: Uint8Array) => boolean): number {
-    let offset = 0;
-    while (chunk.length - offset >= lengthBytes) {
-      const length = this.checkLength(getUint32(chunk, offset));
-      const end = offset + lengthBytes + length;
-      if (end > chunk.length) break;
-      const shouldContinue = onFrame(copyIntoArena(chunk.subarray(offset + lengthBytes, end)));
-      offset = end;
-      if (!shouldContinue) return chunk.length;
-    }
-    return offset;
-  }
-
-  private takeFrames(onFrame: (payload: Uint8Array) => boolean): void {
-    if (this.purpose === null) {
-      if (this.buffered < preambleBytes) return;
-      this.purpose = this.readPreamble();
-    }
-    for (;;) {
-      if (this.payloadBytes < 0) {
-        if (this.buffered < lengthBytes) return;
-        this.payloadBytes = this.readLength();
-      }
-      if (this.buffered < this.payloadBytes) return;
-      const payload = allocateArenaBytes(this.payloadBytes);
-      this.consumeInto(payload, payload.length);
-      this.payloadBytes = -1;
-      if (!onFrame(payload)) return;
+    for (let at = 0; ;) {
+      const { part } = this;
+      const end = Math.min(chunk.length, at + part.length - this.received);
+      if (part === this.lengthField) while (at < end) part[this.received++] = chunk[at++] ?? 0;
+      else part.set(chunk.subarray(at, end), this.received);
+      this.received += end - at;
+      at = end;
+      if (this.received < part.length) return;
+      this.received = 0;
+      this.part = this.lengthField;
+      if (this.purpose === null) this.purpose = parsePreamble(part);
+      else if (part === this.lengthField) this.part = this.allocatePayload(getUint32(part, 0));
+      else if (!onFrame(part)) return;
     }
   }
 
-  /** Copies the unconsumed part of the latest chunk, because the caller reuses its buffer. */
-  private copyRemainder(): void {
-    const last = this.chunks.length - 1;
-    const rest = this.chunks[last];
-    if (rest === undefined) return;
-    const from = last === 0 ? this.consumed : 0;
-    this.chunks[last] = copyIntoArena(rest.subarray(from));
-    if (last === 0) this.consumed = 0;
+  private allocatePayload(length: number): Uint8Array {
+    if (length <= this.maxFrameBytes) return allocateArenaBytes(length);
+    throw new WireError(`a frame of ${length} bytes exceeds the limit of ${this.maxFrameBytes}`);
   }
+}
 
-  private readPreamble(): ConnectionPurpose {
-    this.consumeInto(this.head, preambleBytes);
-    const view = new DataView(this.head.buffer);
-    if (magic.some((byte, index) => this.head[index] !== byte))
-      throw new WireError('not a Kvorum peer connection');
-    const version = view.getUint16(4);
-    if (version !== streamFormatVersion)
-      throw new WireError(`unsupported connection format version ${version}`);
-    const code = view.getUint16(6);
-    if (code === connectionPurposes.stream) return 'stream';
-    if (code === connectionPurposes.probe) return 'probe';
-    throw new WireError(`the peer declared the unknown connection purpose ${code}`);
-  }
-
-  private readLength(): number {
-    this.consumeInto(this.head, lengthBytes);
-    return this.checkLength(getUint32(this.head, 0));
-  }
-
-  private checkLength(length: number): number {
-    if (length > this.maxFrameBytes) {
-      throw new WireError(`a frame of ${length} bytes exceeds the limit of ${this.maxFrameBytes}`);
-    }
-    return length;
-  }
-
-  /** Moves `count` bytes, which must already be buffered, into `target`. */
-  private consumeInto(target: Uint8Array, count: number): void {
-    let done = 0;
-    let finished = 0;
-    while (done < count) {
-      const chunk = this.chunks[finished];
-      if (chunk === undefined) break;
-      const taken = Math.min(count - done, chunk.length - this.consumed);
-      target.set(chunk.subarray(this.consumed, this.consumed + taken), done);
-      done += taken;
-      this.consumed += taken;
-      if (this.consumed === chunk.length) {
-        finished += 1;
-        this.consumed = 0;
-      }
-    }
-    if (finished > 0) this.chunks.splice(0, finished);
-    this.buffered -= count;
-  }
+function parsePreamble(bytes: Uint8Array): ConnectionPurpose {
+  const view = new DataView(bytes.buffer);
+  if (magic.some((byte, index) => bytes[index] !== byte)) throw new WireError('not a Kvorum peer connection');
+  const version = view.getUint16(4);
+  if (version !== streamFormatVersion)
+    throw new WireError(`unsupported connection format version ${version}`);
+  const code = view.getUint16(6);
+  if (code === connectionPurposes.stream) return 'stream';
+  if (code === connectionPurposes.probe) return 'probe';
+  throw new WireError(`the peer declared the unknown connection purpose ${code}`);
 }

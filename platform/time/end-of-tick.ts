@@ -7,7 +7,7 @@
  * 3. `last`: slow work, followed by another flush.
  *
  * Under load, the batch is postponed while the event loop's socket polls keep finding new input, so that more
- * requests share each write. It runs as soon as a poll finds nothing, or after `maxPolls` polls.
+ * requests share each write. It runs as soon as a poll finds nothing, or after `maxPolls` polls or `maxDelayMs`.
  */
 import { socketReadCounter } from '../socket-read-buffer.js';
 
@@ -17,10 +17,10 @@ import { socketReadCounter } from '../socket-read-buffer.js';
  */
 const maxPolls = 4;
 /**
- * Further postponement while connections keep arriving, in milliseconds. Node.js accepts only one per iteration, so
- * a busy process would otherwise leave them in the kernel's queue for seconds.
+ * Maximum postponement, in milliseconds. A request passes through several batches, so long iterations would multiply
+ * its latency.
  */
-const maxAcceptMs = 3;
+const maxDelayMs = 3;
 
 /** Counts the connections that this process has accepted. */
 export const acceptCounter = { count: 0 };
@@ -34,9 +34,11 @@ export class EndOfTickScheduler {
   private finalTasks: (() => void)[] = [];
   private scheduled = false;
   private pollsLeft = 0;
-  private acceptsUntil: number | null = null;
+  private deadline = 0;
   private previousAcceptCount = 0;
   private previousReadCount = 0;
+
+  constructor(private readonly now = () => performance.now()) {}
 
   /**
    * Schedules `run` in the batch of work that executes at the end of this event loop iteration. Work that
@@ -69,7 +71,7 @@ export class EndOfTickScheduler {
     if (this.scheduled) return;
     this.scheduled = true;
     this.pollsLeft = maxPolls;
-    this.acceptsUntil = null;
+    this.deadline = this.now() + maxDelayMs;
     this.previousAcceptCount = acceptCounter.count;
     this.previousReadCount = socketReadCounter.count;
     setImmediate(this.pollAgain);
@@ -81,10 +83,11 @@ export class EndOfTickScheduler {
    * know yet whether input is still arriving.
    */
   private readonly pollAgain = (): void => {
+    if (this.now() >= this.deadline) return this.run();
+    // Node.js accepts only one connection per iteration, so a busy process would leave a burst waiting for seconds.
     if (acceptCounter.count !== this.previousAcceptCount) {
       this.previousAcceptCount = acceptCounter.count;
-      this.acceptsUntil ??= performance.now() + maxAcceptMs;
-      if (performance.now() < this.acceptsUntil) return void setImmediate(this.pollAgain);
+      return void setImmediate(this.pollAgain);
     }
     this.pollsLeft -= 1;
     const isFirst = this.pollsLeft === maxPolls - 1;

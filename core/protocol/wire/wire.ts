@@ -55,7 +55,8 @@ export class Writer {
   }
 
   private grow(byteCount: number): void {
-    const next = new Uint8Array(Math.max(this.bytes.length * 2, this.at + byteCount));
+    // The margin keeps the small fields that follow a large value from doubling the buffer.
+    const next = new Uint8Array(Math.max(this.bytes.length * 2, this.at + byteCount + (byteCount >> 4)));
     next.set(this.bytes.subarray(0, this.at));
     this.bytes = next;
     this.view = new DataView(next.buffer);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { describe, expect, it } from '@jest/globals';
-import { EndOfTickScheduler } from '../../../platform/time/end-of-tick.js';
+import { acceptCounter, EndOfTickScheduler } from '../../../platform/time/end-of-tick.js';
 import { socketReadCounter } from '../../../platform/socket-read-buffer.js';
 import { checksum } from '../../../platform/checksum.js';
 import { createLogger, type Logger } from '../../../platform/logger.js';
@@ -32,7 +32,7 @@ async function waitIterations(count: number): Promise<void> {
 
 describe('EndOfTickScheduler', () => {
   it('runs `defer` callbacks, including nested ones, before `flush` callbacks', async () => {
-    const endOfTick = new EndOfTickScheduler();
+    const endOfTick = new EndOfTickScheduler(() => 0);
     const order: string[] = [];
     endOfTick.flush(() => order.push('flush'));
     endOfTick.defer(() => {
@@ -45,7 +45,7 @@ describe('EndOfTickScheduler', () => {
   });
 
   it('runs callbacks in the order `defer`, `flush`, `last`, including when a `last` callback schedules more', async () => {
-    const endOfTick = new EndOfTickScheduler();
+    const endOfTick = new EndOfTickScheduler(() => 0);
     const order: string[] = [];
     endOfTick.last(() => {
       order.push('last');
@@ -62,7 +62,7 @@ describe('EndOfTickScheduler', () => {
   });
 
   it('yields to the event loop when work keeps deferring more work', async () => {
-    const endOfTick = new EndOfTickScheduler();
+    const endOfTick = new EndOfTickScheduler(() => 0);
     let runs = 0;
     const again = () => {
       runs += 1;
@@ -76,7 +76,7 @@ describe('EndOfTickScheduler', () => {
   });
 
   it('delays its callbacks while socket data keeps arriving, but only for a few event loop iterations', async () => {
-    const endOfTick = new EndOfTickScheduler();
+    const endOfTick = new EndOfTickScheduler(() => 0);
     const ended: string[] = [];
     endOfTick.flush(() => ended.push('first'));
     await waitIterations(1);
@@ -94,6 +94,23 @@ describe('EndOfTickScheduler', () => {
     expect(count).toBeGreaterThan(2);
     expect(count).toBeLessThan(10);
   });
+
+  it.each([
+    ['data', 4, 1, socketReadCounter],
+    ['connections', 0.25, 12, acceptCounter],
+  ])(
+    'while receiving %s in iterations of %d ms, waits for %d of them',
+    async (_name, ms, expected, counter) => {
+      let iterations = 0;
+      const ranAfter: number[] = [];
+      new EndOfTickScheduler(() => iterations * ms).flush(() => ranAfter.push(iterations));
+      for (iterations = 1; iterations < 20; iterations += 1) {
+        counter.count += 1;
+        await waitIterations(1);
+      }
+      expect(ranAfter).toEqual([expected]);
+    },
+  );
 });
 
 describe('ThreadClock', () => {
