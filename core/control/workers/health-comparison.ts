@@ -89,9 +89,11 @@ export class HealthComparison {
 
   /** Returns the longest acceptable delay. A busy worker may be slow, because its load would follow its primaries. */
   private toleratedMs(worker: WorkerRecord, part: Suspect): number {
-    const { degradedLatencyMs, peerIdleTimeoutMs } = this.limits;
+    const { degradedLatencyMs, peerIdleTimeoutMs, requestDeadlineMs } = this.limits;
+    // The socket buffers of a saturated worker can hold several seconds of messages.
+    const maxMs = part === 'network' ? requestDeadlineMs : peerIdleTimeoutMs;
     const busyMs = isRuleEnabled('busy-worker-not-degraded') ? (this.reportOf(worker)?.busyMs[part] ?? 0) : 0;
-    return Math.max(degradedLatencyMs, Math.min(busyMs, peerIdleTimeoutMs));
+    return Math.max(degradedLatencyMs, Math.min(busyMs, maxMs));
   }
 
   /** Returns whether a delay is too long for the worker to take part in a failover. */

@@ -73,10 +73,17 @@ export class HealthMonitor {
   }
 
   report(): HealthReport {
+    const { peers, limits } = this.context;
+    // Load delays messages, but does not explain a connection that has timed out.
+    const isConnected = [...this.links.keys()].every((id) => peers.has(id));
+    const network = Math.min(
+      this.load.network.summarize().maxMs,
+      isConnected ? Infinity : limits.peerIdleTimeoutMs,
+    );
     return {
       disk: this.diskDelays.summarize(),
       network: Array.from(this.links, ([id, { delays }]) => ({ id, ...delays.summarize() })),
-      busyMs: { disk: this.load.disk.summarize().maxMs, network: this.load.network.summarize().maxMs },
+      busyMs: { disk: this.load.disk.summarize().maxMs, network },
     };
   }
 

@@ -79,6 +79,13 @@ describe('the degradation detector', () => {
     expect(cluster.run({ a: 2_000 })).toEqual(['a disk']);
   });
 
+  it('tolerates the full socket buffers of a busy worker for as long as a request may take', () => {
+    const cluster = new Cluster();
+    cluster.busy = 'a';
+    expect(cluster.run({ ba: 3_000, ca: 3_000 })).toEqual([]);
+    expect(cluster.run({ ba: 6_000, ca: 6_000 })).toEqual(['a network']);
+  });
+
   it('finds a fault while another worker is down', () => {
     const cluster = new Cluster();
     cluster.crash('d');

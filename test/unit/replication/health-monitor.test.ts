@@ -2,15 +2,18 @@ import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { HealthMonitor } from '../../../core/replication/health/health-monitor.js';
 import { ReplicaContext, type ResourceUsage } from '../../../core/replication/state/replica-context.js';
+import type { RingRecord } from '../../../core/ring/ring-record.js';
 
 /** Runs a monitor for ten seconds of consecutive syncs, and returns its report after every tick. */
 function measure(
   syncMs: (index: number) => number,
   usage: (now: number) => Partial<ResourceUsage> = () => ({}),
+  members = {},
 ) {
   const self = { id: 'a', storeId: 'store', bootCount: 1, bootId: 'run', deploymentId: '' };
   const context = new ReplicaContext(self, 'cluster', defaultLimits, () => 0);
   context.resourceUsage = () => ({ cpuMs: 0, peerBytes: 0, lagMs: 0, ...usage(context.now) });
+  context.ring = { members } as RingRecord;
   const monitor = new HealthMonitor(context);
   const { logWrites } = monitor.disk;
   let syncs = 0;
@@ -40,6 +43,16 @@ describe('the health signal', () => {
       (now) => ({ peerBytes: 10_000 * now }),
     );
     expect(reports.at(-1)).toMatchObject({ disk: { medianMs: 2_000 }, busyMs: { disk: 0, network: 625 } });
+  });
+
+  it('does not let traffic explain a long delay while a peer is disconnected', () => {
+    const busyMs = (members: object) =>
+      measure(
+        () => 50,
+        (now) => ({ peerBytes: 64_000 * now }),
+        members,
+      ).at(-1)?.busyMs.network;
+    expect([busyMs({ a: {} }), busyMs({ a: {}, b: {} })]).toEqual([4_000, 1_500]);
   });
 
   it.each([
