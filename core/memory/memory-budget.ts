@@ -21,6 +21,8 @@ const headroom = { small: 1 / 8, large: 1 / 4, waiting: 3 / 8 };
 const smallReserve = 1 / 16;
 /** A client is light while its other reservations total at most this many bytes. */
 const lightBytes = 512 * 1024;
+/** Number of clients that keep their entry between requests, which is cheaper than adding it for each. */
+const idleClientsMax = 256;
 const waitMsMax = 2_000;
 /** Bytes that are granted to waiters at once. Their work starts immediately, and blocks the event loop. */
 const grantBytesMax = 2 * 1024 * 1024;
@@ -162,7 +164,7 @@ class Pool {
   charge(client: string, bytes: number): void {
     const held = this.heldBy(client) + bytes;
     this.used += bytes;
-    if (held > 0) this.held.set(client, held);
+    if (held > 0 || this.held.size < idleClientsMax) this.held.set(client, held);
     else this.held.delete(client);
     if (bytes < 0) this.scheduleServe();
   }

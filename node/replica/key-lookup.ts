@@ -67,7 +67,7 @@ export class KeyLookup {
     const known = this.machine.known(partition, operation, false);
     if (known !== undefined) return known.version;
     if (operation.precondition.type !== 'none') {
-      const row = this.rowForWrite(partition, operation.key);
+      const row = this.rowInTable(partition, operation.key, true);
       return row === 'corrupt' ? row : (row?.version ?? null);
     }
     const found = this.table.has(partition, operation.key);

@@ -57,6 +57,7 @@ import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import type { DeadlineScan } from '../../core/replication/primary/deadline-scan.js';
 import { overloadedOutcome } from '../../core/rejections.js';
 import { MemoryBudget, requestOverheadBytes } from '../../core/memory/memory-budget.js';
+import { thresholds } from '../../core/performance-thresholds.js';
 import { planMemory } from '../../core/memory/memory-plan.js';
 
 /** Budget for reading large values in one event loop iteration, in bytes. */
@@ -287,9 +288,8 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
       (machine.transactions.hasLocks &&
         this.locks.delaysWrite(partition, epoch, operation, done, arrivedAt ?? this.options.clock.now()));
     if (isDelayed) return;
-    // These writes may load a value that they do not return.
-    const loadsValue = operation.headOnly === true || operation.precondition.type !== 'none';
-    if (loadsValue && this.mustWaitToLoad(partition, operation.key))
+    // Such a write may load a value that it does not return.
+    if (operation.headOnly === true && this.mustWaitToLoad(partition, operation.key))
       return this.waitToLoad(() => this.write(partition, epoch, operation, done), done);
     if (operation.type === 'transaction') return this.transact(partition, epoch, operation, done);
     const version = this.lookup.version(partition, operation);
@@ -350,8 +350,12 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     }
     const row = this.lookup.row(partition, operation);
     if (row === 'corrupt') return done(corruptRow);
-    if (row !== null && row.value.length >= largeValueThresholdBytes) largeReads.spend(row.value.length);
-    const respond = this.holdValues(partition, row?.value.length ?? 0, done);
+    const bytes = row?.value.length ?? 0;
+    if (bytes >= largeValueThresholdBytes) largeReads.spend(bytes);
+    // Only a separate request can wait for its turn as bulk work.
+    if (operation.isMultiplexed === true && bytes >= thresholds.bulkRequestBytes)
+      return done(omittedValueOutcome);
+    const respond = this.holdValues(partition, bytes, done);
     if (respond === null) return done(tooManyValues);
     this.run(machine.read(this.readClocks(), partition, epoch, operation, row, respond));
   }

@@ -17,7 +17,7 @@ import { dataRoutes, DataRouteTable, type DataRoute } from './data-routes.js';
 import { withFailStop } from './fail-stop-backend.js';
 import { requestMetrics } from '../telemetry/metrics/worker-metrics.js';
 import { defaultHttpLimits, type HttpLimits, httpLimitsFor } from './server/limits.js';
-import { BulkScheduler } from './server/bulk-scheduler.js';
+import { BulkScheduler } from '../service/bulk-scheduler.js';
 import { ClientTls } from './server/client-tls.js';
 import { HttpServer } from './server/server.js';
 import type { KvBackend, Timers } from '../ports.js';
@@ -99,7 +99,9 @@ export function createApi(options: ApiOptions): Api {
   const httpLimits = { ...defaultHttpLimits, ...httpLimitsFor(limits.memoryLimit), ...options.httpLimits };
   const failures = new FailedRequestLog(logger, clock);
   const requests = new ApiMetrics(metrics);
+  const bulk = new BulkScheduler(clock, timers);
   const service = new KvService({
+    bulk,
     store,
     memory,
     limits,
@@ -109,7 +111,6 @@ export function createApi(options: ApiOptions): Api {
     authorizer,
     metrics: requests,
   });
-  const bulk = new BulkScheduler(clock, timers);
   const shared = { faults, guard, authorizer, loopbackBypass, bulk, memory };
   const http = new HttpServer({
     routes: new DataRouteTable(options.routes ?? dataRoutes, {

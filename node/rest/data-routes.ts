@@ -43,10 +43,9 @@ export interface DataRoute {
 
 const keys = ({ service, limits }: EndpointDependencies) => new KvEndpoint(service, limits);
 const keyInQuery = buildKeyPathItem(keyQueryParameter, '');
-const multiplex = ({ service, limits, clock }: EndpointDependencies) =>
+const multiplex = ({ service, limits }: EndpointDependencies) =>
   new MultiplexEndpoint(
     new BoundDataRoute({ pathItem: keyInQuery }, new NonBlockingKvEndpoint(service, limits)),
-    clock,
   );
 const terraform = {
   pathItem: { get: {}, post: {}, delete: {}, lock: {}, unlock: {} },

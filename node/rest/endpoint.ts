@@ -3,7 +3,7 @@ import { KvorumError } from '../../core/errors.js';
 import type { HttpResponse } from '../../platform/http/response.js';
 import type { Caller } from '../service/operation.js';
 import type { ApiRequest } from './request-types.js';
-import type { BulkScheduler } from './server/bulk-scheduler.js';
+import type { BulkScheduler } from '../service/bulk-scheduler.js';
 import type { RequestHead } from './server/request-head.js';
 import type { PathAndQuery } from './key-path.js';
 import type { Limits } from '../../core/limits.js';

@@ -8,6 +8,7 @@ import { requireDataFormat } from '../../core/ring/data-format.js';
 import type { LatencyHistory } from '../../core/status-snapshot/latency-history.js';
 import type { KvBackend } from '../ports.js';
 import { BlockedClaimRequests } from './blocked-claim-requests.js';
+import type { BulkScheduler } from './bulk-scheduler.js';
 import { operationForCommand, type Command, type CommandResultOf } from './operation-registry.js';
 import { FileImporter, type ImportSettings } from './import/file-importer.js';
 import type { Caller, OperationContext, TypeTaggedValue } from './operation.js';
@@ -60,6 +61,7 @@ export interface FormattedResponse {
 export interface KvServiceOptions extends Pick<OperationContext, 'limits' | 'clock' | 'timers'> {
   store: KvBackend;
   memory: MemoryBudget;
+  bulk: BulkScheduler;
   /** Authenticates and authorizes requests; null disables access control. */
   authorizer: Authorizer | null;
   metrics: ServiceMetrics;
@@ -155,12 +157,12 @@ export class KvService {
    */
   watchScope(caller: Caller, command: WatchCommand): WatchScope {
     if (caller.authorized !== command) this.authorize(caller, command);
-    const { store, clock, timers, memory: budget } = this.options;
+    const { store, clock, timers, bulk, memory: budget } = this.options;
     const resolved = resolveWatchPositions(command, store.ring());
     const targetBytes = (command.watched.length - 1) * watchTargetBytes;
     if (!caller.memory.grow(resolved.partitions.length * mapEntryBytes + targetBytes))
       throw overloadedError('request_memory');
-    return { ...resolved, store, clock, timers, budget, caller };
+    return { ...resolved, store, clock, timers, bulk, budget, caller };
   }
 
   /**
@@ -191,7 +193,7 @@ export class KvService {
    * separately.
    */
   createImport(caller: Caller, settings: ImportSettings): FileImporter {
-    const { store, clock, limits } = this.options;
+    const { store, clock, limits, bulk } = this.options;
     const write: KvBackend['write'] = (operation, done) => {
       const startedAt = clock.now();
       this.write(caller, operation, (outcome) => {
@@ -200,7 +202,7 @@ export class KvService {
       });
     };
     return new FileImporter({
-      ...{ ...settings, clock, limits, memory: caller.memory },
+      ...{ ...settings, clock, limits, bulk, memory: caller.memory },
       store: { write, read: (operation, done) => store.read(operation, done) },
       authorize: (row) => this.authorizer?.check(caller, row),
       audit: (row) => this.authorizer?.complete(caller, row, undefined, 0),

@@ -18,7 +18,7 @@ export interface HttpResponse {
   fields?: string;
   /** The response body. A string must be ASCII, so that its length equals its size in bytes. */
   body: Uint8Array | string;
-  /** For a HEAD response, the size of the body that a GET would return. */
+  /** For a HEAD response, the size of the body that a GET would return. For an export, that of its first page. */
   bodyBytes?: number;
   /** Number of keys that a range request has listed, counted or deleted. It determines the request's cost. */
   keyCount?: number;
@@ -38,10 +38,10 @@ export interface ResponseBodySource {
    */
   readonly isEndless: boolean;
   /**
-   * True if the body consists of the results of requests that are already running. Like any other response to
-   * such a request, it is completed even if the client loses its permissions in the meantime.
+   * True if the body consists of the results of requests that are already running. They count as work in
+   * progress until it ends, and it is completed even if the client loses its permissions in the meantime.
    */
-  readonly outlivesPermissions?: boolean;
+  readonly enclosesResponses?: boolean;
   /**
    * Starts producing the response body. The server calls this after it has written the headers. The
    * implementation may write to `output` until it ends the body or the server calls `stopped`.

@@ -123,3 +123,9 @@ export class VerificationPendingError extends KvorumError {
     super('unauthenticated', 'Nothing was applied. The token is still being verified. Retry the request.');
   }
 }
+
+/** Returns the identity to which work is charged: the authenticated subject, or else the remote address. */
+export function clientNameOf({ client, address }: Pick<AuthContext, 'client' | 'address'>): string {
+  const subject = client?.subject ?? anonymousIdentity.subject;
+  return subject === anonymousIdentity.subject ? address : subject;
+}

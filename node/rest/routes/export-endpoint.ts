@@ -10,7 +10,7 @@ import { Buffer } from 'node:buffer';
 import type { HttpResponse, ResponseBodySink, ResponseBodySource } from '../../../platform/http/response.js';
 import type { ExportCommand, ExportPage, ExportResult } from '../../service/operations/export.js';
 import { defineCommandEndpoint, type EndpointDependencies, type HttpCaller } from '../endpoint.js';
-import { costOf } from '../server/bulk-scheduler.js';
+import { costOf } from '../../service/bulk-scheduler.js';
 import type { RequestHead } from '../server/request-head.js';
 import { parseQuery, type PathAndQuery } from '../key-path.js';
 import { parseListQuery, rangeParameters } from './range-request.js';
@@ -52,7 +52,8 @@ function exportResponse(
   const nextAfter = after === null ? undefined : decodeKey(after);
   if (isPaged) return rangeJsonResponse({ keys: rows, omitted, nextAfter }, rows.length);
   const headers = ['Content-Type', 'application/x-ndjson', 'Cache-Control', 'no-store'];
-  return { status: 200, headers, body: '', source: new ExportStream(services, clientName, page) };
+  const source = new ExportStream(services, clientName, page);
+  return { status: 200, headers, body: '', source, bodyBytes: page.bytes, keyCount: rows.length };
 }
 
 class ExportStream implements ResponseBodySource {
@@ -107,8 +108,12 @@ class ExportStream implements ResponseBodySource {
   }
 
   private async read(readAfter: ExportPage['readAfter'], after: Uint8Array): Promise<void> {
-    const page = await this.services.bulk.run(this.clientName, this.pageCost, () => readAfter(after));
-    if (this.output === null) return;
+    const page = await this.services.bulk.run(
+      this.clientName,
+      this.pageCost,
+      async () => this.output && readAfter(after),
+    );
+    if (page === null || this.output === null) return;
     if (page.type === 'found') {
       this.failingSince = Infinity;
       this.page = page;

@@ -7,11 +7,10 @@ import { randomId } from '../../../platform/random.js';
 import { ImportError, type ImportResult, type ImportSettings } from '../../service/import/file-importer.js';
 import type { KvService, ServiceMetrics } from '../../service/kv-service.js';
 import type { Caller } from '../../service/operation.js';
-import type { AuthContext, RequestAuthorizer } from '../auth/authorizer.js';
+import { clientNameOf, type AuthContext, type RequestAuthorizer } from '../auth/authorizer.js';
 import { authorizeRequest } from '../auth/auth-middleware.js';
 import { parseQuery, splitRequestTarget } from '../key-path.js';
 import { checkIdempotencyKey, parseBooleanParameter, rejectConditionalHeaders } from '../request-fields.js';
-import { clientNameOf, costOf, type BulkScheduler } from '../server/bulk-scheduler.js';
 import type { MemoryBudget, Reservation } from '../../../core/memory/memory-budget.js';
 import { outOfMemory } from '../../service/request-memory.js';
 
@@ -23,7 +22,6 @@ export interface ImportServices {
   service: KvService;
   authorizer: RequestAuthorizer | null;
   requestMetrics: Pick<ServiceMetrics, 'count'>;
-  bulk: BulkScheduler;
   memory: MemoryBudget;
 }
 
@@ -31,7 +29,7 @@ type RequestOptions = Pick<ImportSettings, 'isPartial' | 'onConflict' | 'isDryRu
 
 export function addImportRoute(
   app: Express,
-  { service, authorizer, requestMetrics, bulk, memory: budget }: ImportServices,
+  { service, authorizer, requestMetrics, memory: budget }: ImportServices,
 ): void {
   const handle = async (request: Request, response: Response) => {
     response.once('finish', () => requestMetrics.count(request.method, response.statusCode));
@@ -42,7 +40,6 @@ export function addImportRoute(
       ...options,
       idempotencyKey: checkIdempotencyKey(request.get('Idempotency-Key') ?? null) || randomId(),
       throttle: () => waitForCapacity(request, authorizer, auth),
-      schedule: (bytes, rows, write) => bulk.run(clientNameOf(auth), costOf(bytes, rows), write),
     });
     try {
       const body = reclaimableBody(

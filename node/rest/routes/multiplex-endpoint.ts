@@ -8,9 +8,7 @@
 import { Buffer } from 'node:buffer';
 import * as z from 'zod';
 import type { KvorumError } from '../../../core/errors.js';
-import { thresholds } from '../../../core/performance-thresholds.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
-import type { Clock } from '../../ports.js';
 import { notAppliedError } from '../../service/json-fields.js';
 import { boundedArraySchema, strictObjectSchema, validateJson } from '../../service/json-validation.js';
 import { base64FieldSchema, textFieldSchema } from '../../service/write-field-schemas.js';
@@ -23,13 +21,9 @@ import type { MultiplexRequest } from '../request-types.js';
 import { createRequestHead, type RequestHead } from '../server/request-head.js';
 import { KvEndpoint } from './kv-endpoint.js';
 import type { KeyCommand } from './kv-request.js';
-import { multiplexMediaType, MultiplexStream, omittedValueResponse } from './multiplex-stream.js';
+import { multiplexMediaType, MultiplexStream } from './multiplex-stream.js';
 
 const requestsMax = 256;
-/** A request whose responses exceed this multiple of the response buffer makes its client a bulk reader. */
-const bulkReadFactor = 4;
-/** How long a bulk reader must send its reads separately, in milliseconds. */
-const bulkReaderMs = 60_000;
 const noBody = new Uint8Array(0);
 
 const headerSchema = z.string().regex(/^[ -~]*$/, 'must be printable ASCII');
@@ -62,17 +56,9 @@ type ParsedRequest = MultiplexRequest & { items: readonly Item[] };
 export class MultiplexEndpoint implements Endpoint<ParsedRequest> {
   readonly bodyBytesMax = 1024 * 1024;
   readonly executesCommands = true;
-  /**
-   * The clients that have recently read many large values at once, and when that status expires. The size of a
-   * value is unknown until it has been read, so only separate requests let the bulk scheduler pace these clients.
-   */
-  private readonly bulkReaders = new Map<string, number>();
 
   /** @param keys - The route that serves the individual requests. */
-  constructor(
-    private readonly keys: Route,
-    private readonly clock: Clock,
-  ) {}
+  constructor(private readonly keys: Route) {}
 
   bodyTooLarge(): KvorumError {
     return notAppliedError(
@@ -100,23 +86,11 @@ export class MultiplexEndpoint implements Endpoint<ParsedRequest> {
     // The requests start only once the server has accepted the stream, so any other response means that
     // nothing was applied.
     const source = new MultiplexStream(items.length, caller.memory, (stream) => {
-      const { clientName } = caller;
-      let responseBytes = 0;
       for (const [index, item] of items.entries()) {
-        const isRead = item.method === 'GET';
-        if (isRead && this.isBulkReader(clientName)) {
-          stream.add(index, omittedValueResponse(), isRead);
-          continue;
-        }
         const body = bodyOf(item);
         const target = { path: '/v1/kv', query: item.query };
         const request = { head: headOf(item, body), target, body, isFirst: index === 0 };
-        caller.dispatch(this.keys, request, (response) => {
-          responseBytes += response.body.length;
-          if (responseBytes > bulkReadFactor * thresholds.multiplexUnsentBytes)
-            this.addBulkReader(clientName);
-          stream.add(index, response, isRead);
-        });
+        caller.dispatch(this.keys, request, (response) => stream.add(index, response, item.method === 'GET'));
       }
     });
     // `X-Accel-Buffering` keeps NGINX from holding back the responses that are ready.
@@ -129,18 +103,6 @@ export class MultiplexEndpoint implements Endpoint<ParsedRequest> {
       'no',
     ];
     respond({ status: 200, headers, body: '', source });
-  }
-
-  private isBulkReader(clientName: string): boolean {
-    const until = this.bulkReaders.get(clientName);
-    return until !== undefined && this.clock.now() < until;
-  }
-
-  private addBulkReader(clientName: string): void {
-    if (this.isBulkReader(clientName)) return;
-    const now = this.clock.now();
-    for (const [name, until] of this.bulkReaders) if (until <= now) this.bulkReaders.delete(name);
-    this.bulkReaders.set(clientName, now + bulkReaderMs);
   }
 }
 

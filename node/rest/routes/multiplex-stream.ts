@@ -28,7 +28,7 @@ const noBytes = Buffer.alloc(0);
 
 export class MultiplexStream implements ResponseBodySource {
   readonly isEndless = false;
-  readonly outlivesPermissions = true;
+  readonly enclosesResponses = true;
   private output: ResponseBodySink | null = null;
   /** The responses that have not been written yet are the first `length` bytes. */
   private buffer = noBytes;
@@ -94,7 +94,7 @@ export class MultiplexStream implements ResponseBodySource {
   /** Returns `response`, or the error to send in its place if it exceeds the memory limits. */
   private admit(response: HttpResponse, isRead: boolean): HttpResponse {
     if (this.fits(response.body.length)) return response;
-    if (isRead) return omittedValueResponse();
+    if (isRead) return problemResponse('body-too-large', omittedValueOutcome.detail);
     // The write has been executed, so the error must not state that nothing was applied.
     return response.body.length <= writeResponseBytes ? response : droppedResponse(true);
   }
@@ -136,11 +136,6 @@ export class MultiplexStream implements ResponseBodySource {
     this.output = null;
     output.end();
   };
-}
-
-/** Returns the response that asks the client to repeat a read as a separate request. */
-export function omittedValueResponse(): HttpResponse {
-  return problemResponse('body-too-large', omittedValueOutcome.detail);
 }
 
 /** Returns the headers as JSON members, without the preformatted ones that only concern browsers. */

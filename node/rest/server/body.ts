@@ -26,7 +26,10 @@ class GrowableBuffer {
   private bytes = new Uint8Array(0);
   length = 0;
 
-  constructor(private readonly budget: BodyBufferBudget) {}
+  constructor(
+    private readonly budget: BodyBufferBudget,
+    private readonly growthFactor = 2,
+  ) {}
 
   /**
    * Appends received bytes to the request body, and grows the buffer if necessary.
@@ -44,8 +47,8 @@ class GrowableBuffer {
   }
 
   private grow(needed: number, lengthMax: number): void {
-    const doubled = Math.max(needed, initialCapacity, 2 * this.bytes.length);
-    const capacity = Math.max(needed, Math.min(doubled, lengthMax));
+    const wanted = Math.max(initialCapacity, this.growthFactor * needed);
+    const capacity = Math.max(needed, Math.min(wanted, lengthMax));
     if (!this.budget.grow(capacity - this.bytes.length)) throw overloadedError('request_memory');
     const grown = new Uint8Array(capacity);
     grown.set(this.bytes.subarray(0, this.length));
@@ -60,7 +63,8 @@ export class FixedLengthBody implements RequestBodyDecoder {
     private readonly contentLength: number,
     budget: BodyBufferBudget,
   ) {
-    this.buffer = new GrowableBuffer(budget);
+    // Fast growth avoids copies and rejects a body early, but a declared length alone must not occupy memory.
+    this.buffer = new GrowableBuffer(budget, 16);
   }
 
   get isComplete(): boolean {

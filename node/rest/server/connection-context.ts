@@ -5,7 +5,8 @@ import type { RequestErrorBoundary } from '../../../platform/http/request-error-
 import type { KvService } from '../../service/kv-service.js';
 import type { DataRouteTable } from '../data-routes.js';
 import type { FailedRequest } from '../request-id.js';
-import type { BulkScheduler } from './bulk-scheduler.js';
+import type { BulkScheduler } from '../../service/bulk-scheduler.js';
+import type { TimeSlicer } from './time-slicer.js';
 import type { ClientTls } from './client-tls.js';
 import type { HttpLimits } from './limits.js';
 import type { ResponseWriter } from './response-writer.js';
@@ -42,6 +43,9 @@ export interface ConnectionOptions extends RequestServices {
 export interface ConnectionContext<Connection> extends ConnectionOptions {
   writer: ResponseWriter;
   streams: SendQueueLimiter;
+  slices: TimeSlicer;
+  /** The expected cost of the next response in each series. `byKey` contains only the keys with large values. */
+  predictions: Record<'byKey' | 'byQueue', Map<string, number>>;
   now(): number;
   isLeaving(): boolean;
   /** Hands the socket to the fallback HTTP server, which must process `unread` first. */

@@ -1,47 +1,109 @@
-/** Classifies the requests of one connection as small or bulk, and passes bulk requests to the scheduler. */
-import { CostPrediction, isBulkCost, type BulkScheduler } from './bulk-scheduler.js';
+/**
+ * Classifies the requests of one connection as small or bulk, and passes bulk requests to the scheduler.
+ *
+ * The size of a response is not known in advance. It is predicted from the earlier responses on the connection, and
+ * from those in the request's series: all reads of the same key, or the client's requests of the same kind.
+ */
+import { thresholds } from '../../../core/performance-thresholds.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
+import { isBulkCost } from '../../service/bulk-scheduler.js';
+import type { ApiRequest } from '../request-types.js';
+import type { ConnectionContext } from './connection-context.js';
+
+/** The kinds of requests whose responses can be larger than a value. */
+const kinds: Partial<Record<ApiRequest['type'], string>> = {
+  batch: 'batch',
+  claim: 'claim',
+  transaction: 'transaction',
+  list: 'scan',
+  export: 'scan',
+  history: 'scan',
+  deleteRange: 'scan',
+  getTerraformState: 'scan',
+};
+/** Number of series at which their predictions are forgotten. */
+const seriesMax = 4_096;
+
+/** Updates a prediction. It declines gradually, so that small responses cannot hide large ones between them. */
+function record(predictions: Map<string, number>, series: string, cost: number): number {
+  const expected = Math.max(cost, (predictions.get(series) ?? 0) / 2);
+  if (predictions.size >= seriesMax) predictions.clear();
+  predictions.set(series, expected);
+  return expected;
+}
 
 export class ConnectionTraffic {
   private requestBytes = 0;
-  private readonly ownPrediction = new CostPrediction();
-  private prediction = this.ownPrediction;
+  /** The costs of the last two responses. A single large one must not delay the small request that follows it. */
+  private lastCost = 0;
+  private previousCost = 0;
   private done: (() => void) | null = null;
 
-  constructor(private readonly scheduler: BulkScheduler) {}
+  constructor(
+    private readonly context: Pick<ConnectionContext<unknown>, 'bulk' | 'slices' | 'predictions'>,
+    private readonly request: { readonly apiRequest: ApiRequest | null; readonly clientName: string },
+  ) {}
 
-  /**
-   * Records the body size of the next request, and returns whether the request must go through `schedule`.
-   * @param series - Names the earlier requests that predict its response. The default is those of this connection.
-   */
-  isBulk(requestBytes: number, series?: string): boolean {
+  /** Records the body size of the current request, and returns whether it must go through `schedule`. */
+  isBulk(requestBytes: number): boolean {
     this.requestBytes = requestBytes;
-    this.prediction = series === undefined ? this.ownPrediction : this.scheduler.predictionFor(series);
-    return isBulkCost(requestBytes + this.prediction.expected);
+    return isBulkCost(this.predictCost());
   }
 
-  /** Calls `perform` when the scheduler admits the request, or else `reject`. The request is charged to `client`. */
-  schedule(client: string, perform: () => void, reject: () => void): void {
-    this.scheduler.submit({
-      client,
-      bytes: this.requestBytes + this.prediction.expected,
-      start: (done) => {
-        this.done = done;
-        this.scheduler.slices.run(client, perform);
-      },
+  private predictCost(): number {
+    const { bulk, predictions } = this.context;
+    const { queue } = this;
+    // The first request of a series could be the largest possible, so it does not overtake a backlog.
+    const unknownCost = bulk.hasBacklog ? thresholds.bulkBytesInProgress : 0;
+    const keyCost = predictions.byKey.size === 0 ? 0 : (predictions.byKey.get(this.readKey) ?? 0);
+    const seriesCost = queue === null ? keyCost : (predictions.byQueue.get(queue) ?? unknownCost);
+    return this.requestBytes + Math.max(seriesCost, Math.min(this.lastCost, this.previousCost));
+  }
+
+  /** Calls `perform` when the scheduler admits the request, or else `reject`. */
+  schedule(perform: () => void, reject: () => void): void {
+    const { clientName } = this.request;
+    const start = (done: () => void) => {
+      this.done = done;
+      this.context.slices.run(clientName, perform);
+    };
+    this.context.bulk.submit({
+      client: this.queue ?? clientName,
+      cost: () => this.predictCost(),
+      start,
       reject,
     });
   }
 
-  /**
-   * Records that the current request has completed.
-   * @param responseCost - A result of `costOf`, or null if the request was not executed, which predicts nothing.
-   */
-  completed(responseCost: number | null): void {
-    if (responseCost !== null) {
-      this.prediction.record(responseCost);
-      if (!isBulkCost(this.requestBytes + responseCost)) this.scheduler.recordSmallRequest();
-    }
+  /** Records the response to the current request. `cost` is a result of `costOf`. */
+  recordResponse(cost: number): void {
+    const { byKey, byQueue } = this.context.predictions;
+    const { queue } = this;
+    this.previousCost = this.lastCost;
+    this.lastCost = cost;
+    if (!isBulkCost(this.requestBytes + cost)) this.context.bulk.recordSmallRequest();
+    if (queue !== null) record(byQueue, queue, cost);
+    const key = byKey.size > 0 || isBulkCost(cost) ? this.readKey : '';
+    const isLarge = key !== '' && (isBulkCost(cost) || byKey.has(key));
+    if (isLarge && !isBulkCost(record(byKey, key, cost))) byKey.delete(key);
+  }
+
+  /** Frees the capacity that the current request has in the scheduler, if any. */
+  release(): void {
     this.done?.();
     this.done = null;
+  }
+
+  /** Names the client's requests of the current kind. They queue separately, so that scans do not delay transactions. */
+  private get queue(): string | null {
+    const { apiRequest } = this.request;
+    const kind = apiRequest === null ? undefined : kinds[apiRequest.type];
+    return kind === undefined ? null : `${kind} ${this.request.clientName}`;
+  }
+
+  /** The key whose value the request reads, or an empty string. */
+  private get readKey(): string {
+    const { apiRequest } = this.request;
+    return apiRequest?.type === 'get' || apiRequest?.type === 'getVersion' ? toKeyString(apiRequest.key) : '';
   }
 }

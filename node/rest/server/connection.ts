@@ -25,7 +25,7 @@ import {
   type ResponseBodySource,
 } from '../../../platform/http/response.js';
 import { BodyReader } from './body.js';
-import { costOf } from './bulk-scheduler.js';
+import { costOf } from '../../service/bulk-scheduler.js';
 import type { ConnectionContext } from './connection-context.js';
 import { ConnectionTraffic } from './connection-traffic.js';
 import { CurrentRequest } from './current-request.js';
@@ -84,8 +84,8 @@ export class Connection {
     const socket = (this.socket = admission.socket);
     admission.idleSince = () => (this.isIdle ? this.deadline - context.httpLimits.idleMs : Infinity);
     this.deadline = context.now() + context.httpLimits.idleMs;
-    this.traffic = new ConnectionTraffic(context.bulk);
     this.request = new CurrentRequest(context, admission, this);
+    this.traffic = new ConnectionTraffic(context, this.request);
     this.bytes = subscribeToSocketData(socket, this.onData);
     this.output = new SocketWriter(socket);
     socket.on('end', this.onEnd);
@@ -190,7 +190,7 @@ export class Connection {
 
   private readonly onClose = (): void => {
     // A request that is executing keeps its memory until it responds.
-    if (this.state !== 'performing') this.request.memory.release();
+    if (this.state !== 'performing') this.release();
     this.state = 'closed';
     this.request.endWaiting?.();
     this.stream?.abandon();
@@ -220,7 +220,7 @@ export class Connection {
   private advance(): void {
     if (this.isAdvancing || this.awaitsSlice) return;
     this.isAdvancing = true;
-    const { slices } = this.context.bulk;
+    const { slices } = this.context;
     try {
       while (this.unread.length > 0 && this.isReading) {
         this.awaitsSlice = slices.isSpent;
@@ -359,23 +359,31 @@ export class Connection {
     // The service enforces its own deadline and always responds.
     this.deadline = Infinity;
     const { request, traffic } = this;
-    if (!traffic.isBulk(body.length, request.series)) return request.perform(route, body, this.respond);
+    if (!traffic.isBulk(body.length)) return request.perform(route, body, this.respond);
     const start = (): void => {
-      if (this.state !== 'closed') return request.performQueued(route, body, this.respond);
-      traffic.completed(null);
-      request.memory.release();
+      if (this.state === 'closed') return this.release();
+      request.performQueued(route, body, this.respond);
+      // A blocking request must not hold up others.
+      if (request.endWaiting !== null) traffic.release();
     };
-    const reject = () => this.send(request.rejectionResponse(overloadedError('bulk_queue')));
-    traffic.schedule(request.clientName, start, reject);
+    traffic.schedule(start, () => this.send(request.rejectionResponse(overloadedError('bulk_queue'))));
   }
 
   private readonly respond = (response: HttpResponse): void => {
-    if (response.status === 400 || response.status === 429) this.traffic.completed(null);
-    // A finite stream completes when it ends.
-    else if (response.source?.isEndless !== false)
-      this.traffic.completed(costOf(response.bodyBytes ?? response.body.length, response.keyCount));
+    const { status, source, bodyBytes = response.body.length } = response;
+    if (source?.enclosesResponses !== true) {
+      // A request that was not executed predicts nothing.
+      if (status !== 400 && status !== 429 && status < 500)
+        this.traffic.recordResponse(costOf(bodyBytes, response.keyCount));
+      this.traffic.release();
+    }
     this.send(response);
   };
+
+  private release(): void {
+    this.request.memory.release();
+    this.traffic.release();
+  }
 
   /**
    * Sends an error response and closes the connection. Used when no further request can be read from it, for
@@ -395,7 +403,7 @@ export class Connection {
         ),
       );
     this.request.record(response);
-    if (this.state === 'closed' || this.state === 'closing') return this.request.memory.release();
+    if (this.state === 'closed' || this.state === 'closing') return this.release();
     response = this.request.reserveResponse(response);
     this.body.release();
     this.request.addFields(response);
@@ -435,7 +443,7 @@ export class Connection {
     this.stream = new ResponseStream(socket, source, request, this.context, (writtenBytes) => {
       this.stream = null;
       this.admission.markAuthenticated();
-      if (!source.isEndless) this.traffic.completed(costOf(writtenBytes));
+      if (source.enclosesResponses === true) this.traffic.recordResponse(writtenBytes);
       this.afterResponse(!this.keepAlive, !socket.writableNeedDrain);
     });
     source.begin(this.stream);
@@ -449,6 +457,7 @@ export class Connection {
   private nextRequest(): void {
     this.state = 'head';
     this.request.end();
+    this.traffic.release();
     this.emptyLines = 0;
     this.deadline = this.context.now() + this.context.httpLimits.idleMs;
   }

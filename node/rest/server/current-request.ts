@@ -8,13 +8,17 @@ import { isLoopback } from '../../../platform/http/origin-guard.js';
 import { randomId } from '../../../platform/random.js';
 import { errorResponse, requestIdHeader, type HttpResponse } from '../../../platform/http/response.js';
 import type { TypeTaggedValue } from '../../service/operation.js';
-import type { AuthenticationCache, AuthenticatedClient, AuthContext } from '../auth/authorizer.js';
+import {
+  clientNameOf,
+  type AuthenticationCache,
+  type AuthenticatedClient,
+  type AuthContext,
+} from '../auth/authorizer.js';
 import { basicToBearer } from '../auth/authenticator.js';
 import { isWriteRequest } from '../auth/required-permissions.js';
 import type { ApiRequest } from '../request-types.js';
 import type { PathAndQuery } from '../key-path.js';
 import { sanitizeRequestId } from '../request-id.js';
-import { clientNameOf } from './bulk-scheduler.js';
 import type { ConnectionOptions } from './connection-context.js';
 import type { RequestHead } from './request-head.js';
 import type { EnclosedRequest, HttpCaller, RespondCallback, Route } from '../endpoint.js';
@@ -26,17 +30,6 @@ import { droppedResponse } from './response-writer.js';
 
 /** The memory for each byte of input that is parsed: the bytes, their text and the result. */
 const parsedFactor = 3;
-
-/** The requests whose response can be many times as large as a value. */
-const largeResponseTypes = new Set<ApiRequest['type']>([
-  'batch',
-  'transaction',
-  'list',
-  'export',
-  'history',
-  'deleteRange',
-  'getTerraformState',
-]);
 
 export class CurrentRequest implements AuthContext, HttpCaller {
   method = '';
@@ -64,7 +57,7 @@ export class CurrentRequest implements AuthContext, HttpCaller {
   /**
    * The current request as parsed by its route's handler, or null if it has not been parsed and accepted yet.
    */
-  private apiRequest: ApiRequest | null = null;
+  apiRequest: ApiRequest | null = null;
   /** Whether the request has already waited for admission. */
   private hasWaited = false;
   /**
@@ -150,15 +143,6 @@ export class CurrentRequest implements AuthContext, HttpCaller {
     this.input = this.context.memory.open('requests', this.lastClientName);
     this.input.allowReclaim(() => this.evict());
     return this.input.grow(bytes);
-  }
-
-  /**
-   * Names the client's requests of the same type, so that new connections do not bypass the bulk scheduler. Undefined
-   * outside `largeResponseTypes`, so that a small read never waits because of another connection.
-   */
-  get series(): string | undefined {
-    const type = this.apiRequest?.type;
-    return type !== undefined && largeResponseTypes.has(type) ? `${type} ${this.clientName}` : undefined;
   }
 
   /** The client that last authenticated on this connection. It is available before the next request is parsed. */

@@ -171,7 +171,7 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
    * one.
    */
   stop(): void {
-    if (!this.isOpen || this.source.outlivesPermissions === true) return;
+    if (!this.isOpen || this.source.enclosesResponses === true) return;
     if (!this.isEndless) return this.abort();
     this.source.stopped();
     this.end();

@@ -14,6 +14,7 @@ import type { Admission } from '../../../platform/admission/admission.js';
 import { HttpProtocol } from '../../../platform/admission/http-protocol.js';
 import { Listener } from '../../../platform/admission/listener.js';
 import { importPath } from '../routes/import-route.js';
+import { TimeSlicer } from './time-slicer.js';
 import { SendQueueLimiter } from './send-queue-limiter.js';
 
 export interface HttpServerOptions extends ConnectionOptions {
@@ -174,6 +175,8 @@ export class HttpServer {
     return {
       ...this.options,
       streams: new SendQueueLimiter(httpLimits.sendQueueBytesMax, timers),
+      slices: new TimeSlicer(clock),
+      predictions: { byKey: new Map(), byQueue: new Map() },
       writer: new ResponseWriter(clock, httpLimits.idleMs),
       now: () => clock.now(),
       isLeaving: () => (this.leaving || this.dismissedAt !== null) && !this.isStoppingListener,

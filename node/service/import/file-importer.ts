@@ -17,6 +17,7 @@ import { parseImportRow, describeRowError, type ImportRow } from './import-row.j
 import { NdjsonLines } from './ndjson-lines.js';
 import { ImportRowWriter, type ImportRowWriterOptions } from './row-writer.js';
 import type { Reservation } from '../../../core/memory/memory-budget.js';
+import { costOf, isBulkCost, type BulkScheduler } from '../bulk-scheduler.js';
 import { inFlightBytes, mapEntryBytes, outOfMemory, resultFactor } from '../request-memory.js';
 
 export interface ImportSettings extends Pick<ImportRowWriterOptions, 'onConflict' | 'isDryRun'> {
@@ -29,12 +30,11 @@ export interface ImportSettings extends Pick<ImportRowWriterOptions, 'onConflict
   idempotencyKey: string;
   /** Resolves when the next rows may be written. */
   throttle: () => Promise<void>;
-  /** Calls `write`, which stores a batch of the given size, when other clients' requests allow it. */
-  schedule: (bytes: number, rows: number, write: () => Promise<void>) => Promise<void>;
 }
 
 interface ImportOptions extends ImportSettings, ImportRowWriterOptions {
   memory: Reservation;
+  bulk: BulkScheduler;
   /** Throws `KvorumError` unless the caller may write a row. */
   authorize: (row: ImportRowRequest) => void;
   /** Records a row that is about to be written. */
@@ -172,7 +172,8 @@ export class FileImporter {
   }
 
   private async addLine(bytes: Buffer): Promise<void> {
-    if (this.endsSlice(bytes.length)) await nextIteration();
+    if (isBulkCost(bytes.length)) await this.schedule(bytes.length, nextIteration);
+    else if (this.endsSlice(bytes.length)) await nextIteration();
     const line = (this.lines += 1);
     if (!isUtf8(bytes)) throw this.invalidLine('invalid UTF-8; use valueBase64 for binary values');
     const text = bytes.toString('utf8').trim();
@@ -201,6 +202,10 @@ export class FileImporter {
     if (this.unyieldedBytes < slice.bytes) return false;
     this.unyieldedBytes = 0;
     return true;
+  }
+
+  private schedule(cost: number, step: () => Promise<void>): Promise<void> {
+    return this.options.bulk.run(this.options.memory.client, cost, step);
   }
 
   private invalidLine(problem: string): ImportError {
@@ -274,7 +279,7 @@ export class FileImporter {
     let batchBytes = 0;
     const store = async () => {
       if (this.processedRows >= unthrottledRows) await this.options.throttle();
-      await this.options.schedule(batchBytes, batch.size, () => this.storeBatch(batch));
+      await this.schedule(costOf(batchBytes, batch.size), () => this.storeBatch(batch));
       batch = new Map();
       batchBytes = 0;
     };

@@ -21,6 +21,8 @@ export interface ExportPage {
   type: 'found';
   /** The rows in the form that an import accepts. */
   rows: object[];
+  /** Stored size of the rows, in bytes. */
+  bytes: number;
   /** Number of keys that were read for this page of the export but excluded from `rows`. */
   omitted: number;
   /** The key after which the next page starts; null on the last page. */
@@ -63,6 +65,7 @@ async function readPage(
   return {
     type: 'found',
     rows,
+    bytes: page.packed.length,
     omitted: page.count - included.length,
     after: page.after,
     readAfter,

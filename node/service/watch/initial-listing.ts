@@ -16,6 +16,7 @@ import { partitionOf } from '../../../core/ring/hash.js';
 import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Change } from '../../cluster/watch/change.js';
 import type { PartitionLogPositions } from '../../cluster/watch/cursor.js';
+import { costOf } from '../bulk-scheduler.js';
 import { buildRangeQuery } from '../operations/list.js';
 import type { WatchScope } from './watch-command.js';
 import { unpackRows, type RangeRow } from '../../../core/protocol/wire/packed-rows.js';
@@ -32,6 +33,12 @@ export interface ListingSink {
   rows(rows: readonly RangeRow[]): boolean;
   completed(): void;
   failed(): void;
+}
+
+/** The keys of a watched key or prefix that have not been listed yet. */
+interface UnlistedRange {
+  range: KeyRange;
+  prefix: Uint8Array;
 }
 
 type Filters = WatchScope['command']['watched'];
@@ -58,11 +65,9 @@ export class WatchInitialListing {
    * the client has already received the result.
    */
   private readonly listedSeqs = new Map<string, number>();
-  /**
-   * The key ranges that have not been listed yet. Each range covers one watched key or prefix, given as
-   * `prefix`.
-   */
-  private readonly ranges: { range: KeyRange; prefix: Uint8Array }[];
+  private readonly ranges: UnlistedRange[];
+  /** Cost of the last page, which predicts that of the next one. */
+  private pageCost = 0;
   private isPaused = true;
   private isReading = false;
   private failingSince = Infinity;
@@ -104,12 +109,18 @@ export class WatchInitialListing {
       return this.sink.completed();
     }
     this.isReading = true;
+    const { bulk, caller } = this.scope;
+    const start = (done: () => void) => (this.isFinished ? done() : this.list(next, done));
+    bulk.submit({ client: caller.memory.client, cost: () => this.pageCost, start });
+  }
+
+  private list({ range, prefix }: UnlistedRange, done: () => void): void {
     const { store, command, budget, caller } = this.scope;
-    const { range, prefix } = next;
     const query = buildRangeQuery(range, thresholds.watchListingRows, command.hasValues ? 'values' : 'keys');
     const memory = budget.open('requests', caller.memory.client);
     listWithin(memory, store, { ...query, prefix, bytesMax: pageBytesMax }, (result) => {
       memory.release();
+      done();
       this.isReading = false;
       if (this.isFinished) return;
       if (result.type !== 'found') return this.retry();
@@ -118,6 +129,7 @@ export class WatchInitialListing {
       if (result.next !== null)
         this.ranges.unshift({ range: unreadKeyRange(range, result.next, false), prefix });
       const rows = unpackRows(result);
+      this.pageCost = costOf(result.packed.length, rows.length);
       if (!rows.every((row) => this.record(row))) return this.sink.failed();
       if (rows.length > 0 && !this.sink.rows(rows)) this.isPaused = true;
       this.readPage();

@@ -10,6 +10,7 @@ import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { parseCursor, type PartitionLogPositions } from '../../cluster/watch/cursor.js';
 import type { WatchTarget } from '../../cluster/watch/watch-index.js';
 import type { OperationContext, Caller } from '../operation.js';
+import type { BulkScheduler } from '../bulk-scheduler.js';
 import type { MemoryBudget } from '../../../core/memory/memory-budget.js';
 
 export interface WatchCommand {
@@ -41,6 +42,7 @@ interface ResolvedWatch {
 export type WatchScope = ResolvedWatch &
   Pick<OperationContext, 'store' | 'clock' | 'timers'> & {
     budget: MemoryBudget;
+    bulk: BulkScheduler;
     caller: Pick<Caller, 'memory'>;
   };
 

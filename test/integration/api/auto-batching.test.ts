@@ -242,18 +242,6 @@ describe('automatic batching', () => {
     expect(paths).toEqual(['/v1/kv', '/v1/multiplex', '/v1/kv', '/v1/kv', '/v1/kv']);
   });
 
-  it('stops reading for the batches of a client that reads many large values', async () => {
-    setThresholds({ multiplexUnsentBytes: 1_500 });
-    await recording().put('large', 'x'.repeat(1_000));
-    const read = jest.spyOn(api.store, 'read');
-    const body = JSON.stringify(Array(20).fill({ method: 'GET', query: 'key=large' }));
-    await (await fetch(api.url('/v1/multiplex'), { method: 'POST', body })).text();
-    read.mockClear();
-    const kv = recording();
-    expect(await times(20, async () => (await kv.get('large'))?.value.length)).toEqual(Array(20).fill(1_000));
-    expect(read).toHaveBeenCalledTimes(20);
-  });
-
   it('counts each call in the request metrics, and not the batch', async () => {
     const metrics = new Metrics();
     const kv = connect((await start(new RunningApi({}, { metrics }))).url(''));

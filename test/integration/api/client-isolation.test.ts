@@ -110,26 +110,29 @@ describe('while the capacity for bulk work is in use', () => {
         return isDone();
       });
     };
-    return { api, untilQueued, finish };
+    return { api, timers, untilQueued, finish };
   }
 
   const multiplexed = JSON.stringify([{ method: 'GET', query: 'key=large' }]);
   it.each([
-    ['listings', 'GET /v1/keys?prefix=key/', '', '"nextAfter"'],
-    ['counts', 'GET /v1/keys?prefix=key/&count=true', '', '"count"'],
-    ['multiplexed large reads', 'POST /v1/multiplex', multiplexed, '\r\n0\r\n\r\n'],
-  ])('the third of a series of %s waits', async (_name, request, body, responseEnd) => {
-    const { api, untilQueued, finish } = await occupy();
-    const connection = api.connect();
-    const responses = () => connection.received.split(responseEnd).length - 1;
-    connection.send(
-      `${request} HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`.repeat(3),
-    );
-    await untilQueued();
-    await until(() => responses() >= 2);
-    expect(responses()).toBe(2);
-    await finish(() => responses() === 3);
-  });
+    ['listings', 'GET /v1/keys?prefix=key/', '', '"nextAfter"', 1],
+    ['counts', 'GET /v1/keys?prefix=key/&count=true', '', '"count"', 1],
+    ['multiplexed large reads', 'POST /v1/multiplex', multiplexed, '\r\n0\r\n\r\n', 2],
+  ])(
+    'a series of %s waits once it is known to be large',
+    async (_name, request, body, responseEnd, unscheduled) => {
+      const { api, untilQueued, finish } = await occupy();
+      const connection = api.connect();
+      const responses = () => connection.received.split(responseEnd).length - 1;
+      connection.send(
+        `${request} HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`.repeat(3),
+      );
+      await untilQueued();
+      await until(() => responses() >= unscheduled);
+      expect(responses()).toBe(unscheduled);
+      await finish(() => responses() === 3);
+    },
+  );
 
   it('an export waits after its first page', async () => {
     const { api, untilQueued, finish } = await occupy();
@@ -139,6 +142,20 @@ describe('while the capacity for bulk work is in use', () => {
     await connection.untilReceived('key/0');
     expect(connection.received).not.toContain('"end":true');
     await finish(() => connection.received.includes('"end":true,"rows":1500'));
+  });
+
+  it('the initial listing of a watch waits after its first page', async () => {
+    const { api, timers, finish } = await occupy();
+    const connection = api.connect();
+    connection.send('GET /v1/watch?prefix=key/&initial=true HTTP/1.1\r\nHost: a\r\n\r\n');
+    await until(() => api.store.watches.length === 1);
+    const list = jest.spyOn(api.store, 'list');
+    api.store.watches[0]?.sink.live();
+    timers.advance(1);
+    const events = () => connection.received.split('event: put').length - 1;
+    await until(() => events() >= 500);
+    expect(list).toHaveBeenCalledTimes(1);
+    await finish(() => events() === 1_500);
   });
 
   it('a large import waits, while a small one does not', async () => {

@@ -3,7 +3,6 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { MultiplexReader } from '../../../client/src/transport/multiplex.js';
 import type { HttpCaller, Route } from '../../../node/rest/endpoint.js';
 import { MultiplexEndpoint } from '../../../node/rest/routes/multiplex-endpoint.js';
-import type { Clock } from '../../../node/ports.js';
 import type { HttpResponse, ResponseBodySink } from '../../../platform/http/response.js';
 import { RunningApi } from './running-api.js';
 import { createBudget, exhaust } from '../../support/memory-budget.js';
@@ -79,7 +78,7 @@ describe('concurrent batches', () => {
 });
 
 describe('an unread multiplexed response', () => {
-  const createEndpoint = () => new MultiplexEndpoint({} as Route, { now: () => 0 } as Clock);
+  const createEndpoint = () => new MultiplexEndpoint({} as Route);
 
   /** Sends 256 requests that each produce a response of `bytes`, for a client that never reads. */
   async function multiplex(

@@ -1,7 +1,9 @@
 /** Tests when and in which order a worker starts bulk requests. */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { BulkScheduler } from '../../../node/rest/server/bulk-scheduler.js';
+import { BulkScheduler } from '../../../node/service/bulk-scheduler.js';
 import { ConnectionTraffic } from '../../../node/rest/server/connection-traffic.js';
+import { TimeSlicer } from '../../../node/rest/server/time-slicer.js';
+import type { ApiRequest } from '../../../node/rest/request-types.js';
 import { systemTimers } from '../../../platform/time/clock.js';
 
 const mebibyte = 1024 * 1024;
@@ -17,7 +19,7 @@ afterEach(() => void jest.useRealTimers());
 
 function submit(client: string, count: number, bytes = mebibyte): void {
   for (let index = 0; index < count; index += 1)
-    scheduler.submit({ client, bytes, start: (done) => started.push({ client, done }) });
+    scheduler.submit({ client, cost: () => bytes, start: (done) => started.push({ client, done }) });
 }
 
 /** Completes the started requests one at a time, and returns their clients in start order. */
@@ -25,15 +27,15 @@ function completeAll(): string {
   for (const { done } of started) {
     done();
     const count = started.length;
-    for (let ms = 0; ms < 100 && started.length === count; ms += 1) jest.advanceTimersByTime(1);
+    for (let ms = 0; ms < 1_000 && started.length === count; ms += 1) jest.advanceTimersByTime(1);
   }
   return started.map(({ client }) => client).join('');
 }
 
 describe('the bulk scheduler', () => {
-  it('starts all requests immediately if there are no small requests', () => {
+  it('keeps 8 MiB in progress if there are no small requests', () => {
     submit('a', 10);
-    expect(started).toHaveLength(10);
+    expect(started).toHaveLength(8);
   });
 
   it('limits the bytes in progress next to small requests, and lets clients take turns', () => {
@@ -90,7 +92,7 @@ describe('the bulk scheduler', () => {
   it('does not let a request that is waiting for a partition block the others', () => {
     scheduler.recordSmallRequest();
     submit('a', 3);
-    jest.advanceTimersByTime(260);
+    jest.advanceTimersByTime(380);
     expect(started).toHaveLength(2);
     // The late completion of the first request must not make room a second time.
     started[0]?.done();
@@ -98,61 +100,107 @@ describe('the bulk scheduler', () => {
     expect(started).toHaveLength(2);
   });
 
-  it('starts every request that cannot be rejected exactly once within two seconds', () => {
-    scheduler.recordSmallRequest();
-    submit('a', 100);
-    for (let step = 0; step < 20; step += 1) {
-      expect(started.length).toBeLessThan(100);
+  /** Advances the time while small requests are served. */
+  function contendFor(ms: number): void {
+    for (let elapsed = 0; elapsed < ms; elapsed += 100) {
       scheduler.recordSmallRequest();
       jest.advanceTimersByTime(100);
     }
-    expect(started).toHaveLength(100);
+  }
+
+  it('keeps pausing when requests are too slow to complete in time, and starts each exactly once', () => {
+    scheduler.recordSmallRequest();
+    submit('a', 100);
+    contendFor(9_500);
+    expect(started).toHaveLength(10);
     jest.runAllTimers();
     expect(started).toHaveLength(100);
   });
 
-  it('rejects the overdue requests of a client with a long backlog, but not those of another client', () => {
+  it('rejects the overdue requests of a client with a long backlog, but not that of another client', () => {
     const rejected: string[] = [];
     scheduler.recordSmallRequest();
-    for (const client of 'a'.repeat(100) + 'bbbb')
+    for (const client of 'a'.repeat(100) + 'b')
       scheduler.submit({
         client,
-        bytes: mebibyte,
+        cost: () => mebibyte,
         start: (done) => started.push({ client, done }),
         reject: () => rejected.push(client),
       });
-    for (let step = 0; step < 30; step += 1) {
-      scheduler.recordSmallRequest();
-      jest.advanceTimersByTime(100);
-    }
-    expect(started.length).toBeLessThan(15);
-    expect(rejected).toEqual(Array(104 - started.length).fill('a'));
+    contendFor(4_100);
+    expect(started.length).toBeLessThan(6);
+    expect(rejected).toEqual(Array(101 - started.length).fill('a'));
   });
 
-  it('lifts the limit once the small requests have stopped', () => {
+  it('remembers the charge of a client between its requests', () => {
     scheduler.recordSmallRequest();
-    submit('a', 100);
-    jest.advanceTimersByTime(1_300);
-    expect(started).toHaveLength(100);
+    submit('b', 1);
+    submit('a', 1, 8 * mebibyte);
+    submit('b', 3);
+    started[0]?.done();
+    jest.advanceTimersByTime(5);
+    submit('a', 1);
+    started[1]?.done();
+    expect(completeAll()).toBe('babbba');
   });
 });
 
-it('a request without a body counts as bulk work after a large response, unless that was an exception', () => {
-  const traffic = new ConnectionTraffic(scheduler);
-  const verdicts = [mebibyte, 10, mebibyte, mebibyte, 10, 10, 10, mebibyte].map((responseBytes) => {
-    traffic.completed(responseBytes);
-    return traffic.isBulk(0);
+describe('the classification of a request', () => {
+  let context: ConstructorParameters<typeof ConnectionTraffic>[0];
+  beforeEach(() => {
+    context = {
+      bulk: scheduler,
+      slices: new TimeSlicer(Date),
+      predictions: { byKey: new Map(), byQueue: new Map() },
+    };
   });
-  expect(verdicts).toEqual([false, false, true, true, false, false, false, false]);
-  expect(traffic.isBulk(mebibyte)).toBe(true);
-});
 
-it('neither a new connection nor a rejection resets the prediction for a series', () => {
-  const verdicts = [mebibyte, mebibyte, null, 10, 10].map((responseBytes) => {
-    const traffic = new ConnectionTraffic(scheduler);
-    const isBulk = traffic.isBulk(0, 'list a');
-    traffic.completed(responseBytes);
-    return isBulk;
+  const connect = (type: ApiRequest['type'], clientName = 'a', key = 'key') =>
+    new ConnectionTraffic(context, { clientName, apiRequest: { type, key: Buffer.from(key) } as ApiRequest });
+
+  it('is bulk after two large responses on its connection, or with a large body', () => {
+    const traffic = connect('multiplex');
+    const verdicts = [mebibyte, 10, mebibyte, mebibyte, 10].map((cost) => {
+      traffic.recordResponse(cost);
+      return traffic.isBulk(0);
+    });
+    expect(verdicts).toEqual([false, false, false, true, false]);
+    expect(traffic.isBulk(mebibyte)).toBe(true);
   });
-  expect(verdicts).toEqual([false, false, true, true, false]);
+
+  it.each(['get', 'list', 'transaction'] as const)(
+    'of type %s outlasts new connections and small responses',
+    (type) => {
+      const verdicts = [mebibyte, 10, 10, 10, 10].map((cost) => {
+        connect(type).recordResponse(cost);
+        return connect(type).isBulk(0);
+      });
+      expect(verdicts).toEqual([true, true, true, true, false]);
+    },
+  );
+
+  it('does not depend on other keys, clients or kinds of requests', () => {
+    connect('get').recordResponse(mebibyte);
+    connect('list').recordResponse(mebibyte);
+    const others = [connect('get', 'a', 'other'), connect('list', 'b'), connect('transaction')];
+    expect(others.map((traffic) => traffic.isBulk(0))).toEqual([false, false, false]);
+  });
+
+  it('lets the first requests of a series wait for a backlog only until one turns out to be small', () => {
+    scheduler.recordSmallRequest();
+    submit('a', 20);
+    let served = 0;
+    for (const traffic of Array.from({ length: 10 }, () => connect('transaction'))) {
+      expect(traffic.isBulk(0)).toBe(true);
+      const perform = () => {
+        served += 1;
+        traffic.recordResponse(10);
+        traffic.release();
+      };
+      traffic.schedule(perform, () => undefined);
+    }
+    jest.advanceTimersByTime(2_100);
+    expect(served).toBe(10);
+    expect(connect('transaction').isBulk(0)).toBe(false);
+  });
 });

@@ -51,7 +51,20 @@ it.each([
   expect(reads).toBe(expected);
 });
 
-it.each(['increment', 'release', 'redrive', 'conditional put'] as const)(
+it('checks the condition of a write without loading the value', () => {
+  const a = new ScriptedWorker();
+  a.serve(2);
+  a.rows.set('k', { ...row, value: new Uint8Array(1024 * 1024) });
+  const lookups = jest.spyOn(KeyLookup.prototype, 'row');
+  const precondition = { type: 'ifMatch' as const, versions: [{ epoch: 9, seq: 9 }] };
+  a.worker.write(0, 0, { ...put('k'), precondition }, () => undefined);
+  // This read would wait if the write had used up the budget for large values.
+  a.startRead('k');
+  expect(lookups).toHaveBeenCalledTimes(1);
+  lookups.mockRestore();
+});
+
+it.each(['increment', 'release', 'redrive'] as const)(
   'a burst of %s operations loads large values over several event loop iterations',
   (type) => {
     const a = new ScriptedWorker();
@@ -59,17 +72,10 @@ it.each(['increment', 'release', 'redrive', 'conditional put'] as const)(
     const keys = Array.from({ length: 64 }, (_, at) => `k${at}`);
     const value = new Uint8Array(1024 * 1024);
     for (const key of keys) a.rows.set(key, { ...row, value });
-    const lookups = jest.spyOn(
-      KeyLookup.prototype,
-      type === 'conditional put' ? 'version' : 'transactionRows',
-    );
+    const lookups = jest.spyOn(KeyLookup.prototype, 'transactionRows');
     const precondition = { type: 'ifMatch' as const, versions: [{ epoch: 9, seq: 9 }] };
-    for (const write of keys.map((key) => put(key))) {
-      const { key } = write;
-      const operation =
-        type === 'conditional put'
-          ? { ...write, precondition }
-          : buildSingleKeyTransaction(key, precondition, [op(type, key)], '', defaultLimits);
+    for (const { key } of keys.map((name) => put(name))) {
+      const operation = buildSingleKeyTransaction(key, precondition, [op(type, key)], '', defaultLimits);
       a.worker.write(0, 0, operation, () => undefined);
     }
     const immediate = lookups.mock.calls.length;
@@ -87,8 +93,7 @@ it('rejects reads and writes that have waited too long to load a large value', (
   a.rows.set('k', { ...row, value: new Uint8Array(1024 * 1024) });
   a.startRead('k');
   const outcomes: unknown[] = a.startRead('k');
-  const precondition = { type: 'ifMatch' as const, versions: [row.version] };
-  a.worker.write(0, 0, { ...put('k'), precondition }, (outcome) => outcomes.push(outcome));
+  a.worker.write(0, 0, { ...put('k'), headOnly: true }, (outcome) => outcomes.push(outcome));
   a.now += defaultLimits.requestDeadlineMs;
   a.endTick();
   const rejection = {
@@ -98,11 +103,14 @@ it('rejects reads and writes that have waited too long to load a large value', (
   expect(outcomes).toMatchObject([rejection, rejection]);
 });
 
-it('does not queue a multiplexed read behind other large reads', () => {
+it.each([
+  ['is bulk work', 128, 0],
+  ['would wait for other large reads', 64, 8],
+])('omits a multiplexed value that %s', (_name, kibibytes, otherReads) => {
   const a = new ScriptedWorker();
   a.serve(2);
-  a.rows.set('k', { ...row, value: new Uint8Array(1024 * 1024) });
-  a.startRead('k');
+  a.rows.set('k', { ...row, value: new Uint8Array(kibibytes * 1024) });
+  for (let count = 0; count < otherReads; count += 1) a.startRead('k');
   const outcomes: unknown[] = [];
   const read = { key: put('k').key, consistency: 'linearizable', minVersion: null, headOnly: false } as const;
   a.worker.read(0, 0, { ...read, isMultiplexed: true }, (outcome) => outcomes.push(outcome));
