@@ -3,7 +3,7 @@
  *
  * A retry costs one token, and the bucket holds up to 10. One token is added for every 10 requests. One token
  * is also added per second, so that a client that sends no new requests can still retry. When a call
- * succeeds, the tokens spent on its retries are returned.
+ * gets a final response, the tokens spent on its retries are returned.
  */
 
 const capacity = 10;

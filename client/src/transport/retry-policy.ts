@@ -143,7 +143,8 @@ function retry(
   return { type: 'repeat', pauseMs, switchEndpoint: isEndpointFailure(outcome), cost };
 }
 
-function isRetryable({ isPersistent = false }: CallState, outcome: AttemptOutcome): boolean {
+/** Returns whether another attempt could have a different outcome. */
+export function isRetryable({ isPersistent = false }: CallState, outcome: AttemptOutcome): boolean {
   if (outcome.type !== 'answer')
     return outcome.type === 'untrusted' ? isPersistent : outcome.type !== 'unsendable';
   const { status, code } = outcome;

@@ -10,6 +10,7 @@ import {
   recordAttempt,
   decideRetry,
   isEndpointFailure,
+  isRetryable,
   tooLate,
   type CallState,
   type FailedAttempt,
@@ -165,8 +166,9 @@ export class Transport {
         });
       let next = decide();
       for (; next.type === 'wait'; next = decide()) await sleep(next.pauseMs, call.signal);
+      // A failed condition also shows that the server is working.
+      if (next.type !== 'repeat' && !isRetryable(state, outcome)) this.budget.refund(spent);
       if (next.type === 'return') {
-        this.budget.refund(spent);
         onOutage?.(undefined);
         // A successful retry selects its endpoint even if no endpoint reports ready.
         if (endpoints.current === selected) endpoints.current = url;
