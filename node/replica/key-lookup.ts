@@ -55,7 +55,10 @@ export class KeyLookup {
       const known = this.machine.known(partition, operation, true);
       if (known !== undefined && (known.row !== null || known.version === null)) return known.row;
     }
-    return this.rowInTable(partition, operation.key);
+    const omittedBytes = operation.headOnly ? this.table.valueBytes(partition, operation.key) : 0;
+    if (omittedBytes < largeValueThresholdBytes) return this.rowInTable(partition, operation.key);
+    const head = this.rowInTable(partition, operation.key, true);
+    return head === null || head === 'corrupt' ? head : { ...head, omittedBytes };
   }
 
   /**

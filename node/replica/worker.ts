@@ -344,13 +344,13 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     if (this.effects.ended) return done(shuttingDown);
     const { largeReads, machine } = this;
     if (machine.transactions.hasLocks && this.locks.delaysRead(partition, epoch, operation, done)) return;
-    if (this.mustWaitToLoad(partition, operation.key)) {
+    if (!operation.headOnly && this.mustWaitToLoad(partition, operation.key)) {
       if (operation.isMultiplexed === true) return done(omittedValueOutcome);
       return this.waitToLoad(() => this.read(partition, epoch, operation, done), done);
     }
     const row = this.lookup.row(partition, operation);
     if (row === 'corrupt') return done(corruptRow);
-    const bytes = row?.value.length ?? 0;
+    const bytes = operation.headOnly ? 0 : (row?.value.length ?? 0);
     if (bytes >= largeValueThresholdBytes) largeReads.spend(bytes);
     // Only a separate request can wait for its turn as bulk work.
     if (operation.isMultiplexed === true && bytes >= thresholds.bulkRequestBytes)

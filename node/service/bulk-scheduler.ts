@@ -44,7 +44,7 @@ export interface BulkRequest {
   /** Returns the latest estimate for the request and its response; see {@link costOf}. */
   cost(): number;
   /** Executes the request. It must call `done` when the request has completed. */
-  start(done: () => void): void;
+  start(done: (actualCost?: number) => void): void;
   /** Called instead of `start` after a long wait. Without it, the request waits for as long as necessary. */
   reject?: () => void;
 }
@@ -169,11 +169,11 @@ export class BulkScheduler {
       this.bytesInProgress -= bytes;
       this.scheduleDispatch();
     };
-    const finish = () => {
+    const finish = (actualCost = bytes) => {
       if (!isRunning) return;
       isRunning = false;
       cancelTimeout();
-      account.charged += request.cost() - bytes;
+      account.charged += actualCost - bytes;
       if (this.queuedCount === 0 || !this.isContended) return release();
       const factor = Math.min(pause.factorMax, pause.factorPerQueuedRequest * this.queuedCount);
       this.timers.after(Math.min(pause.msMax, factor * (this.clock.now() - startedAt)), release);

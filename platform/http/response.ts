@@ -38,10 +38,12 @@ export interface ResponseBodySource {
    */
   readonly isEndless: boolean;
   /**
-   * True if the body consists of the results of requests that are already running. They count as work in
-   * progress until it ends, and it is completed even if the client loses its permissions in the meantime.
+   * True if the body consists of the results of requests that are already running. Like any other response to
+   * such a request, it is completed even if the client loses its permissions in the meantime.
    */
-  readonly enclosesResponses?: boolean;
+  readonly outlivesPermissions?: boolean;
+  /** If the body consists of such results, resolves to their size once all exist, whether or not they were sent. */
+  readonly producedBytes?: Promise<number>;
   /**
    * Starts producing the response body. The server calls this after it has written the headers. The
    * implementation may write to `output` until it ends the body or the server calls `stopped`.

@@ -14,9 +14,9 @@ interface FrameHead {
   length: number;
 }
 
-/** Returns whether the server accepts a request as part of a multiplexed one. Blocking requests are excluded. */
+/** Returns whether the server accepts a request as part of a multiplexed one. */
 export function canMultiplex({ target }: HttpRequest): boolean {
-  return target.startsWith(keyTargetPrefix) && !target.includes('&wait=');
+  return target.startsWith(keyTargetPrefix) && !/&(?:wait|version|includeTtl)=/.test(target);
 }
 
 /** Combines requests that have the same `Authorization` header. */

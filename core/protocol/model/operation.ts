@@ -154,6 +154,8 @@ export interface Row {
   version: Version;
   contentType: string;
   value: Uint8Array;
+  /** The size of a large value that a `headOnly` read has not loaded. `value` is then empty. */
+  omittedBytes?: number;
   /** Current only in a linearizable read on the primary. It is not forwarded to other workers. */
   metadata?: RowMetadata;
 }

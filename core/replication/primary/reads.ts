@@ -68,7 +68,8 @@ export class ReadHandler {
     const key = operationKeyString(operation);
     const throughSeq = highestReadableSeq(replica);
     const seq = latestUnappliedSeq(leader, key, throughSeq);
-    if (seq === null) this.context.rowCache.read(leader.generation, key, row);
+    if (seq === null && row?.omittedBytes === undefined)
+      this.context.rowCache.read(leader.generation, key, row);
     const written = seq === null ? row : rowOf(replica.log.unappliedAt(seq), key);
     const outcome = buildReadOutcome(replica, written && withRenewal(leader, key, written, throughSeq), null);
     if (this.confirmByLease(replica, leader)) this.context.respond(() => done(outcome));
@@ -229,5 +230,5 @@ function rowOf(entry: Entry, key: string): Row | null {
 export function buildReadOutcome(replica: Replica, row: Row | null, staleMs: number | null): ReadOutcome {
   const { partition } = replica;
   if (row === null) return { type: 'missing', partition, staleMs };
-  return { type: 'found', row, valueBytes: row.value.length, partition, staleMs };
+  return { type: 'found', row, valueBytes: row.omittedBytes ?? row.value.length, partition, staleMs };
 }

@@ -112,6 +112,9 @@ export class NonBlockingKvEndpoint extends KvEndpoint {
     const command = super.accept(head, target);
     if ('waitMs' in command && (command.waitMs ?? 0) > 0)
       throw malformedQueryError('a request with wait cannot be multiplexed');
+    // Only a plain read can omit a large value, which must wait for its turn as a separate request.
+    if (command.type === 'getVersion' || (command.type === 'get' && command.includeTtl))
+      throw notAppliedError('body-too-large', 'send a read with version or includeTtl alone');
     if (command.type === 'get') command.isMultiplexed = true;
     return command;
   }

@@ -28,7 +28,10 @@ const noBytes = Buffer.alloc(0);
 
 export class MultiplexStream implements ResponseBodySource {
   readonly isEndless = false;
-  readonly enclosesResponses = true;
+  readonly outlivesPermissions = true;
+  private onProduced: ((bytes: number) => void) | null = null;
+  readonly producedBytes = new Promise<number>((resolve) => (this.onProduced = resolve));
+  private totalBytes = 0;
   private output: ResponseBodySink | null = null;
   /** The responses that have not been written yet are the first `length` bytes. */
   private buffer = noBytes;
@@ -64,6 +67,9 @@ export class MultiplexStream implements ResponseBodySource {
    *   the client is asked to do so.
    */
   add(index: number, response: HttpResponse, isRead: boolean): void {
+    this.remaining -= 1;
+    this.totalBytes += response.body.length;
+    if (this.remaining === 0) this.onProduced?.(this.totalBytes);
     if (this.output === null) return;
     const sent = this.admit(response, isRead);
     const { status, body } = sent;
@@ -76,7 +82,6 @@ export class MultiplexStream implements ResponseBodySource {
     if (typeof body === 'string') this.buffer.write(body, at + line.length, 'latin1');
     else this.buffer.set(body, at + line.length);
     this.buffer[at + bytes - 1] = lineBreak;
-    this.remaining -= 1;
   }
 
   drained(): void {

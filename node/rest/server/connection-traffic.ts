@@ -14,6 +14,7 @@ import type { ConnectionContext } from './connection-context.js';
 const kinds: Partial<Record<ApiRequest['type'], string>> = {
   batch: 'batch',
   claim: 'claim',
+  multiplex: 'multiplex',
   transaction: 'transaction',
   list: 'scan',
   export: 'scan',
@@ -21,6 +22,8 @@ const kinds: Partial<Record<ApiRequest['type'], string>> = {
   deleteRange: 'scan',
   getTerraformState: 'scan',
 };
+/** Maximum cost of a response, in bytes. Otherwise one count of many keys would block its queue for minutes. */
+const costMax = 8 * 1024 * 1024;
 /** Number of series at which their predictions are forgotten. */
 const seriesMax = 4_096;
 
@@ -37,7 +40,7 @@ export class ConnectionTraffic {
   /** The costs of the last two responses. A single large one must not delay the small request that follows it. */
   private lastCost = 0;
   private previousCost = 0;
-  private done: (() => void) | null = null;
+  private done: ((cost?: number) => void) | null = null;
 
   constructor(
     private readonly context: Pick<ConnectionContext<unknown>, 'bulk' | 'slices' | 'predictions'>,
@@ -53,8 +56,10 @@ export class ConnectionTraffic {
   private predictCost(): number {
     const { bulk, predictions } = this.context;
     const { queue } = this;
-    // The first request of a series could be the largest possible, so it does not overtake a backlog.
-    const unknownCost = bulk.hasBacklog ? thresholds.bulkBytesInProgress : 0;
+    // The first request of a series could be the largest possible, so it does not overtake a backlog. A
+    // multiplexed one does, because it contains no large values and usually the small requests of an application.
+    const unknownCost =
+      bulk.hasBacklog && this.request.apiRequest?.type !== 'multiplex' ? thresholds.bulkBytesInProgress : 0;
     const keyCost = predictions.byKey.size === 0 ? 0 : (predictions.byKey.get(this.readKey) ?? 0);
     const seriesCost = queue === null ? keyCost : (predictions.byQueue.get(queue) ?? unknownCost);
     return this.requestBytes + Math.max(seriesCost, Math.min(this.lastCost, this.previousCost));
@@ -63,7 +68,7 @@ export class ConnectionTraffic {
   /** Calls `perform` when the scheduler admits the request, or else `reject`. */
   schedule(perform: () => void, reject: () => void): void {
     const { clientName } = this.request;
-    const start = (done: () => void) => {
+    const start = (done: typeof this.done) => {
       this.done = done;
       this.context.slices.run(clientName, perform);
     };
@@ -75,8 +80,9 @@ export class ConnectionTraffic {
     });
   }
 
-  /** Records the response to the current request. `cost` is a result of `costOf`. */
-  recordResponse(cost: number): void {
+  /** Records the response to the current request, whose cost is a result of `costOf`, and frees its capacity. */
+  complete(responseCost: number): void {
+    const cost = Math.min(responseCost, costMax);
     const { byKey, byQueue } = this.context.predictions;
     const { queue } = this;
     this.previousCost = this.lastCost;
@@ -86,11 +92,12 @@ export class ConnectionTraffic {
     const key = byKey.size > 0 || isBulkCost(cost) ? this.readKey : '';
     const isLarge = key !== '' && (isBulkCost(cost) || byKey.has(key));
     if (isLarge && !isBulkCost(record(byKey, key, cost))) byKey.delete(key);
+    this.release(this.requestBytes + cost);
   }
 
   /** Frees the capacity that the current request has in the scheduler, if any. */
-  release(): void {
-    this.done?.();
+  release(actualCost?: number): void {
+    this.done?.(actualCost);
     this.done = null;
   }
 

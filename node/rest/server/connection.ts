@@ -190,7 +190,7 @@ export class Connection {
 
   private readonly onClose = (): void => {
     // A request that is executing keeps its memory until it responds.
-    if (this.state !== 'performing') this.release();
+    if (this.state !== 'performing') this.request.memory.release();
     this.state = 'closed';
     this.request.endWaiting?.();
     this.stream?.abandon();
@@ -371,12 +371,12 @@ export class Connection {
 
   private readonly respond = (response: HttpResponse): void => {
     const { status, source, bodyBytes = response.body.length } = response;
-    if (source?.enclosesResponses !== true) {
-      // A request that was not executed predicts nothing.
-      if (status !== 400 && status !== 429 && status < 500)
-        this.traffic.recordResponse(costOf(bodyBytes, response.keyCount));
-      this.traffic.release();
-    }
+    const { traffic } = this;
+    if (source?.producedBytes !== undefined)
+      void source.producedBytes.then((bytes) => traffic.complete(bytes));
+    // A request that was not executed predicts nothing.
+    else if (status === 400 || status === 429 || status >= 500) traffic.release();
+    else traffic.complete(costOf(bodyBytes, response.keyCount));
     this.send(response);
   };
 
@@ -440,10 +440,9 @@ export class Connection {
     this.admission.release();
     socket.write(this.context.writer.streamHead(response, isChunked, !this.keepAlive), 'latin1');
     const request = { isChunked, memory: this.request.memory, evict: () => this.request.evict() };
-    this.stream = new ResponseStream(socket, source, request, this.context, (writtenBytes) => {
+    this.stream = new ResponseStream(socket, source, request, this.context, () => {
       this.stream = null;
       this.admission.markAuthenticated();
-      if (source.enclosesResponses === true) this.traffic.recordResponse(writtenBytes);
       this.afterResponse(!this.keepAlive, !socket.writableNeedDrain);
     });
     source.begin(this.stream);

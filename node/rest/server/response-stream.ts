@@ -45,21 +45,20 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
   private isOpen = true;
   /** Whether the stream applies backpressure because it has too much unsent data in the kernel. */
   isHeld = false;
-  private writtenBytes = 0;
   /** The keys of this stream in `unsentEvents`. */
   private readonly unsent: object[] = [];
 
   /**
    * Creates a streamed HTTP response.
    *
-   * @param ended - Called with the size of the body when the response has ended normally.
+   * @param ended - Called when the response has ended normally.
    */
   constructor(
     readonly socket: Socket,
     private readonly source: ResponseBodySource,
     private readonly request: { isChunked: boolean; memory: Reservation; evict: () => void },
     private readonly context: StreamContext,
-    private readonly ended: (writtenBytes: number) => void,
+    private readonly ended: () => void,
   ) {
     context.streams.add(this);
   }
@@ -73,7 +72,6 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
     if (isBlocked && this.isEndless) this.reserveEvent(bytes);
     else if (isBlocked) this.holdUnsent();
     const isFlushed = !isBlocked && !this.isHeld;
-    this.writtenBytes += bytes.length;
     this.context.streams.recordWrite(bytes.length);
     if (!isFlushed) this.socket.setTimeout(this.context.httpLimits.writeMs);
     return isFlushed;
@@ -143,7 +141,7 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
     this.releaseEvents();
     if (this.isHeld) this.socket.setTimeout(0);
     if (this.request.isChunked) this.socket.write(lastChunk, 'latin1');
-    this.ended(this.writtenBytes);
+    this.ended();
   }
 
   /** Resets the connection. An HTTP/1.0 client would mistake an orderly close for the end of the body. */
@@ -171,7 +169,7 @@ export class ResponseStream implements ResponseBodySink, LimitedStream {
    * one.
    */
   stop(): void {
-    if (!this.isOpen || this.source.enclosesResponses === true) return;
+    if (!this.isOpen || this.source.outlivesPermissions === true) return;
     if (!this.isEndless) return this.abort();
     this.source.stopped();
     this.end();

@@ -28,7 +28,7 @@ export const getVersionOperation: Operation<GetVersionCommand, GetVersionResult>
 
   run(command, caller, context, done) {
     const { key, version } = command;
-    const query = { key, version, throughSeq: 0, limit: 1, hasValues: true };
+    const query = { key, version, throughSeq: 0, limit: 1, hasValues: returnsValue(command) };
     keyHistoryOperation.run({ type: 'history', query, includeTtl: false }, caller, context, (result) => {
       if (result.type === 'gone') return readIfCurrent(command, context, done);
       if (result.type !== 'found') return done(result);
@@ -38,6 +38,13 @@ export const getVersionOperation: Operation<GetVersionCommand, GetVersionResult>
     });
   },
 };
+
+/** Returns whether the requested version satisfies the conditions. Otherwise its value need not be loaded. */
+function returnsValue(command: GetVersionCommand): boolean {
+  return (
+    found(command, { version: command.version, contentType: '', value: new Uint8Array(0) }).type === 'found'
+  );
+}
 
 function found(command: GetVersionCommand, row: Row): ReadResult {
   return evaluateReadConditions(command, { type: 'found', row, valueBytes: row.value.length, staleMs: null });
@@ -54,7 +61,8 @@ function readIfCurrent(
   done: (result: GetVersionResult) => void,
 ): void {
   const { key, version } = command;
-  store.read({ key, consistency: 'linearizable', minVersion: null, headOnly: false }, (outcome) => {
+  const headOnly = !returnsValue(command);
+  store.read({ key, consistency: 'linearizable', minVersion: null, headOnly }, (outcome) => {
     if (outcome.type === 'notApplied') return done(outcome);
     const isCurrent = outcome.type === 'found' && isSameVersion(outcome.row.version, version);
     done(isCurrent ? found(command, outcome.row) : { type: 'noValue', cause: 'compacted' });

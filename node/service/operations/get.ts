@@ -106,8 +106,14 @@ function read(
     isMultiplexed,
     isFromLightClient: memory.isLight,
   };
-  if (command.ifMatch === null && command.ifNoneMatch === null) store.read(operation, done);
-  else store.read(operation, (outcome) => done(evaluateReadConditions(command, outcome)));
+  if (command.ifMatch === null && command.ifNoneMatch === null) return store.read(operation, done);
+  // The value is fetched only if it will be returned. Otherwise polling would transfer it between workers each time.
+  store.read({ ...operation, headOnly: true }, (head) => {
+    const result = evaluateReadConditions(command, head);
+    if (result.type !== 'found' || headOnly || result.row.value.length === result.valueBytes)
+      return done(result);
+    store.read(operation, (outcome) => done(evaluateReadConditions(command, outcome)));
+  });
 }
 
 /** Evaluates a read's `ifMatch` and `ifNoneMatch` conditions, and returns the final result. */
@@ -146,8 +152,14 @@ function readWithExpiry(
   done: (result: ReadResult) => void,
 ): void {
   const transaction = buildTtlReadTransaction(command.key, [command.key]);
-  const operation = encodeTransactionWrite(transaction, '', context.limits);
-  context.write(caller, operation, (outcome) => done(evaluateReadConditions(command, stateOf(outcome))));
+  const submit = (headOnly: boolean, submitted: typeof done) => {
+    const operation = { ...encodeTransactionWrite(transaction, '', context.limits), headOnly };
+    context.write(caller, operation, (outcome) =>
+      submitted(evaluateReadConditions(command, stateOf(outcome))),
+    );
+  };
+  if (command.ifMatch === null && command.ifNoneMatch === null) submit(false, done);
+  else submit(true, (result) => (result.type === 'found' ? submit(false, done) : done(result)));
 }
 
 function stateOf(outcome: WriteOutcome): KeyState {

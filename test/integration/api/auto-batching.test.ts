@@ -142,7 +142,8 @@ describe('automatic batching', () => {
         server.api.server.on('connection', () => paths.push('connection'));
         const calls = [batching.get('other'), ...variedCalls.map((call) => outcomeOf(call(batching)))];
         outcomes.push(...(await Promise.all(calls)).slice(1));
-        expect(paths).toHaveLength(2);
+        // The first call and the two inspections are sent alone.
+        expect(paths).toHaveLength(4);
       } else {
         for (const call of variedCalls) outcomes.push(await outcomeOf(call(kv)));
       }

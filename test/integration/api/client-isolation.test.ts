@@ -115,24 +115,21 @@ describe('while the capacity for bulk work is in use', () => {
 
   const multiplexed = JSON.stringify([{ method: 'GET', query: 'key=large' }]);
   it.each([
-    ['listings', 'GET /v1/keys?prefix=key/', '', '"nextAfter"', 1],
-    ['counts', 'GET /v1/keys?prefix=key/&count=true', '', '"count"', 1],
-    ['multiplexed large reads', 'POST /v1/multiplex', multiplexed, '\r\n0\r\n\r\n', 2],
-  ])(
-    'a series of %s waits once it is known to be large',
-    async (_name, request, body, responseEnd, unscheduled) => {
-      const { api, untilQueued, finish } = await occupy();
-      const connection = api.connect();
-      const responses = () => connection.received.split(responseEnd).length - 1;
-      connection.send(
-        `${request} HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`.repeat(3),
-      );
-      await untilQueued();
-      await until(() => responses() >= unscheduled);
-      expect(responses()).toBe(unscheduled);
-      await finish(() => responses() === 3);
-    },
-  );
+    ['listings', 'GET /v1/keys?prefix=key/', '', '"nextAfter"'],
+    ['counts', 'GET /v1/keys?prefix=key/&count=true', '', '"count"'],
+    ['multiplexed large reads', 'POST /v1/multiplex', multiplexed, '\r\n0\r\n\r\n'],
+  ])('a series of %s waits once it is known to be large', async (_name, request, body, responseEnd) => {
+    const { api, untilQueued, finish } = await occupy();
+    const connection = api.connect();
+    const responses = () => connection.received.split(responseEnd).length - 1;
+    connection.send(
+      `${request} HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`.repeat(3),
+    );
+    await untilQueued();
+    await until(() => responses() >= 1);
+    expect(responses()).toBe(1);
+    await finish(() => responses() === 3);
+  });
 
   it('an export waits after its first page', async () => {
     const { api, untilQueued, finish } = await occupy();

@@ -37,6 +37,34 @@ describe('the error of a single-key request', () => {
   });
 });
 
+describe('a read that does not return a large value', () => {
+  let api: RunningApi;
+  let version: string;
+  beforeAll(async () => {
+    api = await new RunningApi().start();
+    version = (await api.put('large', 'x'.repeat(1024 * 1024))).headers.get('ETag') ?? '';
+  });
+  afterAll(() => api.stop());
+
+  it.each(['', '?includeTtl=true', '?wait=1'])(
+    'does not fetch it for a 304 to /v1/kv/large%s',
+    async (query) => {
+      const { reads, writes } = api.store;
+      reads.length = writes.length = 0;
+      const response = await api.fetch(`/v1/kv/large${query}`, { headers: { 'If-None-Match': version } });
+      expect(response.status).toBe(304);
+      expect(new Set([...reads, ...writes].map(({ headOnly }) => headOnly))).toEqual(new Set([true]));
+    },
+  );
+
+  it.each(['includeTtl=true', 'version=3-1'])('is the result of multiplexing %s', async (parameter) => {
+    const body = JSON.stringify([{ method: 'GET', query: `key=large&${parameter}` }]);
+    expect(await (await api.fetch('/v1/multiplex', { method: 'POST', body })).text()).toMatch(
+      /^{"index":0,"status":413/,
+    );
+  });
+});
+
 describe('concurrent batches', () => {
   let api: RunningApi;
   beforeAll(async () => {

@@ -159,29 +159,34 @@ describe('the classification of a request', () => {
     new ConnectionTraffic(context, { clientName, apiRequest: { type, key: Buffer.from(key) } as ApiRequest });
 
   it('is bulk after two large responses on its connection, or with a large body', () => {
-    const traffic = connect('multiplex');
+    const traffic = connect('put');
     const verdicts = [mebibyte, 10, mebibyte, mebibyte, 10].map((cost) => {
-      traffic.recordResponse(cost);
+      traffic.complete(cost);
       return traffic.isBulk(0);
     });
     expect(verdicts).toEqual([false, false, false, true, false]);
     expect(traffic.isBulk(mebibyte)).toBe(true);
   });
 
-  it.each(['get', 'list', 'transaction'] as const)(
+  it.each(['get', 'list', 'multiplex', 'transaction'] as const)(
     'of type %s outlasts new connections and small responses',
     (type) => {
       const verdicts = [mebibyte, 10, 10, 10, 10].map((cost) => {
-        connect(type).recordResponse(cost);
+        connect(type).complete(cost);
         return connect(type).isBulk(0);
       });
       expect(verdicts).toEqual([true, true, true, true, false]);
     },
   );
 
+  it('is small again a few requests after a count of millions of keys', () => {
+    for (const cost of [2 ** 33, ...Array<number>(7).fill(10)]) connect('list').complete(cost);
+    expect(connect('list').isBulk(0)).toBe(false);
+  });
+
   it('does not depend on other keys, clients or kinds of requests', () => {
-    connect('get').recordResponse(mebibyte);
-    connect('list').recordResponse(mebibyte);
+    connect('get').complete(mebibyte);
+    connect('list').complete(mebibyte);
     const others = [connect('get', 'a', 'other'), connect('list', 'b'), connect('transaction')];
     expect(others.map((traffic) => traffic.isBulk(0))).toEqual([false, false, false]);
   });
@@ -194,8 +199,7 @@ describe('the classification of a request', () => {
       expect(traffic.isBulk(0)).toBe(true);
       const perform = () => {
         served += 1;
-        traffic.recordResponse(10);
-        traffic.release();
+        traffic.complete(10);
       };
       traffic.schedule(perform, () => undefined);
     }

@@ -1,6 +1,7 @@
 /** Tests which stored values a primary keeps in memory while it evaluates a transaction. */
 import { expect, it, jest } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
+import type { Row } from '../../../core/protocol/model/operation.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction-operations.js';
 import { buildSingleKeyTransaction, encodeTransactionWrite } from '../../../node/service/store-operations.js';
 import { KeyLookup } from '../../../node/replica/key-lookup.js';
@@ -115,4 +116,20 @@ it.each([
   const read = { key: put('k').key, consistency: 'linearizable', minVersion: null, headOnly: false } as const;
   a.worker.read(0, 0, { ...read, isMultiplexed: true }, (outcome) => outcomes.push(outcome));
   expect(outcomes).toMatchObject([{ detail: 'Values are too large to multiplex: send this request alone.' }]);
+});
+
+it('reports the size of a large value without loading it, and does not cache the empty row', () => {
+  const a = new ScriptedWorker();
+  a.serve(2);
+  a.rows.set('k', { ...row, value: new Uint8Array(32 * 1024) });
+  const lookups = jest.spyOn(KeyLookup.prototype, 'row');
+  const read = { key: put('k').key, consistency: 'linearizable', minVersion: null } as const;
+  for (const headOnly of [true, false]) a.worker.read(0, 0, { ...read, headOnly }, () => undefined);
+  const [head, full] = lookups.mock.results.map(({ value }) => value as Row);
+  lookups.mockRestore();
+  expect([head?.omittedBytes, full?.omittedBytes, full?.value.length]).toEqual([
+    32 * 1024,
+    undefined,
+    32 * 1024,
+  ]);
 });
