@@ -134,12 +134,16 @@ export class KeyLookup {
    * that has not been applied yet, returns the larger size.
    */
   private valueBytes(partition: number, key: Uint8Array): number {
+    return Math.max(this.loggedBytes(partition, key), this.table.valueBytes(partition, key));
+  }
+
+  /** Returns the size of a key's value in its latest unapplied log entry, in bytes, or 0 if there is none. */
+  loggedBytes(partition: number, key: Uint8Array): number {
     const { leader = null, log } = this.machine.context.replicas.get(partition) ?? {};
     const text = toKeyString(key);
     const seq = leader === null ? null : latestUnappliedSeq(leader, text, Infinity);
     const entry = seq === null ? undefined : log?.entryAt(seq);
-    const loggedBytes = entry === undefined ? 0 : findKeyChange(entry, text).value.length;
-    return Math.max(loggedBytes, this.table.valueBytes(partition, key));
+    return entry === undefined ? 0 : findKeyChange(entry, text).value.length;
   }
 
   /**

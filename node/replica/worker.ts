@@ -350,7 +350,12 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     }
     const row = this.lookup.row(partition, operation);
     if (row === 'corrupt') return done(corruptRow);
-    const bytes = operation.headOnly ? 0 : (row?.value.length ?? 0);
+    // Without a row, the value may still be in the log.
+    const loggedBytes =
+      row === null && operation.isMultiplexed === true
+        ? this.lookup.loggedBytes(partition, operation.key)
+        : 0;
+    const bytes = operation.headOnly ? 0 : (row?.value.length ?? loggedBytes);
     if (bytes >= largeValueThresholdBytes) largeReads.spend(bytes);
     // Only a separate request can wait for its turn as bulk work.
     if (operation.isMultiplexed === true && bytes >= thresholds.bulkRequestBytes)

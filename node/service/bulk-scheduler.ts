@@ -80,24 +80,32 @@ export class BulkScheduler {
     this.hasSmallRequest = true;
   }
 
-  /** Starts `request` when it is its turn. A small one starts immediately. */
-  submit(request: BulkRequest): void {
-    const { client, reject } = request;
-    if (!isBulkCost(request.cost())) return request.start(() => undefined);
+  /**
+   * Starts `request` when it is its turn. A small one starts immediately.
+   *
+   * @returns If the request has to wait, a function that withdraws it unless it has started.
+   */
+  submit(request: BulkRequest): (() => void) | undefined {
+    if (!isBulkCost(request.cost())) return void request.start(() => undefined);
     if (this.queuedCount === 0 && this.bytesInProgress < this.bytesMax) {
       this.queues.clear();
-      return this.start(request);
+      return void this.start(request);
     }
-    const queue: ClientQueue = this.queues.get(client) ?? { charged: 0, requests: new Map() };
+    const { client, reject } = request;
+    // A backlog of work that can wait indefinitely must not make the client's other requests time out.
+    const name = reject === undefined ? `stream ${client}` : client;
+    const queue: ClientQueue = this.queues.get(name) ?? { charged: 0, requests: new Map() };
+    const withdraw = () => this.dequeue(queue, request);
     const timeOut = () => {
-      this.dequeue(queue, request);
+      withdraw();
       reject?.();
     };
     if (queue.requests.size === 0) queue.charged = Math.max(queue.charged, this.currentCharge);
-    this.queues.set(client, queue);
+    this.queues.set(name, queue);
     queue.requests.set(request, reject && this.timers.after(waitMsMax, timeOut));
     this.queuedCount += 1;
     this.scheduleDispatch();
+    return withdraw;
   }
 
   /** Runs one step of a long request, such as a page of an export, when it is its turn. */
@@ -156,8 +164,7 @@ export class BulkScheduler {
 
   private dequeue({ requests }: ClientQueue, request: BulkRequest): void {
     requests.get(request)?.();
-    requests.delete(request);
-    this.queuedCount -= 1;
+    if (requests.delete(request)) this.queuedCount -= 1;
   }
 
   private start(request: BulkRequest, account = { charged: 0 }): void {

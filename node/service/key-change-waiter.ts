@@ -26,6 +26,8 @@ export interface WaitRequest<Result> {
 }
 
 export class KeyChangeWaiter<Result extends object> implements WatchSink {
+  /** Whether the client has disconnected, has lost its permissions or must reconnect. */
+  isStopped = false;
   private readonly startedAt: number;
   private attemptedAt = 0;
   /** The result of the most recent execution of the blocking request, or null while it is being executed. */
@@ -121,6 +123,7 @@ export class KeyChangeWaiter<Result extends object> implements WatchSink {
   }
 
   private stop(): void {
+    this.isStopped = true;
     this.isFinalAttempt = true;
     if (this.result !== null) this.finish(this.result);
   }

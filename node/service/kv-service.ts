@@ -76,9 +76,9 @@ export class KvService {
   private readonly context: OperationContext;
 
   constructor(private readonly options: KvServiceOptions) {
-    const { store, limits, clock, timers } = options;
+    const { store, limits, clock, timers, bulk } = options;
     this.context = {
-      ...{ store, limits, clock, timers },
+      ...{ store, limits, clock, timers, bulk },
       claimWaiters: new BlockedClaimRequests({ store, clock, timers }),
       write: (caller, operation, done) => this.write(caller, operation, done),
       run: (operation, command, caller, done) => {

@@ -4,6 +4,7 @@ import type { Limits } from '../../core/limits.js';
 import type { WriteOperation, WriteCallback } from '../../core/protocol/model/operation.js';
 import type { Clock, KvBackend, Timers } from '../ports.js';
 import type { BlockedClaimRequests } from './blocked-claim-requests.js';
+import type { BulkScheduler } from './bulk-scheduler.js';
 import type { Reservation } from '../../core/memory/memory-budget.js';
 
 /** A command, a result, or any other value that is discriminated by its `type`. */
@@ -50,6 +51,7 @@ export interface Caller {
 
 /** The dependencies of operations. */
 export interface OperationContext {
+  readonly bulk: BulkScheduler;
   /** The key-value backend, for reads and watches. Writes must use {@link write} instead. */
   readonly store: Omit<KvBackend, 'write'>;
   readonly limits: Limits;

@@ -211,7 +211,7 @@ const readReply = struct({
   version: optionalVersionCodec,
   contentType: shortTextCodec,
   value: entryBytesCodec,
-  /** Size of the value, which is omitted for a `headOnly` read. */
+  /** Size of the value. A large one is omitted for a `headOnly` read. */
   valueBytes: u32,
   staleMs: optional(timeCodec),
   ringVersion: safeIntegerCodec,

@@ -1,4 +1,5 @@
 /** Converts operations and outcomes to peer messages and back. */
+import { largeValueThresholdBytes } from '../../../core/limits.js';
 import {
   notAppliedOutcome,
   type ReadOperation,
@@ -169,7 +170,8 @@ export function toReadReply(
     result: outcome.type,
     version: row === null ? null : row.version,
     contentType: row === null ? '' : row.contentType,
-    value: row === null || headOnly ? noValue : row.value,
+    // A small value is cheaper to include than to fetch in a second round trip.
+    value: row === null || (headOnly && row.value.length >= largeValueThresholdBytes) ? noValue : row.value,
     valueBytes: outcome.type === 'found' ? outcome.valueBytes : 0,
     staleMs: isRejected ? null : outcome.staleMs,
     ringVersion,

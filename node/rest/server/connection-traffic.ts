@@ -8,6 +8,7 @@ import { thresholds } from '../../../core/performance-thresholds.js';
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { isBulkCost } from '../../service/bulk-scheduler.js';
 import type { ApiRequest } from '../request-types.js';
+import type { CurrentRequest } from './current-request.js';
 import type { ConnectionContext } from './connection-context.js';
 
 /** The kinds of requests whose responses can be larger than a value. */
@@ -44,13 +45,13 @@ export class ConnectionTraffic {
 
   constructor(
     private readonly context: Pick<ConnectionContext<unknown>, 'bulk' | 'slices' | 'predictions'>,
-    private readonly request: { readonly apiRequest: ApiRequest | null; readonly clientName: string },
+    private readonly request: Pick<CurrentRequest, 'apiRequest' | 'clientName' | 'memory'>,
   ) {}
 
   /** Records the body size of the current request, and returns whether it must go through `schedule`. */
   isBulk(requestBytes: number): boolean {
     this.requestBytes = requestBytes;
-    return isBulkCost(this.predictCost());
+    return !this.startsWithHead && isBulkCost(this.predictCost());
   }
 
   private predictCost(): number {
@@ -65,23 +66,38 @@ export class ConnectionTraffic {
     return this.requestBytes + Math.max(seriesCost, Math.min(this.lastCost, this.previousCost));
   }
 
-  /** Calls `perform` when the scheduler admits the request, or else `reject`. */
+  /** Calls `perform` when the scheduler admits the request, or `reject` after a long wait or if its memory is needed. */
   schedule(perform: () => void, reject: () => void): void {
-    const { clientName } = this.request;
+    const { clientName, memory } = this.request;
+    let isQueued = true;
+    const leaveQueue = () => {
+      isQueued = false;
+      memory.preventReclaim();
+    };
     const start = (done: typeof this.done) => {
+      leaveQueue();
       this.done = done;
       this.context.slices.run(clientName, perform);
     };
-    this.context.bulk.submit({
+    const abort = () => {
+      if (!isQueued) return;
+      leaveQueue();
+      withdraw?.();
+      reject();
+    };
+    memory.allowReclaim(abort);
+    const cost = () => this.predictCost();
+    const withdraw = this.context.bulk.submit({
       client: this.queue ?? clientName,
-      cost: () => this.predictCost(),
+      cost,
       start,
-      reject,
+      reject: abort,
     });
   }
 
   /** Records the response to the current request, whose cost is a result of `costOf`, and frees its capacity. */
   complete(responseCost: number): void {
+    if (this.startsWithHead) return;
     const cost = Math.min(responseCost, costMax);
     const { byKey, byQueue } = this.context.predictions;
     const { queue } = this;
@@ -106,6 +122,14 @@ export class ConnectionTraffic {
     const { apiRequest } = this.request;
     const kind = apiRequest === null ? undefined : kinds[apiRequest.type];
     return kind === undefined ? null : `${kind} ${this.request.clientName}`;
+  }
+
+  /** Whether the request loads no value, or is a blocking read, which schedules that step itself. */
+  private get startsWithHead(): boolean {
+    const { apiRequest } = this.request;
+    return (
+      apiRequest?.type === 'get' && !apiRequest.includeTtl && (apiRequest.headOnly || apiRequest.waitMs > 0)
+    );
   }
 
   /** The key whose value the request reads, or an empty string. */

@@ -110,10 +110,14 @@ function read(
   // The value is fetched only if it will be returned. Otherwise polling would transfer it between workers each time.
   store.read({ ...operation, headOnly: true }, (head) => {
     const result = evaluateReadConditions(command, head);
-    if (result.type !== 'found' || headOnly || result.row.value.length === result.valueBytes)
-      return done(result);
+    if (missingBytes(command, result) === 0) return done(result);
     store.read(operation, (outcome) => done(evaluateReadConditions(command, outcome)));
   });
+}
+
+/** Returns the size of the value that must still be fetched after a `headOnly` read. */
+function missingBytes({ headOnly }: GetCommand, result: GetResult): number {
+  return result.type === 'found' && !headOnly ? result.valueBytes - result.row.value.length : 0;
 }
 
 /** Evaluates a read's `ifMatch` and `ifNoneMatch` conditions, and returns the final result. */
@@ -137,11 +141,28 @@ function waitForChange(
   done: (result: GetResult) => void,
 ): void {
   const { key, waitMs, ifNoneMatch } = command;
-  const attempt = (attempted: (result: ReadResult) => void) => read(command, caller, context, attempted);
+  const attempt = (attempted: (result: ReadResult) => void) =>
+    read({ ...command, headOnly: true }, caller, context, attempted);
   // Without a version to compare with, the caller waits until the key exists.
   const shouldWait = ({ type }: ReadResult) =>
     type === 'notModified' || (type === 'missing' && ifNoneMatch === null);
-  new KeyChangeWaiter({ key, waitMs, attempt, shouldWait, done }, context, caller).start();
+  // One change can wake thousands of readers, so they take turns to fetch a large value.
+  const fetchValue = (head: GetResult) => {
+    const bytes = missingBytes(command, head);
+    if (bytes === 0) return done(head);
+    const start = (release: () => void) => {
+      if (!waiter.isStopped)
+        return read(command, caller, context, (result) => {
+          release();
+          done({ ...result, waitedMs: head.waitedMs });
+        });
+      release();
+      done(notAppliedOutcome('unavailable', 'the read was interrupted'));
+    };
+    context.bulk.submit({ client: caller.memory.client, cost: () => bytes, start });
+  };
+  const waiter = new KeyChangeWaiter({ key, waitMs, attempt, shouldWait, done: fetchValue }, context, caller);
+  waiter.start();
 }
 
 /** Reads the key and its expiry time atomically, in a read-only transaction. */

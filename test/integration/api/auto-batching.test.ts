@@ -142,7 +142,7 @@ describe('automatic batching', () => {
         server.api.server.on('connection', () => paths.push('connection'));
         const calls = [batching.get('other'), ...variedCalls.map((call) => outcomeOf(call(batching)))];
         outcomes.push(...(await Promise.all(calls)).slice(1));
-        // The first call and the two inspections are sent alone.
+        // The first call and the reads of a TTL or a past version are sent alone.
         expect(paths).toHaveLength(4);
       } else {
         for (const call of variedCalls) outcomes.push(await outcomeOf(call(kv)));

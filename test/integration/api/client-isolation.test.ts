@@ -131,6 +131,26 @@ describe('while the capacity for bulk work is in use', () => {
     await finish(() => responses() === 3);
   });
 
+  it('a blocking read waits before it fetches a large value, while HEAD does not wait', async () => {
+    const { api, finish } = await occupy();
+    const read = api.store.read.bind(api.store);
+    // As on a real primary, a read of the head omits the value.
+    api.store.read = (operation, done) =>
+      read(operation, (found) =>
+        done(
+          found.type === 'found' && operation.headOnly
+            ? { ...found, row: { ...found.row, value: Buffer.alloc(0) } }
+            : found,
+        ),
+      );
+    const response = api.fetch('/v1/kv/large?wait=1');
+    await until(() => api.store.reads.length > 0);
+    for (let count = 0; count < 3; count += 1) await api.fetch('/v1/kv/large', { method: 'HEAD' });
+    expect(api.store.reads.map(({ headOnly }) => headOnly)).toEqual([true, true, true, true]);
+    await finish(() => api.store.reads.length === 5);
+    expect((await (await response).arrayBuffer()).byteLength).toBe(mebibyte / 2);
+  });
+
   it('an export waits after its first page', async () => {
     const { api, untilQueued, finish } = await occupy();
     const connection = api.connect();

@@ -1,5 +1,7 @@
 /** Tests when and in which order a worker starts bulk requests. */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
+import { MemoryBudget } from '../../../core/memory/memory-budget.js';
+import { minMemoryLimit, planMemory } from '../../../core/memory/memory-plan.js';
 import { BulkScheduler } from '../../../node/service/bulk-scheduler.js';
 import { ConnectionTraffic } from '../../../node/rest/server/connection-traffic.js';
 import { TimeSlicer } from '../../../node/rest/server/time-slicer.js';
@@ -147,7 +149,12 @@ describe('the bulk scheduler', () => {
 
 describe('the classification of a request', () => {
   let context: ConstructorParameters<typeof ConnectionTraffic>[0];
+  let budget: MemoryBudget;
   beforeEach(() => {
+    budget = new MemoryBudget(planMemory(minMemoryLimit), {
+      clock: Date,
+      defer: (run) => void setTimeout(run),
+    });
     context = {
       bulk: scheduler,
       slices: new TimeSlicer(Date),
@@ -156,7 +163,11 @@ describe('the classification of a request', () => {
   });
 
   const connect = (type: ApiRequest['type'], clientName = 'a', key = 'key') =>
-    new ConnectionTraffic(context, { clientName, apiRequest: { type, key: Buffer.from(key) } as ApiRequest });
+    new ConnectionTraffic(context, {
+      clientName,
+      memory: budget.open('requests', clientName),
+      apiRequest: { type, key: Buffer.from(key) } as ApiRequest,
+    });
 
   it('is bulk after two large responses on its connection, or with a large body', () => {
     const traffic = connect('put');
@@ -182,6 +193,26 @@ describe('the classification of a request', () => {
   it('is small again a few requests after a count of millions of keys', () => {
     for (const cost of [2 ** 33, ...Array<number>(7).fill(10)]) connect('list').complete(cost);
     expect(connect('list').isBulk(0)).toBe(false);
+  });
+
+  it('as bulk lets a lighter client take its memory while it waits', () => {
+    scheduler.recordSmallRequest();
+    const outcomes = Array.from({ length: 48 }, () => {
+      const memory = budget.open('requests', 'a');
+      const traffic = new ConnectionTraffic(context, { clientName: 'a', memory, apiRequest: null });
+      const events: string[] = [];
+      expect([memory.grow(mebibyte), traffic.isBulk(mebibyte)]).toEqual([true, true]);
+      traffic.schedule(
+        () => events.push('started'),
+        () => events.push('rejected'),
+      );
+      return events;
+    });
+    expect(budget.open('requests', 'b').grow(12 * mebibyte)).toBe(true);
+    jest.advanceTimersByTime(1);
+    expect(outcomes.flat()).toEqual(['started', ...Array<string>(12).fill('rejected')]);
+    jest.runAllTimers();
+    expect(outcomes.map(({ length }) => length)).toEqual(Array(48).fill(1));
   });
 
   it('does not depend on other keys, clients or kinds of requests', () => {

@@ -141,16 +141,17 @@ describe('a request whose primary is on another worker', () => {
     expect(readBack).toEqual([outcome]);
   });
 
-  it('returns only the length of the value for a HEAD read', () => {
+  it('returns only the length of a large value for a HEAD read', () => {
     workers.publish(buildRing(1, 4, 'b'));
     read({ headOnly: true });
     workers.deliver();
     const requested = workers.b.replicas.takeRead();
     expect(requested.operation).toEqual(get({ headOnly: true, isMultiplexed: false }));
-    requested.done(found);
-    workers.deliver();
     const row = { version: { epoch: 1, seq: 7 }, contentType: 'text/plain', value: new Uint8Array(0) };
-    expect(readBack).toEqual([{ ...found, row, valueBytes: 1 }]);
+    const head = { type: 'found', row, valueBytes: 20_000, partition: 0, staleMs: null } as const;
+    requested.done({ ...head, row: { ...row, value: new Uint8Array(20_000) } });
+    workers.deliver();
+    expect(readBack).toEqual([head]);
   });
 
   it('is not forwarded a second time, even if two workers each consider the other the primary', () => {
