@@ -138,4 +138,6 @@ export default defineConfig(
     files: ['tools/monitoring/dashboards/panel.ts'],
     rules: { '@typescript-eslint/no-unsafe-enum-assignment': 'off' },
   },
+  // `struct` compiles codecs from the field names in the source code, never from input.
+  { files: ['core/protocol/wire/wire.ts'], rules: { '@typescript-eslint/no-implied-eval': 'off' } },
 );

@@ -9,8 +9,7 @@ import {
   type WorkerReport,
 } from '../../core/protocol/messages/control-message.js';
 import type { PeerBootRecord, RecoveredLocalStore } from '../../core/protocol/messages/log-writer-command.js';
-import { peerFrameCodec } from '../../core/protocol/messages/peer-codec.js';
-import type { PeerMessage } from '../../core/protocol/messages/peer-message.js';
+import { peerFrameCodec, type PeerMessage } from '../../core/protocol/messages/peer-message.js';
 import { isServingPrimary } from '../../core/replication/primary/read-lease.js';
 import { Gateway } from '../../node/cluster/coordinator/gateway.js';
 import { checksum } from '../../platform/checksum.js';

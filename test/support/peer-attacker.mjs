@@ -10,9 +10,8 @@ import { connect } from 'node:net';
 import { pathToFileURL } from 'node:url';
 
 const part = (file) => import(pathToFileURL(`${process.cwd()}/dist/${file}`).href);
-const { peerFrameCodec } = await part('core/protocol/messages/peer-codec.js');
+const { helloCodec, peerFrameCodec } = await part('core/protocol/messages/peer-message.js');
 const { controlRequestFrameCodec } = await part('core/protocol/messages/control-message.js');
-const { helloCodec } = await part('core/protocol/messages/peer-message.js');
 const { localProtocolVersions } = await part('core/protocol/model/negotiation.js');
 const { encode } = await part('core/protocol/wire/wire.js');
 const { encodeRing } = await part('core/protocol/wire/ring-codec.js');

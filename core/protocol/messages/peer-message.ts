@@ -346,9 +346,10 @@ export const peerMessageCodecs = {
   pong,
 };
 
-/** The reference codec for all peer messages. The hand-written codecs are tested against it. */
-export const referenceMessageCodec = taggedUnion(peerMessageCodecs);
-export type PeerMessage = CodecValue<typeof referenceMessageCodec>;
+export const peerMessageCodec = taggedUnion(peerMessageCodecs);
+/** Codec for the payload of a frame between workers. */
+export const peerFrameCodec = list(peerMessageCodec, 65_536);
+export type PeerMessage = CodecValue<typeof peerMessageCodec>;
 export type PeerMessageOf<T extends PeerMessage['type']> = Extract<PeerMessage, { type: T }>;
 
 /** Codec for the start of a handshake, which is the same in every protocol version. */

@@ -159,61 +159,18 @@ function float64(isValid: (value: number) => boolean, name: string): Codec<numbe
   };
 }
 
-/*
- * Field accessors for the hand-written codecs. Each throws a `WireError` in the same cases as the
- * corresponding codec.
- */
-
-export function writePartitionNumber(view: DataView, at: number, value: number): void {
-  if (!Number.isInteger(value) || value < 0 || value > numberMax[2]) throw invalidValueError(value, 'u16');
-  view.setUint16(at, value);
-}
-
-export function writeUint32Count(view: DataView, at: number, value: number): void {
-  if (!Number.isInteger(value) || value < 0 || value > numberMax[4]) throw invalidValueError(value, 'u32');
-  view.setUint32(at, value);
-}
-
-export function writeSafeInteger(view: DataView, at: number, value: number): void {
-  if (!isPosition(value)) throw invalidValueError(value, 'position');
-  view.setFloat64(at, value);
-}
-
-export function readSafeInteger(view: DataView, at: number): number {
-  const value = view.getFloat64(at);
-  if (!isPosition(value)) throw invalidValueError(value, 'position');
-  return value;
-}
-
-export function writeTimestamp(view: DataView, at: number, value: number): void {
-  if (!Number.isFinite(value)) throw invalidValueError(value, 'time');
-  view.setFloat64(at, value);
-}
-
-export function readTimestamp(view: DataView, at: number): number {
-  const value = view.getFloat64(at);
-  if (!Number.isFinite(value)) throw invalidValueError(value, 'time');
-  return value;
-}
-
-export function getBoolean(view: DataView, at: number): boolean {
-  const value = view.getUint8(at);
-  if (value > 1) throw invalidValueError(value, 'boolean');
-  return value === 1;
-}
-
-function isPosition(value: number): boolean {
-  return Number.isSafeInteger(value) && value >= 0;
-}
-
 /** Codec for an integer from 0 to 2^53-1, such as an epoch, a log position, a version or a count. */
-export const safeIntegerCodec = float64(isPosition, 'position');
+export const safeIntegerCodec = float64((value) => Number.isSafeInteger(value) && value >= 0, 'position');
 /** Codec for a finite number, usually a time in fractional milliseconds. */
 export const timeCodec = float64((value) => Number.isFinite(value), 'time');
 
 export const boolean: Codec<boolean> = {
   write: (writer, value) => u8.write(writer, value ? 1 : 0),
-  read: (reader) => getBoolean(reader.view, reader.skip(1)),
+  read(reader) {
+    const value = u8.read(reader);
+    if (value > 1) throw invalidValueError(value, 'boolean');
+    return value === 1;
+  },
 };
 
 /**
@@ -307,19 +264,22 @@ export function stringEnum<const W extends readonly string[]>(words: W): Codec<W
 
 type StructOf<F> = { [K in keyof F]: CodecValue<F[K]> };
 
-/** Returns a codec for an object. Its fields are encoded in declaration order. */
+/**
+ * Returns a codec for an object. Its fields are encoded in declaration order.
+ *
+ * The codec is compiled from the field names, so that V8 optimizes each one for a single object shape. A loop that
+ * all codecs share is several times slower.
+ */
 export function struct<F extends Record<string, Codec<unknown>>>(fields: F): Codec<StructOf<F>> {
-  const entries = Object.entries(fields) as [keyof F & string, Codec<unknown>][];
-  return {
-    write(writer, value) {
-      for (const [name, codec] of entries) codec.write(writer, value[name]);
-    },
-    read(reader) {
-      const value: Record<string, unknown> = {};
-      for (const [name, codec] of entries) value[name] = codec.read(reader);
-      return value as StructOf<F>;
-    },
-  };
+  const names = Object.keys(fields).map((name) => JSON.stringify(name));
+  const source = `
+    const [${names.map((_name, at) => `field${at}`).join()}] = codecs;
+    return {
+      write(writer, value) { ${names.map((name, at) => `field${at}.write(writer, value[${name}]);`).join('')} },
+      read: (reader) => ({ ${names.map((name, at) => `${name}: field${at}.read(reader)`).join()} }),
+    };`;
+  const create = new Function('codecs', source) as (codecs: Codec<unknown>[]) => Codec<StructOf<F>>;
+  return create(Object.values(fields));
 }
 
 type TaggedOf<V> = { [K in keyof V]: { type: K } & CodecValue<V[K]> }[keyof V];

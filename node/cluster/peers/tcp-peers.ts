@@ -4,11 +4,15 @@
  * the peer's process, in which case it is rejected.
  */
 import { largeValueThresholdBytes } from '../../../core/limits.js';
-import { peerFrameCodec, peerMessageCodec } from '../../../core/protocol/messages/peer-codec.js';
+import {
+  peerFrameCodec,
+  peerMessageCodec,
+  type HandshakeHello,
+  type PeerMessage,
+} from '../../../core/protocol/messages/peer-message.js';
 import { decode, encode, WireError } from '../../../core/protocol/wire/wire.js';
 import { StreamDialer, type DialerOptions } from '../../../platform/stream/stream-dialer.js';
 import type { PeerBootRecord } from '../../../core/protocol/messages/log-writer-command.js';
-import type { HandshakeHello, PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import type { RingMember, WorkerId } from '../../../core/ring/ring-record.js';
 import type { FramedStream, StreamCloseInfo } from '../../../platform/stream/framed-stream.js';
 import type { HandshakeRejection } from '../../../platform/stream/handshake.js';

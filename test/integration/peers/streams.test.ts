@@ -1,11 +1,11 @@
 /** Tests peer connections over real sockets: handshakes, reconnects, limits and malformed input. */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import {
+  peerFrameCodec,
   helloCodec,
   type HandshakeHello,
   type PeerMessage,
 } from '../../../core/protocol/messages/peer-message.js';
-import { peerFrameCodec } from '../../../core/protocol/messages/peer-codec.js';
 import { encode } from '../../../core/protocol/wire/wire.js';
 import { preamble } from '../../../platform/stream/frame-parser.js';
 import {

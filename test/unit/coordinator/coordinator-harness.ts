@@ -10,8 +10,7 @@ import type {
   WriteOperation,
   WriteOutcome,
 } from '../../../core/protocol/model/operation.js';
-import { peerFrameCodec } from '../../../core/protocol/messages/peer-codec.js';
-import type { PeerMessage } from '../../../core/protocol/messages/peer-message.js';
+import { peerFrameCodec, type PeerMessage } from '../../../core/protocol/messages/peer-message.js';
 import { decode, encode } from '../../../core/protocol/wire/wire.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { Coordinator } from '../../../node/cluster/coordinator/coordinator.js';

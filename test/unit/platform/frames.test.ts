@@ -5,7 +5,7 @@
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { u32, WireError, decode } from '../../../core/protocol/wire/wire.js';
-import { peerFrameCodec, peerMessageCodec } from '../../../core/protocol/messages/peer-codec.js';
+import { peerFrameCodec, peerMessageCodec } from '../../../core/protocol/messages/peer-message.js';
 import { FrameParser, preamble } from '../../../platform/stream/frame-parser.js';
 import { OutgoingFrames } from '../../../platform/stream/outgoing-frames.js';
 

@@ -1,11 +1,10 @@
-/** Checks that the hand-written codecs for hot-path peer messages match the schema-based codec. */
+/** Tests the encoding of the peer messages on the path of every read and write. */
 import { describe, expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { notAppliedReasons } from '../../../core/protocol/model/operation.js';
-import { peerMessageCodec } from '../../../core/protocol/messages/peer-codec.js';
 import {
+  peerMessageCodec,
   peerMessageCodecs,
-  referenceMessageCodec,
   type PeerMessage,
 } from '../../../core/protocol/messages/peer-message.js';
 import { decode, encode, WireError } from '../../../core/protocol/wire/wire.js';
@@ -101,41 +100,37 @@ const messages: Record<string, fc.Arbitrary<PeerMessage>> = {
 };
 
 describe.each(Object.entries(messages))('%s', (_type, message) => {
-  it('the optimized message codec produces the same bytes as the reference codec, and decodes them correctly', () => {
+  it('is decoded unchanged', () => {
     fc.assert(
       fc.property(message, (sent) => {
-        const written = encode(peerMessageCodec, sent);
-        expect(written).toEqual(encode(referenceMessageCodec, sent));
-        expect(decode(peerMessageCodec, written)).toEqual(sent);
-        expect(decode(referenceMessageCodec, written)).toEqual(sent);
+        expect(reading(encode(peerMessageCodec, sent))).toEqual(sent);
       }),
     );
   });
 
-  it('the hand-optimized codec handles corrupt and truncated input like the schema-based codec', () => {
+  it('is rejected if truncated, and causes no other error if corrupt', () => {
     fc.assert(
       fc.property(message, fc.nat(), fc.nat(255), (sent, at, byte) => {
         const written = encode(peerMessageCodec, sent);
         // Leave the type byte intact: changing it would produce a different message type.
         const position = 1 + (at % (written.length - 1));
+        expect(reading(written.slice(0, position))).toBe('refused');
         written[position] = byte;
-        expect(reading(peerMessageCodec, written)).toEqual(reading(referenceMessageCodec, written));
-        const cut = written.slice(0, position);
-        expect(reading(peerMessageCodec, cut)).toEqual(reading(referenceMessageCodec, cut));
+        expect(() => reading(written)).not.toThrow();
       }),
     );
   });
 });
 
-it('the optimized message codec rejects a message type that the protocol does not define', () => {
+it('the codec rejects a message type that the protocol does not define', () => {
   const firstUnusedKind = Object.keys(peerMessageCodecs).length;
   expect(() => decode(peerMessageCodec, Uint8Array.of(firstUnusedKind))).toThrow('unknown message kind');
 });
 
 /** Returns the decoded message, or `'refused'` if decoding throws a `WireError`. */
-function reading(codec: typeof peerMessageCodec, bytes: Uint8Array): unknown {
+function reading(bytes: Uint8Array): unknown {
   try {
-    return decode(codec, bytes);
+    return decode(peerMessageCodec, bytes);
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
     return 'refused';
