@@ -189,7 +189,7 @@ export const entries: readonly Entry[] = [
 /** Returns the same request inside a multiplexed one. `status` then refers to the enclosed response. */
 function multiplexed({ method, target, headers = {}, body: content, ...expected }: Entry): Entry[] {
   const query = /^\/v1\/kv\?(.*)$/.exec(target)?.[1];
-  if (query === undefined || method === 'HEAD' || query.includes('wait=')) return [];
+  if (query === undefined || method === 'HEAD' || /(?:wait|version|includeTtl)=/.test(query)) return [];
   const conditions = { ifMatch: headers['If-Match'], ifNoneMatch: headers['If-None-Match'] };
   const encoded = query.includes('enqueue') ? { bodyBase64: btoa(content ?? '') } : { body: content };
   const item = { method, query, ...conditions, ...encoded, contentType: 'a/b', idempotencyKey: 'matrix' };

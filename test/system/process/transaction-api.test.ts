@@ -224,6 +224,8 @@ describe('access control of a cross-partition transaction', () => {
 
 it('64 clients that read and write the same 10 keys all make progress', async () => {
   const keys = spreadKeys('hot/', 10);
+  // After a slow attempt, a conflict on an absent key would leave the outcome unknown.
+  for (const key of keys) await client().collection('', json<number>()).put(key, 0);
   const run = async (_: unknown, index: number) => {
     const accounts = client().collection('', json<number>());
     for (let turn = 1; turn <= 5; turn += 1) {
