@@ -86,10 +86,14 @@ export class BulkScheduler {
    * @returns If the request has to wait, a function that withdraws it unless it has started.
    */
   submit(request: BulkRequest): (() => void) | undefined {
-    if (!isBulkCost(request.cost())) return void request.start(() => undefined);
+    if (!isBulkCost(request.cost())) {
+      request.start(() => undefined);
+      return undefined;
+    }
     if (this.queuedCount === 0 && this.bytesInProgress < this.bytesMax) {
       this.queues.clear();
-      return void this.start(request);
+      this.start(request);
+      return undefined;
     }
     const { client, reject } = request;
     // A backlog of work that can wait indefinitely must not make the client's other requests time out.
@@ -176,7 +180,7 @@ export class BulkScheduler {
       this.bytesInProgress -= bytes;
       this.scheduleDispatch();
     };
-    const finish = (actualCost = bytes) => {
+    const finish = (actualCost = bytes): void => {
       if (!isRunning) return;
       isRunning = false;
       cancelTimeout();

@@ -147,10 +147,10 @@ function waitForChange(
   const shouldWait = ({ type }: ReadResult) =>
     type === 'notModified' || (type === 'missing' && ifNoneMatch === null);
   // One change can wake thousands of readers, so they take turns to fetch a large value.
-  const fetchValue = (head: GetResult) => {
+  const fetchValue = (head: GetResult): void => {
     const bytes = missingBytes(command, head);
     if (bytes === 0) return done(head);
-    const start = (release: () => void) => {
+    const start = (release: () => void): void => {
       if (!waiter.isStopped)
         return read(command, caller, context, (result) => {
           release();
