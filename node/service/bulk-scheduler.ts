@@ -83,9 +83,9 @@ export class BulkScheduler {
   /**
    * Starts `request` when it is its turn. A small one starts immediately.
    *
-   * @returns If the request has to wait, a function that withdraws it unless it has started.
+   * @returns If the request has to wait, a function that withdraws it and returns whether it was still queued.
    */
-  submit(request: BulkRequest): (() => void) | undefined {
+  submit(request: BulkRequest): (() => boolean) | undefined {
     if (!isBulkCost(request.cost())) {
       request.start(() => undefined);
       return undefined;
@@ -166,9 +166,11 @@ export class BulkScheduler {
     return next;
   }
 
-  private dequeue({ requests }: ClientQueue, request: BulkRequest): void {
+  private dequeue({ requests }: ClientQueue, request: BulkRequest): boolean {
     requests.get(request)?.();
-    if (requests.delete(request)) this.queuedCount -= 1;
+    const wasQueued = requests.delete(request);
+    if (wasQueued) this.queuedCount -= 1;
+    return wasQueued;
   }
 
   private start(request: BulkRequest, account = { charged: 0 }): void {

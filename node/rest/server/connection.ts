@@ -25,7 +25,7 @@ import {
   type ResponseBodySource,
 } from '../../../platform/http/response.js';
 import { BodyReader } from './body.js';
-import { costOf } from '../../service/bulk-scheduler.js';
+import { costOf, isBulkCost } from '../../service/bulk-scheduler.js';
 import type { ConnectionContext } from './connection-context.js';
 import { ConnectionTraffic } from './connection-traffic.js';
 import { CurrentRequest } from './current-request.js';
@@ -363,8 +363,8 @@ export class Connection {
     const start = (): void => {
       if (this.state === 'closed') return this.release();
       request.performQueued(route, body, this.respond);
-      // A blocking request must not hold up others.
-      if (request.endWaiting !== null) traffic.release();
+      // A blocking request must not hold up others, unless it writes a large value.
+      if (request.endWaiting !== null && !isBulkCost(body.length)) traffic.release();
     };
     traffic.schedule(start, () => this.send(request.rejectionResponse(overloadedError('bulk_queue'))));
   }

@@ -150,16 +150,18 @@ function waitForChange(
   const fetchValue = (head: GetResult): void => {
     const bytes = missingBytes(command, head);
     if (bytes === 0) return done(head);
-    const start = (release: () => void): void => {
-      if (!waiter.isStopped)
-        return read(command, caller, context, (result) => {
-          release();
-          done({ ...result, waitedMs: head.waitedMs });
-        });
-      release();
-      done(notAppliedOutcome('unavailable', 'the read was interrupted'));
-    };
-    context.bulk.submit({ client: caller.memory.client, cost: () => bytes, start });
+    const interrupted = notAppliedOutcome('unavailable', 'the read was interrupted');
+    if (waiter.isStopped) return done(interrupted);
+    const start = (release: () => void) =>
+      read(command, caller, context, (result) => {
+        release();
+        done({ ...result, waitedMs: head.waitedMs });
+      });
+    const withdraw = context.bulk.submit({ client: caller.memory.client, cost: () => bytes, start });
+    if (withdraw === undefined) return;
+    caller.onRevoked(() => {
+      if (withdraw()) done(interrupted);
+    });
   };
   const waiter = new KeyChangeWaiter({ key, waitMs, attempt, shouldWait, done: fetchValue }, context, caller);
   waiter.start();

@@ -68,6 +68,7 @@ export class WatchInitialListing {
   private readonly ranges: UnlistedRange[];
   /** Cost of the last page, which predicts that of the next one. */
   private pageCost = 0;
+  private withdraw: (() => void) | undefined;
   private isPaused = true;
   private isReading = false;
   private failingSince = Infinity;
@@ -98,6 +99,7 @@ export class WatchInitialListing {
   }
 
   stop(): void {
+    this.withdraw?.();
     this.isFinished = true;
   }
 
@@ -110,8 +112,10 @@ export class WatchInitialListing {
     }
     this.isReading = true;
     const { bulk, caller } = this.scope;
-    const start = (done: () => void) => (this.isFinished ? done() : this.list(next, done));
-    bulk.submit({ client: caller.memory.client, cost: () => this.pageCost, start });
+    const start = (done: () => void) => this.list(next, done);
+    const withdraw = bulk.submit({ client: caller.memory.client, cost: () => this.pageCost, start });
+    // A page that was read synchronously may already have queued the next one.
+    this.withdraw = withdraw ?? this.withdraw;
   }
 
   private list({ range, prefix }: UnlistedRange, done: () => void): void {

@@ -7,6 +7,7 @@ import { afterEach, describe, expect, it, jest } from '@jest/globals';
 import { Change } from '../../../node/cluster/watch/change.js';
 import type { ApiOptions } from '../../../node/rest/api.js';
 import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
+import { BulkScheduler } from '../../../node/service/bulk-scheduler.js';
 import { compileAccessFilePolicy } from '../../../platform/access/compiled-policy.js';
 import { generateToken, hashToken } from '../../../platform/access/static-token.js';
 import { readSendQueues } from '../../../platform/socket-send-queues.js';
@@ -34,7 +35,7 @@ async function start(options: Partial<ApiOptions>) {
 }
 
 describe('next to small requests, a second large write', () => {
-  async function queueLargeWrite() {
+  async function queueLargeWrite(firstQuery = '') {
     const token = generateToken();
     const authorizer = new PolicyAuthorizer({
       isInternal: () => false,
@@ -42,7 +43,7 @@ describe('next to small requests, a second large write', () => {
     });
     const allow = (keys: string) => {
       const subjects = [{ tokenSha256: hashToken(token) }];
-      const rules = [{ keys: [keys], verbs: ['write' as const] }];
+      const rules = [{ keys: [keys], verbs: ['read' as const, 'write' as const] }];
       authorizer.adopt(compileAccessFilePolicy([{ name: 'app', subjects, rules, limits: null }]));
     };
     allow('*');
@@ -51,7 +52,11 @@ describe('next to small requests, a second large write', () => {
       api.put(key, Buffer.alloc(bytes), { Authorization: `Bearer ${token}` });
     await put('small', 1);
     api.store.held = [];
-    const first = put('first', mebibyte);
+    const first = api.fetch(`/v1/kv/first${firstQuery}`, {
+      method: 'PUT',
+      body: Buffer.alloc(mebibyte),
+      headers: { Authorization: `Bearer ${token}`, 'If-None-Match': '*' },
+    });
     await until(() => api.store.writes.length === 2);
     const pendingTimers = timers.count;
     const second = put('second', mebibyte);
@@ -64,8 +69,8 @@ describe('next to small requests, a second large write', () => {
     return { store: api.store, put, allow, second, finishFirst };
   }
 
-  it('waits for the first, while a small write does not', async () => {
-    const { store, put, second, finishFirst } = await queueLargeWrite();
+  it.each(['', '?ttl=60&wait=1'])('waits for the first%s, while a small write does not', async (query) => {
+    const { store, put, second, finishFirst } = await queueLargeWrite(query);
     const small = put('overtaking', 1);
     await until(() => store.writes.length === 3);
     await finishFirst();
@@ -98,6 +103,16 @@ describe('while the capacity for bulk work is in use', () => {
     await until(() => api.store.writes.length === 2);
     const { held } = api.store;
     api.store.held = null;
+    const read = api.store.read.bind(api.store);
+    // As on a real primary, a read of the head omits the value.
+    api.store.read = (operation, done) =>
+      read(operation, (found) =>
+        done(
+          found.type === 'found' && operation.headOnly
+            ? { ...found, row: { ...found.row, value: Buffer.alloc(0) } }
+            : found,
+        ),
+      );
     const idleTimers = timers.count;
     /** Waits until the scheduler has queued a request, which starts its timeout. */
     const untilQueued = () => until(() => timers.count > idleTimers);
@@ -133,16 +148,6 @@ describe('while the capacity for bulk work is in use', () => {
 
   it('a blocking read waits before it fetches a large value, while HEAD does not wait', async () => {
     const { api, finish } = await occupy();
-    const read = api.store.read.bind(api.store);
-    // As on a real primary, a read of the head omits the value.
-    api.store.read = (operation, done) =>
-      read(operation, (found) =>
-        done(
-          found.type === 'found' && operation.headOnly
-            ? { ...found, row: { ...found.row, value: Buffer.alloc(0) } }
-            : found,
-        ),
-      );
     const response = api.fetch('/v1/kv/large?wait=1');
     await until(() => api.store.reads.length > 0);
     for (let count = 0; count < 3; count += 1) await api.fetch('/v1/kv/large', { method: 'HEAD' });
@@ -150,6 +155,28 @@ describe('while the capacity for bulk work is in use', () => {
     await finish(() => api.store.reads.length === 5);
     expect((await (await response).arrayBuffer()).byteLength).toBe(mebibyte / 2);
   });
+
+  it.each(['/v1/kv/large?wait=1', '/v1/watch?prefix=key/&initial=true'])(
+    '%s leaves the queue when its client disconnects',
+    async (target) => {
+      const submit = jest.spyOn(BulkScheduler.prototype, 'submit');
+      const { api, timers, finish } = await occupy();
+      const scheduler = submit.mock.contexts[0] as BulkScheduler;
+      submit.mockRestore();
+      const { connection, serverSocket } = await api.accept();
+      connection.send(`GET ${target} HTTP/1.1\r\nHost: a\r\n\r\n`);
+      await until(() => api.store.watches.length + api.store.reads.length > 0);
+      api.store.watches[0]?.sink.live();
+      timers.advance(1);
+      await until(() => scheduler.hasBacklog);
+      const closed = new Promise((resolve) => serverSocket.once('close', resolve));
+      connection.socket.resetAndDestroy();
+      await closed;
+      const { hasBacklog } = scheduler;
+      await finish(() => true);
+      expect(hasBacklog).toBe(false);
+    },
+  );
 
   it('an export waits after its first page', async () => {
     const { api, untilQueued, finish } = await occupy();
