@@ -125,7 +125,11 @@ export class LogEntryApplier {
     const { context } = this;
     const { maxApplyLagEntries, maxApplyLagBytes } = context.limits;
     this.entries = 0;
-    for (const { log } of context.replicas.values()) this.entries += log.tail.length;
+    for (const replica of context.replicas.values()) {
+      // An aborted snapshot transfer leaves applied entries behind. At the limit, no later batch would release them.
+      releaseAppliedEntries(replica);
+      this.entries += replica.log.tail.length;
+    }
     this.bytesAtMost += context.unmeasuredBytes;
     context.unmeasuredBytes = 0;
     const bytesThatMatter = this.isApplying ? maxApplyLagBytes : maxApplyLagBytes * immediateApplyShare.bytes;

@@ -48,6 +48,25 @@ describe('a follower that has reached its limit of log bytes not yet applied to 
     follow(a, a.replica.log.lastSeq, [entry(1, a.replica.log.lastSeq + 1)]);
     expect(a.take('b', 'ack').at(-1)?.durableSeq).toBe(3 * count + 1);
   });
+
+  it('accepts entries again after the snapshot transfer that pinned its backlog has timed out', () => {
+    const a = new ScriptedWorker();
+    follow(a, 1, [entry(1, 1)]);
+    a.from('b', { type: 'snapshotOffer', partition: 0, epoch: 1, number: 7, atSeq: 1 });
+    const lastSeq = count + 1;
+    for (let seq = 2; seq <= lastSeq; seq += 1) follow(a, seq, [large(seq)]);
+    const wait = (seconds: number) => {
+      for (let second = 0; second < seconds; second += 1) {
+        a.pass(1_000);
+        a.settle();
+      }
+    };
+    wait(3);
+    expect(a.replica.log).toMatchObject({ appliedSeq: lastSeq, tailBase: 1 });
+    wait(120);
+    follow(a, lastSeq + 1, [entry(1, lastSeq + 1)]);
+    expect(a.replica.log.lastSeq).toBe(lastSeq + 1);
+  });
 });
 
 it('a primary with a large backlog of unapplied log entries rejects large writes but accepts small ones', () => {
