@@ -34,7 +34,7 @@ const packagesDirectory = path.resolve(compiledDirectory, '../node_modules');
  * Maps each npm package that the web UIs import to the ES module file that is served to browsers. The
  * container image includes these files.
  */
-const packageFiles = new Map([
+export const packageFiles = new Map([
   ['preact', 'preact/dist/preact.mjs'],
   ['preact/hooks', 'preact/hooks/dist/hooks.mjs'],
   ['preact/jsx-runtime', 'preact/jsx-runtime/dist/jsxRuntime.mjs'],

@@ -46,8 +46,7 @@ beforeEach(() => {
   write('core/hash.ts', 'export const hash: number = 1;');
   write('core/ring.ts', 'export const ring = 2;');
   // An up-to-date client package, which these tests do not need.
-  for (const name of ['client/package.json', 'client/dist/package.json', 'dist/client/package.json'])
-    write(name, '{}');
+  for (const name of ['client/package.json', 'client/dist/cjs/package.json']) write(name, '{}');
   build();
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));

@@ -8,23 +8,20 @@ import { promisify } from 'node:util';
 
 /** Returns whether the package is missing or older than its manifest. */
 export function clientPackageIsStale(root) {
-  const built = path.join(root, 'dist/client/package.json');
-  if (!existsSync(built) || !existsSync(path.join(root, 'client/dist'))) return true;
+  const built = path.join(root, 'client/dist/cjs/package.json');
+  if (!existsSync(built)) return true;
   return statSync(path.join(root, 'client/package.json')).ctimeMs > statSync(built).ctimeMs;
 }
 
 /**
- * Builds the package, and copies it to dist/client so that both directories can be installed.
+ * Builds the package.
  *
  * @throws Error with the compiler's messages if the sources cannot be compiled.
  */
 export async function buildClientPackage(root) {
   const workspace = path.join(root, 'client');
   const output = path.join(workspace, 'dist');
-  const copy = path.join(root, 'dist/client');
-  for (const name of [output, path.join(copy, 'dist'), path.join(copy, 'package.json')]) {
-    rmSync(name, { recursive: true, force: true });
-  }
+  rmSync(output, { recursive: true, force: true });
   await Promise.all([
     emitDeclarations(workspace),
     emitModules(workspace, 'esm', 'dist'),
@@ -33,12 +30,9 @@ export async function buildClientPackage(root) {
   for (const name of readdirSync(output, { recursive: true }).filter((file) => file.endsWith('.d.ts'))) {
     cpSync(path.join(output, name), path.join(output, 'cjs', name));
   }
-  writeFileSync(path.join(output, 'cjs/package.json'), '{ "type": "commonjs", "sideEffects": false }\n');
   cpSync(path.join(root, 'LICENSE'), path.join(workspace, 'LICENSE'));
-  // The manifest is copied last: its presence marks a complete build.
-  for (const name of ['dist', 'package.json']) {
-    cpSync(path.join(workspace, name), path.join(copy, name), { recursive: true });
-  }
+  // This file is written last: its presence marks a complete build.
+  writeFileSync(path.join(output, 'cjs/package.json'), '{ "type": "commonjs", "sideEffects": false }\n');
 }
 
 async function emitModules(workspace, format, outdir) {

@@ -1,0 +1,44 @@
+// Builds the files of the container image in a new directory, and checks that its programs load from there:
+//   node tools/scripts/package-image.mjs DIRECTORY
+// This rewrites the imports in dist/, so it is meant for a build container, not for a working copy.
+import { execFileSync } from 'node:child_process';
+import { chmodSync, cpSync, readdirSync } from 'node:fs';
+import path from 'node:path';
+import { buildIfStale } from './bootstrap/build.mjs';
+
+const image = path.resolve(process.argv[2]);
+const load = (file) => import(path.join(image, 'dist', file));
+const run = (file, ...options) =>
+  execFileSync(process.execPath, [path.join(image, 'dist', file), ...options], { cwd: image });
+
+await buildIfStale(process.cwd());
+await import('./bundle-packages.mjs');
+
+const { packageFiles } = await import('../../dist/platform/http/static-assets.js');
+const browserFiles = [...packageFiles.values()].flatMap((file) => {
+  const [name] = /^(@[^/]+\/)?[^/]+/.exec(file);
+  return [file, `${name}/LICENSE`];
+});
+const sqliteFiles = ['lib', 'package.json', 'LICENSE', 'build/Release/better_sqlite3.node'];
+const unbundled = [
+  ...sqliteFiles.map((file) => `better-sqlite3/${file}`),
+  'bindings',
+  'file-uri-to-path',
+  ...browserFiles,
+];
+// The operator needs the CRDs, because Helm installs them but never upgrades them.
+const ownFiles = ['dist', 'package.json', 'LICENSE', 'ui/static', 'charts/kvorum/crds'];
+for (const file of [...ownFiles, ...unbundled.map((name) => `node_modules/${name}`)])
+  cpSync(file, path.join(image, file), { recursive: true });
+chmodSync(path.join(image, 'dist/cli/main.js'), 0o755);
+
+// These checks must not open a database, because the SQLite binding may be for another architecture.
+for (const name of readdirSync('dist/packages')) if (name.endsWith('.js')) await load(`packages/${name}`);
+for (const program of ['node/main.js', 'node/backup/claim-program.js', 'operator/main.js', 'cli/main.js'])
+  run(program, '--help');
+run('cli/main.js', 'start', '--help');
+run('platform/default-signals.js');
+run('backup/index.js');
+const { loadStaticAssets } = await load('platform/http/static-assets.js');
+loadStaticAssets((await load('node/rest/routes/data-browser.js')).dataBrowserAssets);
+loadStaticAssets((await load('operator/status-page/page-routes.js')).statusPageAssets);
