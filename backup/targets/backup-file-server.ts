@@ -9,6 +9,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server } from 'node:net';
 import { finished, pipeline } from 'node:stream/promises';
+import type { LimitName } from '../../core/rejections.js';
 import { clusterKeyTls } from '../../platform/stream/transport.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { DirectoryTarget } from './directory-target.js';
@@ -30,12 +31,22 @@ export function httpStatusToErrorKind(status: number): TargetErrorKind {
   return status >= 500 ? 'unreachable' : 'refused';
 }
 
-export function createBackupFileServer(directory: DirectoryTarget, keys: ClusterKeys): Server {
+/**
+ * Returns a server that is not listening yet.
+ *
+ * @param countRejection - Called for each connection that is closed at a limit.
+ */
+export function createBackupFileServer(
+  directory: DirectoryTarget,
+  keys: ClusterKeys,
+  countRejection: (limit: LimitName) => void,
+): Server {
   const handle = (request: IncomingMessage, response: ServerResponse) => {
     const fail = (error: unknown) => sendError(error, request, response);
     void handleRequest(directory, request, response).catch(fail);
   };
   const listener: Listener = new Listener({
+    faults: { countRejection },
     tls: clusterKeyTls(keys),
     onPlaintext: ({ socket }) => socket.destroy(),
     onTls(admission) {

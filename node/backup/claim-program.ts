@@ -39,14 +39,22 @@ const program = {
 };
 
 const shutdownDelayMs = 8_000;
+const rejectionLogIntervalMs = 10_000;
 
 const { values } = readSettings(program, settings, validateClusterKeySettings);
 const { folder, host, logLevel: level, logFormat: format } = values;
 const logger = createLogger({ level, format, fields: { name: 'volume' }, counts: createLogCounts() });
 exitOnUncaughtError(logger);
+// This process has no metrics endpoint, so it logs its counts.
+const rejections = new Map<string, number>();
+setInterval(() => {
+  for (const [limit, count] of rejections) logger.warn('connections rejected', { limit, count });
+  rejections.clear();
+}, rejectionLogIntervalMs).unref();
 const server = createBackupFileServer(
   new DirectoryTarget(folder),
   watchKeyFile(values.clusterKeyFile, logger),
+  (limit) => rejections.set(limit, (rejections.get(limit) ?? 0) + 1),
 );
 const port = await listenOnAddress(server, host, values.port);
 logger.info('serving backup volume', { directory: folder, host, port });

@@ -170,7 +170,10 @@ it('the operations port serves probes next to a flood of connections', async () 
 });
 
 it('the backup server keeps the connection of a worker during a flood of handshakes', async () => {
-  const server = createBackupFileServer(new DirectoryTarget('/nonexistent'), testKeys);
+  const counted = new Set<string>();
+  const server = createBackupFileServer(new DirectoryTarget('/nonexistent'), testKeys, (limit) =>
+    counted.add(limit),
+  );
   cleanups.push(() => server.close());
   const port = await listenOnAddress(server, host, 0);
   const worker = open(port, head('POST /a'), dial({ host, port }, testKeys.forAttempt(0)));
@@ -178,6 +181,7 @@ it('the backup server keeps the connection of a worker during a flood of handsha
   await flood(port, partialHello, defaultListenerLimits.unauthenticatedMax);
   worker.send(head('GET /a'));
   await worker.untilReceived('404 Not');
+  expect([...counted]).toEqual(['unauthenticated']);
 });
 
 it.each<[string, Partial<ListenerLimits>, string, string[]]>([

@@ -54,7 +54,7 @@ keys.replace(generateClusterKey(), 'this test');
 
 /** Returns a target on a volume that another pod serves. This process plays the role of that pod. */
 async function returned(): Promise<BackupTarget> {
-  const volume = createBackupFileServer(new DirectoryTarget(directory), keys);
+  const volume = createBackupFileServer(new DirectoryTarget(directory), keys, () => undefined);
   volumes.push(volume);
   const port = await listenOnAddress(volume, '127.0.0.1', 0);
   return new PvcTarget({ name: 'nightly', folder: '/in/it', host: '127.0.0.1', port }, keys);
