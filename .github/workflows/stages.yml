@@ -44,7 +44,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - uses: azure/setup-helm@v4
       - uses: helm/kind-action@v1
-        if: matrix.stage == 'kubernetes'
+        if: matrix.stage == 'kubernetes' || matrix.stage == 'soak'
         with: { install_only: true }
       - name: Allow the user namespaces that the disk and signal tests create
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0

@@ -30,7 +30,12 @@ export interface PodView {
     phase: string;
     podIP?: string;
     conditions?: Condition[];
-    containerStatuses?: { image: string; restartCount: number; imageID: string }[];
+    containerStatuses?: {
+      image: string;
+      restartCount: number;
+      imageID: string;
+      lastState?: { terminated?: { reason: string; exitCode: number } };
+    }[];
   };
 }
 
@@ -73,12 +78,20 @@ export class Kubernetes {
 
   /** Returns the metrics of all operators in the Prometheus text format, fetched from inside `clientPod`. */
   async operatorMetrics(clientPod: string): Promise<string> {
-    const urls = (await this.pods('operator')).map(
-      ({ status }) => `http://${status.podIP ?? ''}:8080/metrics`,
+    return (await this.metrics('operator', clientPod)).join('');
+  }
+
+  /** Returns the metrics of each pod in the Prometheus text format, fetched from inside `clientPod`. */
+  async metrics(component: 'worker' | 'operator', clientPod: string): Promise<string[]> {
+    const port = component === 'worker' ? 8082 : 8080;
+    const urls = (await this.pods(component)).map(
+      ({ status }) => `http://${status.podIP ?? ''}:${port}/metrics`,
     );
     const program =
-      'for (const url of process.argv.slice(1)) process.stdout.write(await (await fetch(url)).text())';
-    return this.kubectl(['exec', clientPod, '--', 'node', '--input-type=module', '--eval', program, ...urls]);
+      'const pages = process.argv.slice(1).map(async (url) => (await fetch(url)).text());' +
+      'process.stdout.write(JSON.stringify(await Promise.all(pages)))';
+    const command = ['node', '--input-type=module', '--eval', program, ...urls];
+    return JSON.parse(await this.kubectl(['exec', clientPod, '--', ...command])) as string[];
   }
 
   /** Returns the identity of the operator that holds the Lease. */

@@ -26,6 +26,7 @@ const { values: options, positionals } = parseArgs({
     'kill-operator': { type: 'boolean', default: false },
     histories: { type: 'string', default: '' },
     'misbehaving-minutes': { type: 'string', default: '1' },
+    'soak-minutes': { type: 'string', default: '60' },
     keys: { type: 'string', default: process.env.KVORUM_TEST_KEYS ?? '20000' },
     'log-every': { type: 'string', default: process.env.KVORUM_TEST_LOG_EVERY ?? '15' },
     'backup-target': { type: 'string', default: process.env.KVORUM_TEST_BACKUP_TARGET ?? '' },
@@ -49,6 +50,7 @@ function help(): number {
   --kill-operator         kill operators at random times during the scenarios that support it
   --histories DIRECTORY   save all client calls there, one file per scenario
   --misbehaving-minutes N minimum duration of the misbehaving-clients scenario (default 1)
+  --soak-minutes N        duration of the soak scenario, which runs only if named (default 60)
   --keys N                keys to write before disaster-recovery (KVORUM_TEST_KEYS, default 20000)
   --log-every SECONDS     log archive interval in disaster-recovery (KVORUM_TEST_LOG_EVERY, default 15)
   --backup-target s3://BUCKET/PREFIX?endpoint=URL
@@ -82,6 +84,7 @@ async function main(): Promise<number> {
     fields: options.fields.split(',').filter((name) => name !== ''),
     histories: options.histories,
     misbehavingMinutes: Number(options['misbehaving-minutes']),
+    soakMinutes: Number(options['soak-minutes']),
     disaster: {
       keys: Number(options.keys),
       logEverySeconds: Number(options['log-every']),
@@ -90,7 +93,9 @@ async function main(): Promise<number> {
   };
   const trial = new Trial(kubernetes, installation, log);
   const leftOut: string[] = [];
-  const chosen = scenarios.filter(({ name }) => positionals.length === 0 || positionals.includes(name));
+  const chosen = scenarios.filter(({ name, isOptional = false }) =>
+    positionals.length === 0 ? !isOptional : positionals.includes(name),
+  );
   for (const scenario of chosen) {
     const missing = missingFor(scenario);
     if (missing.length > 0) leftOut.push(`${scenario.name} (needs ${missing.join(', ')})`);

@@ -72,6 +72,8 @@ export interface Installation {
   fields: string[];
   /** Minimum time for which the misbehaving clients run. */
   misbehavingMinutes: number;
+  /** Minimum time for which the soak scenario injects faults. */
+  soakMinutes: number;
   /** Settings of the disaster recovery scenario. `target` is a bucket URL, or '' for a PVC. */
   disaster: { keys: number; logEverySeconds: number; target: string };
   /** Directory for the client histories, with one file per scenario. Empty to discard them. */
@@ -144,12 +146,18 @@ export class Trial {
     return (await this.loadOnSomeNode()).nodeName;
   }
 
-  async loadOnSomeNode(preferred?: string): Promise<Load> {
-    if (this.load !== null) return this.load;
+  /** Returns a node for a client pod, preferably one that runs cluster DNS. */
+  async selectClientNode(): Promise<string> {
     const nodes = await this.kubernetes.nodeNames();
     const ofNames = await this.kubernetes.nodesOfNames();
-    const node = preferred ?? nodes.find((name) => ofNames.includes(name)) ?? nodes[0];
+    const node = nodes.find((name) => ofNames.includes(name)) ?? nodes[0];
     if (node === undefined) throw new Error('there is no node');
+    return node;
+  }
+
+  async loadOnSomeNode(preferred?: string): Promise<Load> {
+    if (this.load !== null) return this.load;
+    const node = preferred ?? (await this.selectClientNode());
     this.load = await Load.deploy(this.kubernetes, loadPod, node, this.installation.image);
     return this.load;
   }

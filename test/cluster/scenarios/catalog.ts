@@ -2,6 +2,7 @@
  * Lists all Kubernetes scenarios in execution order, with the fault injection commands that each requires.
  */
 import type { Fault } from '../commands.js';
+import { soak } from '../soak/scenario.js';
 import type { Trial } from '../trial.js';
 import { accessControl } from './access.js';
 import { applications } from './applications.js';
@@ -59,6 +60,8 @@ export interface Scenario {
    * Whether `--kill-operator` applies: the scenario is also meaningful while operators are killed at random.
    */
   isRepeated?: boolean;
+  /** Whether the scenario runs only if the command line names it. */
+  isOptional?: boolean;
 }
 
 export const scenarios: Scenario[] = [
@@ -130,5 +133,11 @@ export const scenarios: Scenario[] = [
   { name: 'upgrade-sizes', needs: [], run: upgradeSizes },
   { name: 'spec-changes', needs: [], run: changeEveryField },
   { name: 'no-cluster-key', needs: [], run: noClusterKey },
+  {
+    name: 'soak',
+    needs: ['NODE_KILL', 'NODE_START', 'NODE_CUT', 'NODE_HEAL', 'NODE_EXEC', 'API_STOP', 'API_START'],
+    run: soak,
+    isOptional: true,
+  },
   { name: 'crd-downgrade', needs: [], run: crdDowngrade },
 ];

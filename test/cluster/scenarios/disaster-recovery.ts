@@ -82,7 +82,8 @@ async function underWrites(load: Load, plan: LoadPlan, act: () => Promise<void>)
   return historyOf(await load.stop(false));
 }
 
-function jsonValue(field: string, value: object): string[] {
+/** Returns the Helm options that set a field of `cluster`. */
+export function jsonValue(field: string, value: object): string[] {
   return ['--set-json', `cluster.${field}=${JSON.stringify(value)}`];
 }
 

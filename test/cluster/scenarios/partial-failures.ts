@@ -29,14 +29,14 @@ const pollMs = 1_500;
  * disk the worker commits on its main thread, where such a delay would pause the whole process. One short delay
  * there moves the commits to the writer thread. The kernel resumes the threads when strace is killed.
  */
-const stallSyncs = `
+export const stallSyncs = `
   type strace >/dev/null || exit 1
   delay='strace -qq -o /dev/null -e trace=fsync,fdatasync -e inject=fsync,fdatasync:delay_enter'
   threads=$(ls /proc/$pid/task | grep -vx $pid | paste -sd,)
   setsid -f timeout -s KILL 240 $delay=10s -p $threads </dev/null >/dev/null 2>&1
   timeout --foreground -s KILL 2 $delay=300ms:when=1 -p $pid
   grep -q '^TracerPid:.[1-9]' /proc/$pid/task/*/status || exit 1`;
-const resumeSyncs = `grep -h '^TracerPid:.[1-9]' /proc/$pid/task/*/status | cut -f2 | sort -u | xargs -r kill -9`;
+export const resumeSyncs = `grep -h '^TracerPid:.[1-9]' /proc/$pid/task/*/status | cut -f2 | sort -u | xargs -r kill -9`;
 
 export function stalledDisk(trial: Trial): Promise<void> {
   return trial.underLoad('stalled disk', expectation, async (plan) => {

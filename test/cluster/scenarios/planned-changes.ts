@@ -167,7 +167,7 @@ export function paused(trial: Trial): Promise<void> {
 }
 
 /** Sets `spec.workers` with `kubectl scale`. Helm 4 cannot change the field afterward. */
-async function setWorkerCount({ kubernetes }: Trial, workers: number): Promise<void> {
+export async function setWorkerCount({ kubernetes }: Trial, workers: number): Promise<void> {
   await kubernetes.kubectl(['scale', `kv/${kubernetes.release}`, `--replicas=${workers}`]);
 }
 

@@ -1,6 +1,6 @@
-/** The lock workload, and the recording of work that is done under a lock or a job claim. */
+/** The lock and lease workloads, and the recording of work that is done under a lock or a job claim. */
 import { expiryCheckIntervalMs } from '../../../client/src/recipes/keepalive-timing.js';
-import { withLock } from '../../../client/src/index.js';
+import { lease, withLock } from '../../../client/src/index.js';
 import type { Actor } from './actor.js';
 import { parseVersion, type Hold } from './history.js';
 import { prefixes } from './keys.js';
@@ -15,6 +15,20 @@ export async function useLock(actor: Actor): Promise<void> {
   const options = { ttl, signal: actor.signal, holder: actor.name };
   const hold = await withLock(actor.kv, key, (lock) => workUnder(actor, { ...lock, key, ttl }), options);
   if (hold !== undefined) hold.confirmed = true;
+}
+
+/** Competes for a key with a lease, and keeps it and a second key alive for up to twice the TTL. */
+export async function useLease(actor: Actor): Promise<void> {
+  const key = `${prefixes.locks}leased`;
+  const ttl = actor.random.pick([1, 3]);
+  const held = lease(actor.kv, { ttl });
+  try {
+    const { version } = await held.put(key, actor.unique(), { ifAbsent: true });
+    await held.put(`${key}/${actor.name}`, actor.unique());
+    await workUnder(actor, { key, token: version, ttl, signal: held.signal });
+  } finally {
+    await held.revoke();
+  }
 }
 
 /**

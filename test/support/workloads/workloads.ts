@@ -11,7 +11,7 @@ import { streamChanges } from './event-stream.js';
 import { exportAndImport } from './exports.js';
 import { History, type Write } from './history.js';
 import { prefixes, registerGroups } from './keys.js';
-import { useLock } from './locks.js';
+import { useLease, useLock } from './locks.js';
 import { claimManually, consumeJobs, produce } from './queues.js';
 import { readExpiry, useSession } from './sessions.js';
 import { takeSnapshot, useSharedKeys, useTransactions } from './transactions.js';
@@ -46,6 +46,7 @@ const writers = {
   session: [useSession, 1],
   exporter: [exportAndImport, 3],
   lock: [useLock, 1],
+  lease: [useLease, 2],
   producer: [produce, 2],
   consumer: [consumeJobs, 1],
   claimer: [claimManually, 2],

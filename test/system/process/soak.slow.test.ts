@@ -8,6 +8,7 @@ import { Random } from '../../simulation/random.js';
 import { findViolations } from '../../support/workloads/checkers/index.js';
 import type { History } from '../../support/workloads/history.js';
 import { prefixes } from '../../support/workloads/keys.js';
+import { countActivity, now, recordStalls } from '../../support/workloads/soak.js';
 import { Workloads, type Environment, type Mix } from '../../support/workloads/workloads.js';
 import { ProcessCluster, sleep } from './cluster.js';
 import { until } from '../../support/until.js';
@@ -16,12 +17,10 @@ const durationMs = 1_000 * Number(process.env.KVORUM_TEST_SOAK_SECONDS ?? 60);
 const mix: Mix = {
   processes: {
     ...{ watcher: 200, register: 2, cache: 1, session: 4, rateLimit: 1, exporter: 1 },
-    ...{ lock: 3, producer: 1, consumer: 3, claimer: 1, counter: 2, transfer: 2, batcher: 1 },
+    ...{ lock: 3, lease: 2, producer: 1, consumer: 3, claimer: 1, counter: 2, transfer: 2, batcher: 1 },
   },
   pauseMs: 400,
 };
-const stallProbeMs = 10;
-const now = () => performance.now();
 const random = new Random(Date.now(), 'soak');
 let cluster: ProcessCluster;
 
@@ -30,17 +29,6 @@ beforeAll(async () => {
 }, 300_000);
 
 afterAll(() => cluster.stop());
-
-/** Records each stall of this process as a pause of all applications. Returns a function that stops recording. */
-function recordStalls({ pauses }: History): () => void {
-  let last = now();
-  const timer = setInterval(() => {
-    const [start, end] = [last, now()];
-    if (end - start > 2 * stallProbeMs) pauses.push({ start, end });
-    last = end;
-  }, stallProbeMs);
-  return () => clearInterval(timer);
-}
 
 /** Waits until the controller is connected to the worker. */
 function pidOf(worker: string): Promise<number> {
@@ -113,18 +101,7 @@ it(
       stopRecording();
     }
 
-    const acknowledged = (kind: string) =>
-      history.writes.filter((write) => write.kind === kind && write.outcome === 'applied');
-    const activity = {
-      kills,
-      puts: acknowledged('put').length,
-      renewals: acknowledged('renew').length,
-      increments: acknowledged('increment').length,
-      rangeDeletes: history.rangeDeletes.filter(({ end }) => end < Infinity).length,
-      watchEvents: history.watches.reduce((sum, { events }) => sum + events.length, 0),
-      locks: history.holds.filter(({ confirmed }) => confirmed).length,
-      jobs: history.deliveries.filter(({ finished }) => finished).length,
-    };
+    const activity = { kills, ...countActivity(history) };
     process.stdout.write(`soak test: ${JSON.stringify(activity)}\n`);
     expect(findViolations(history, now())).toEqual([]);
     // An empty history would pass every checker.

@@ -1,0 +1,25 @@
+import { expect, it } from '@jest/globals';
+import { findUnreportedOutage, levelsOff } from './checks.js';
+
+// Each character is a sample, four seconds after the previous one. The outage lasts from the second to the seventh.
+it.each([
+  ['is never reported', '++++++++', false],
+  ['is reported only before and after it', '-++++++-', false],
+  ['is reported late', '+++++---', false],
+  ['is reported only at first', '+--+++++', false],
+  ['is reported in time', '++++---+', true],
+])('checks the status of an outage that %s', (_title, pattern, passes) => {
+  const outage = { start: 4_000, end: 24_000 };
+  const samples = pattern.split('').map((sign, index) => ({ at: 4_000 * index, isHealthy: sign === '+' }));
+  expect(findUnreportedOutage([outage], samples)).toBe(passes ? undefined : outage);
+});
+
+it.each([
+  [[100, 180, 200, 150, 210, 190], true],
+  [[100, 120, 140, 160, 180, 200], false],
+  [[0, 0, 0], false],
+  [[100, NaN, 100], false],
+  [[], false],
+])('the usage %j levels off: %s', (series, expected) => {
+  expect(levelsOff(series)).toBe(expected);
+});

@@ -1,0 +1,60 @@
+/** Records what an administrator sees during the soak scenario: the status, resource usage and crashes. */
+import { now } from '../../support/workloads/soak.js';
+import { pause } from '../commands.js';
+import type { Kubernetes } from '../kubernetes.js';
+import type { StatusSample } from './checks.js';
+
+const statusIntervalMs = 2_000;
+const usageMetrics = [
+  ['worker memory', 'worker', 'process_resident_memory_bytes'],
+  ['operator memory', 'operator', 'process_resident_memory_bytes'],
+  ['worker disk', 'worker', 'kvorum_store_file_bytes'],
+] as const;
+/** Exit codes of an uncaught exception and of an abort. No injected fault causes them. */
+const crashCodes = [1, 134];
+
+export class Observer {
+  /** Samples of the conditions of the KvorumCluster. */
+  readonly statuses: StatusSample[] = [];
+  /** The usage of the largest pod in MiB, after each fault. */
+  readonly usage = new Map<string, number[]>(usageMetrics.map(([name]) => [name, []]));
+  readonly crashes = new Set<string>();
+
+  constructor(
+    private readonly kubernetes: Kubernetes,
+    private readonly clientPod: string,
+  ) {}
+
+  async sampleStatusUntil(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const at = now();
+      const degraded = await this.kubernetes.condition('Degraded').catch(() => undefined);
+      this.statuses.push({ at, isHealthy: degraded?.status === 'False' });
+      await pause(statusIntervalMs, signal);
+    }
+  }
+
+  /** Records the usage and the last exit of all pods. Throws if one of them does not respond. */
+  async samplePods(): Promise<true> {
+    const { kubernetes, clientPod } = this;
+    const pages = {
+      worker: await kubernetes.metrics('worker', clientPod),
+      operator: await kubernetes.metrics('operator', clientPod),
+    };
+    for (const [name, component, metric] of usageMetrics) {
+      const bytes = Math.max(...pages[component].map((page) => sumOf(metric, page)));
+      this.usage.get(name)?.push(Math.round(bytes / 2 ** 20));
+    }
+    for (const pod of [...(await kubernetes.pods('worker')), ...(await kubernetes.pods('operator'))]) {
+      const exit = pod.status.containerStatuses?.[0]?.lastState?.terminated;
+      if (exit !== undefined && (exit.reason === 'OOMKilled' || crashCodes.includes(exit.exitCode)))
+        this.crashes.add(`${pod.metadata.name} crashed: ${JSON.stringify(exit)}`);
+    }
+    return true;
+  }
+}
+
+function sumOf(metric: string, page: string): number {
+  const lines = page.split('\n').filter((line) => line.startsWith(metric));
+  return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
+}
