@@ -11,8 +11,17 @@ import {
   idempotencyRetentionMs,
   type IdempotencyLimits,
 } from '../../../core/replication/state/partition-clock.js';
-import { IdempotencyBlockWriter, type IdempotencyRow } from './idempotency-blocks.js';
+import { encodeIdempotencyBlock, type IdempotencyRow } from './idempotency-blocks.js';
 import type { TableReplica, StagedSnapshot } from './table-slots.js';
+
+/**
+ * Maximum number of idempotency records per stored block. A snapshot transfer sends whole blocks, so each
+ * must fit into one peer message.
+ */
+const maxRecordsPerBlock = 1_000;
+const maxResultBytesPerBlock = 1024 * 1024;
+/** SQL for the size of a block, which does not read its content. */
+const blockBytesSql = 'length(hashes) + octet_length(replies)';
 
 /**
  * Builds the idempotency record for a log entry, so that a retry of the write gets the same response.
@@ -32,7 +41,13 @@ export function toIdempotencyRow(
 }
 
 export class IdempotencyRecords {
-  private readonly blocks: IdempotencyBlockWriter;
+  private readonly insert;
+  private readonly selectOldest;
+  private readonly remove;
+  private readonly removeSome;
+  private readonly sumBytes;
+  /** The total size of all blocks, or NaN until it is measured. */
+  private knownBytes = NaN;
   /**
    * For each partition, the timestamp of its oldest block of idempotency records. It is cached so that
    * eviction can be skipped without a query while nothing has expired.
@@ -43,22 +58,56 @@ export class IdempotencyRecords {
     database: Database.Database,
     private readonly limits: IdempotencyLimits,
   ) {
-    this.blocks = new IdempotencyBlockWriter(database);
+    this.insert = database.prepare<[number, number, number, number, Uint8Array, string, number]>(
+      `INSERT OR REPLACE INTO reply_blocks (slot, last_seq, log_time, reply_count, hashes, replies, checksum)
+       VALUES (?, ?, ?, ?, ?, ?, ?)`,
+    );
+    this.selectOldest = database
+      .prepare<[number], [id: number, logTime: number, count: number]>(
+        'SELECT id, log_time, reply_count FROM reply_blocks WHERE slot = ? ORDER BY last_seq LIMIT 1',
+      )
+      .raw();
+    const remove = (condition: string) =>
+      database
+        .prepare<number[], number>(`DELETE FROM reply_blocks WHERE ${condition} RETURNING ${blockBytesSql}`)
+        .pluck();
+    this.remove = remove('id = ?');
+    this.removeSome = remove('id IN (SELECT id FROM reply_blocks WHERE slot = ? LIMIT ?)');
+    this.sumBytes = database.prepare<[], number>(`SELECT total(${blockBytesSql}) FROM reply_blocks`).pluck();
   }
 
   /**
    * Stores idempotency records for a partition. They come either from log entries that are being applied or
    * from a snapshot that is being received. `owner` is the replica or the snapshot that they belong to.
+   * They must be in log order, and newer than all records already stored.
    */
   add(owner: TableReplica | StagedSnapshot, records: readonly IdempotencyRow[]): void {
-    if (records.length === 0) return;
-    const { partition, slot } = owner;
-    this.blocks.add(partition, slot, records);
+    let block: IdempotencyRow[] = [];
+    let resultBytes = 0;
+    for (const record of records) {
+      block.push(record);
+      resultBytes += record.result?.length ?? 0;
+      if (block.length < maxRecordsPerBlock && resultBytes < maxResultBytesPerBlock) continue;
+      this.addBlock(owner, block);
+      block = [];
+      resultBytes = 0;
+    }
+    this.addBlock(owner, block);
+  }
+
+  private addBlock(owner: TableReplica | StagedSnapshot, records: readonly IdempotencyRow[]): void {
+    const last = records.at(-1);
+    if (last === undefined) return;
+    const { hashes, text, checksum } = encodeIdempotencyBlock(owner.partition, last.seq, records);
+    this.insert.run(owner.slot, last.seq, last.logTime, records.length, hashes, text, checksum);
+    this.knownBytes += hashes.length + text.length;
     owner.idempotencyCount += records.length;
   }
 
+  /** The total size of all blocks. */
   get bytes(): number {
-    return this.blocks.bytes;
+    if (Number.isNaN(this.knownBytes)) this.knownBytes = this.sumBytes.get() ?? 0;
+    return this.knownBytes;
   }
 
   /** Returns whether a record may have expired at the log time `now`. */
@@ -67,15 +116,23 @@ export class IdempotencyRecords {
     return idempotencyCount > 0 && now - (this.oldest.get(partition) ?? 0) > retentionMs;
   }
 
+  /**
+   * Deletes a partition's expired blocks of idempotency records, oldest first. A block is deleted only when
+   * its newest record has expired.
+   */
   prune(replica: TableReplica, now: number, partitionCount: number): void {
     if (!this.isDue(replica, now, partitionCount)) return;
-    const { partition, slot, idempotencyCount } = replica;
-    const isDue = (logTime: number, remaining: number) =>
-      now - logTime > idempotencyRetentionMs(remaining, this.limits, partitionCount);
-    const remaining = this.blocks.prune(slot, idempotencyCount, isDue);
-    replica.idempotencyCount = remaining.count;
-    this.oldest.set(partition, remaining.oldest);
-    if (remaining.count === 0) this.oldest.delete(partition);
+    const { partition, slot } = replica;
+    for (let block = this.selectOldest.get(slot); block !== undefined; block = this.selectOldest.get(slot)) {
+      const [id, logTime, count] = block;
+      this.oldest.set(partition, logTime);
+      // The rank of the block's newest record. The partition's newest record has rank 1.
+      const rank = replica.idempotencyCount - count + 1;
+      if (now - logTime <= idempotencyRetentionMs(rank, this.limits, partitionCount)) return;
+      this.knownBytes -= this.remove.get(id) ?? 0;
+      replica.idempotencyCount -= count;
+    }
+    this.oldest.delete(partition);
   }
 
   /**
@@ -89,7 +146,7 @@ export class IdempotencyRecords {
   /** Clears all cached state after a transaction was rolled back. */
   clearCache(): void {
     this.oldest.clear();
-    this.blocks.clearCache();
+    this.knownBytes = NaN;
   }
 
   /**
@@ -99,6 +156,8 @@ export class IdempotencyRecords {
    * @param slot - The ID of the obsolete copy of the partition.
    */
   reclaim(slot: number, maxRows: number): number {
-    return this.blocks.reclaim(slot, Math.ceil(maxRows / 100));
+    const sizes = this.removeSome.all(slot, Math.ceil(maxRows / 100));
+    for (const bytes of sizes) this.knownBytes -= bytes;
+    return sizes.length;
   }
 }
