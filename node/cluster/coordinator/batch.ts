@@ -1,5 +1,6 @@
 /** Runs many independent operations with bounded concurrency. Operations on the same key run in order. */
 import { thresholds } from '../../../core/performance-thresholds.js';
+import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 
 /**
  * Number of concurrency slots that one read in a batch request occupies. A write occupies one slot. A read
@@ -8,7 +9,7 @@ import { thresholds } from '../../../core/performance-thresholds.js';
 export const readConcurrencyWeight = 8;
 
 export interface BatchItemExecutor<Item> {
-  keyOf(item: Item): string;
+  keyOf(item: Item): Uint8Array;
   /** Returns the item's weight against the concurrency limit, `thresholds.batchWritesInFlight`. */
   weightOf(item: Item): number;
   /**
@@ -20,71 +21,56 @@ export interface BatchItemExecutor<Item> {
   done(): void;
 }
 
-export class KeyOrderedBatchExecutor<Item> {
-  /** For each key that has an item in flight, the indexes of the items that wait for it. */
-  private readonly waiting = new Map<string, number[]>();
-  private readonly ready: number[] = [];
-  private readonly keys: string[];
-  private next = 0;
-  private inFlight = 0;
-  private remaining: number;
-  private isDispatching = false;
-
-  constructor(
-    private readonly items: readonly Item[],
-    private readonly runner: BatchItemExecutor<Item>,
-  ) {
-    this.keys = items.map((item) => runner.keyOf(item));
-    this.remaining = items.length;
-  }
-
-  start(): void {
-    if (this.remaining === 0) return this.runner.done();
-    this.dispatch();
-  }
+/** Runs all items, and then calls `executor.done`. */
+export function runInKeyOrder<Item>(items: readonly Item[], executor: BatchItemExecutor<Item>): void {
+  const tasks = items.map((item, index) => ({ item, index, key: toKeyString(executor.keyOf(item)) }));
+  const unvisited = tasks.values();
+  /** For each key that has an item in flight, the tasks that wait for it. */
+  const waiting = new Map<string, typeof tasks>();
+  const ready: typeof tasks = [];
+  let inFlight = 0;
+  let remaining = items.length;
+  let isDispatching = false;
 
   /**
    * Starts the next operations of the batch until the concurrency limit is reached. A nested call, caused by
    * an operation that completes synchronously, returns immediately so that the stack does not grow.
    */
-  private dispatch(): void {
-    if (this.isDispatching) return;
-    this.isDispatching = true;
-    while (this.inFlight < thresholds.batchWritesInFlight) {
-      const index = this.ready.shift() ?? this.takeNext();
-      if (index === null) break;
-      const item = this.items[index] as Item;
-      const weight = this.runner.weightOf(item);
-      this.inFlight += weight;
-      this.runner.run(item, index, () => this.onItemDone(index, weight));
+  function dispatch(): void {
+    if (remaining === 0) return executor.done();
+    if (isDispatching) return;
+    isDispatching = true;
+    while (inFlight < thresholds.batchWritesInFlight) {
+      const task = ready.shift() ?? takeNext();
+      if (task === null) break;
+      const weight = executor.weightOf(task.item);
+      inFlight += weight;
+      executor.run(task.item, task.index, () => onItemDone(task.key, weight));
     }
-    this.isDispatching = false;
+    isDispatching = false;
   }
 
-  /** Returns the index of the next item whose key has no operation in flight, or null if there is none. */
-  private takeNext(): number | null {
-    while (this.next < this.items.length) {
-      const index = this.next;
-      this.next += 1;
-      const key = this.keys[index] ?? '';
-      const waiting = this.waiting.get(key);
-      if (waiting === undefined) {
-        this.waiting.set(key, []);
-        return index;
+  /** Returns the next task whose key has no operation in flight, or null if there is none. */
+  function takeNext() {
+    for (const task of unvisited) {
+      const queue = waiting.get(task.key);
+      if (queue === undefined) {
+        waiting.set(task.key, []);
+        return task;
       }
-      waiting.push(index);
+      queue.push(task);
     }
     return null;
   }
 
-  private onItemDone(index: number, weight: number): void {
-    this.inFlight -= weight;
-    this.remaining -= 1;
-    const key = this.keys[index] ?? '';
-    const nextIndex = this.waiting.get(key)?.shift();
-    if (nextIndex === undefined) this.waiting.delete(key);
-    else this.ready.push(nextIndex);
-    if (this.remaining === 0) this.runner.done();
-    else this.dispatch();
+  function onItemDone(key: string, weight: number): void {
+    inFlight -= weight;
+    remaining -= 1;
+    const next = waiting.get(key)?.shift();
+    if (next === undefined) waiting.delete(key);
+    else ready.push(next);
+    dispatch();
   }
+
+  dispatch();
 }

@@ -3,8 +3,7 @@ import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
 import { defaultLimits, type Limits } from '../../../core/limits.js';
 import { conflictWithRejectedWrite } from '../../../core/protocol/model/idempotency.js';
-import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
-import { KeyOrderedBatchExecutor, readConcurrencyWeight } from '../../cluster/coordinator/batch.js';
+import { runInKeyOrder, readConcurrencyWeight } from '../../cluster/coordinator/batch.js';
 import type { Clock, KvBackend } from '../../ports.js';
 import {
   decodeTransactionOutcome,
@@ -196,12 +195,12 @@ function runAll<Item extends { write: Write }>(
   perform: (item: Item, onItemDone: () => void) => void,
 ): Promise<void> {
   return new Promise((done) => {
-    new KeyOrderedBatchExecutor(items, {
-      keyOf: ({ write }) => toKeyString(write.key),
+    runInKeyOrder(items, {
+      keyOf: ({ write }) => write.key,
       weightOf: () => weight,
       run: (item, _index, onItemDone) => perform(item, onItemDone),
       done,
-    }).start();
+    });
   });
 }
 

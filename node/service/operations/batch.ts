@@ -1,7 +1,7 @@
 /** Executes up to 1,000 single-key commands independently. Commands on the same key run in order. */
 import { notAppliedOutcome } from '../../../core/protocol/model/operation.js';
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
-import { KeyOrderedBatchExecutor, readConcurrencyWeight } from '../../cluster/coordinator/batch.js';
+import { runInKeyOrder, readConcurrencyWeight } from '../../cluster/coordinator/batch.js';
 import type { Caller, Operation, OperationContext, TypeTaggedValue } from '../operation.js';
 import { malformedBodyError } from '../json-fields.js';
 import { deleteKeyOperation, type DeleteCommand } from './delete.js';
@@ -70,8 +70,8 @@ export const batchOperation: Operation<BatchCommand, BatchResult> = {
       return { ...result, row: { ...result.row, value: new Uint8Array(result.row.value) } };
     };
     const runItem = itemRunner(items, caller, context);
-    new KeyOrderedBatchExecutor(items, {
-      keyOf: ({ key }) => toKeyString(key),
+    runInKeyOrder(items, {
+      keyOf: ({ key }) => key,
       weightOf: ({ type }) => (type === 'get' ? readConcurrencyWeight : 1),
       run: (item, index, onItemDone) => {
         const finish = (result: BatchItemResult) => {
@@ -83,7 +83,7 @@ export const batchOperation: Operation<BatchCommand, BatchResult> = {
         else runItem(item, finish);
       },
       done: () => done({ type: 'completed', results }),
-    }).start();
+    });
   },
 };
 
