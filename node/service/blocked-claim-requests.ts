@@ -10,6 +10,7 @@ import { partitionOf } from '../../core/ring/hash.js';
 import type { Watch, WatchSink } from '../ports.js';
 import type { Change } from '../cluster/watch/change.js';
 import type { Caller, OperationContext } from './operation.js';
+import { isJobUnavailable } from '../../core/protocol/model/job-records.js';
 
 export interface BlockedClaimRequest {
   queue: Uint8Array;
@@ -97,7 +98,7 @@ class WaitList implements WatchSink {
   }
 
   changes(changes: readonly Change[]): boolean {
-    this.wake(changes.filter(({ kind, isClaimed }) => kind === 'put' && !isClaimed).length);
+    this.wake(changes.filter(({ kind, metadata }) => kind === 'put' && !isJobUnavailable(metadata)).length);
     return true;
   }
 

@@ -193,7 +193,7 @@ function changeRow(change: Change, hasValue: boolean): object {
   const key = decodeKey(change.key);
   if (change.kind !== 'delete' && hasValue) return { key, ...storedValueToJson(change, change.version) };
   const row = { key, version: formatVersion(change.version) };
-  return change.kind === 'delete' && change.isExpired ? { ...row, expired: true } : row;
+  return change.kind === 'delete' && change.isExpired === true ? { ...row, expired: true } : row;
 }
 
 /**
@@ -218,7 +218,8 @@ function formatServerSentEvent(name: string, data: object, id = ''): string {
 function changeEvent(change: Change, hasValue: boolean, hasMore: boolean): Buffer {
   const more = hasMore ? { more: true } : null;
   const format = () => formatServerSentEvent(change.kind, { ...changeRow(change, hasValue), ...more });
-  return change.serialize(`${hasValue}${hasMore}`, format);
+  change.serialized ??= {};
+  return (change.serialized[`${hasValue}${hasMore}`] ??= Buffer.from(format()));
 }
 
 /** Formats the result of a long poll. */

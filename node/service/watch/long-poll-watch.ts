@@ -4,7 +4,7 @@
  */
 import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Watch, WatchSink } from '../../ports.js';
-import type { Change } from '../../cluster/watch/change.js';
+import { copyChange, type Change } from '../../cluster/watch/change.js';
 import { formatCursor } from '../../cluster/watch/cursor.js';
 import type { WatchScope } from './watch-command.js';
 import { resultFactor } from '../request-memory.js';
@@ -69,7 +69,7 @@ export class LongPollWatch implements WatchSink {
   changes(changes: readonly Change[]): boolean {
     if (this.isFinished) return true;
     for (const change of changes) {
-      this.collected.push(this.isLive ? change : change.copy());
+      this.collected.push(this.isLive ? change : copyChange(change));
       this.bytes += change.key.length + change.value.length;
     }
     const heldBytes = resultFactor * this.bytes + changeOverheadBytes * this.collected.length;

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, describe, expect, it, jest } from '@jest/globals';
-import { Change } from '../../../node/cluster/watch/change.js';
+import type { Change } from '../../../node/cluster/watch/change.js';
 import type { ApiOptions } from '../../../node/rest/api.js';
 import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
 import { BulkScheduler } from '../../../node/service/bulk-scheduler.js';
@@ -263,7 +263,7 @@ itOnLinux.each(['127.0.0.1', undefined])(
 describe('a watcher that stops reading', () => {
   const value = Buffer.alloc(16 * 1024, 'v');
   const content = { kind: 'put', version: { epoch: 3, seq: 8 }, created: false, contentType: '' } as const;
-  const change = new Change({ ...content, key: Buffer.from('key'), value });
+  const change: Change = { ...content, key: Buffer.from('key'), value };
 
   /** Sends events to a client that does not read them, until the watch is paused. */
   async function stall(writeMs: number) {

@@ -12,11 +12,10 @@ import type { AuthContext } from '../../../node/rest/auth/authorizer.js';
 import { requiredPermissions } from '../../../node/rest/auth/required-permissions.js';
 import type { ApiRequest } from '../../../node/rest/request-types.js';
 import type { KvBackend, WatchSink } from '../../../node/ports.js';
-import { Change } from '../../../node/cluster/watch/change.js';
+import type { Change } from '../../../node/cluster/watch/change.js';
 import { keyPatternRange } from '../../../platform/access/key-pattern.js';
 import { MemoryStore } from './memory-store.js';
 import { RunningApi } from './running-api.js';
-import type { LogEntryChange } from '../../../core/protocol/wire/log-entry-changes.js';
 import '../../support/property-seed.js';
 
 interface PatternRule {
@@ -58,7 +57,7 @@ class RecordingStore extends MemoryStore {
         key: Buffer.from(key),
         more: false,
       }));
-      sink.changes(changes.map((change) => new Change(change as unknown as LogEntryChange)));
+      sink.changes(changes as unknown as Change[]);
       sink.live();
     };
     return { ...super.watch(request, sink), start };

@@ -1,7 +1,7 @@
 /** Tests job queues over real sockets. Responses are validated against the OpenAPI specification. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { once } from 'node:events';
-import { Change } from '../../../node/cluster/watch/change.js';
+import type { Change } from '../../../node/cluster/watch/change.js';
 import { validateResponse, kvPath, parseProblem } from './openapi-validator.js';
 import { RunningApi } from './running-api.js';
 import { until } from '../../support/until.js';
@@ -230,7 +230,7 @@ describe('the job queue API for retries and dead letters', () => {
 
 describe('a long poll that waits to claim a job from a queue', () => {
   const waiting = 'prefix={jobs}/&wait=60';
-  const appended = (isClaimed = false) => {
+  const appended = (isClaimed = false): Change => {
     const version = { epoch: 3, seq: 1 };
     const content = {
       kind: 'put',
@@ -239,11 +239,11 @@ describe('a long poll that waits to claim a job from a queue', () => {
       value: Buffer.from('x'),
       version,
     } as const;
-    return new Change({
+    return {
       ...content,
       key: Buffer.from('{jobs}/1'),
       metadata: createMetadata(0, isClaimed ? 1 : 0),
-    });
+    };
   };
 
   const watching = () => until(() => api.store.watches[0]);

@@ -1,7 +1,7 @@
 /** Tests that every kind of request reserves memory from the worker's budget, and returns it. */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { memoryPools, type MemoryBudget } from '../../../core/memory/memory-budget.js';
-import { Change } from '../../../node/cluster/watch/change.js';
+import type { Change } from '../../../node/cluster/watch/change.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 import { createBudget, exhaust } from '../../support/memory-budget.js';
 import { until } from '../../support/until.js';
@@ -47,7 +47,7 @@ async function stall(request: string) {
 
 function changeOf(bytes: number): Change {
   const content = { key: Buffer.from('k'), value: Buffer.alloc(bytes, 'x'), contentType: '' };
-  return new Change({ ...content, kind: 'put', created: true, version: { epoch: 3, seq: 8 } });
+  return { ...content, kind: 'put', created: true, version: { epoch: 3, seq: 8 } };
 }
 
 it.each<[string, string, unknown, number]>([

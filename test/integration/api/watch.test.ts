@@ -2,7 +2,7 @@
  * Tests watch streams and long polls over real sockets. The tests deliver the store's watch events by hand.
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
-import { Change } from '../../../node/cluster/watch/change.js';
+import type { Change } from '../../../node/cluster/watch/change.js';
 import { formatCursor, parseCursor } from '../../../node/cluster/watch/cursor.js';
 import { validateResponse, parseProblem } from './openapi-validator.js';
 import type { MemoryStore } from './memory-store.js';
@@ -30,7 +30,7 @@ async function waitForWatch(count = 1): Promise<Watching> {
 
 function change(kind: 'put' | 'delete', key: string, seq: number, value = ''): Change {
   const bytes = { key: Buffer.from(key), value: Buffer.from(value) };
-  return new Change({ kind, version: { epoch: 3, seq }, created: false, contentType: '', ...bytes });
+  return { kind, version: { epoch: 3, seq }, created: false, contentType: '', ...bytes };
 }
 
 /** Reads server-sent events from a response, one at a time. */

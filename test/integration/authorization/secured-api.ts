@@ -5,7 +5,7 @@ import type { AccessVerb } from '../../../core/access/permissions.js';
 import { PolicyAuthorizer } from '../../../node/rest/auth/policy-authorizer.js';
 import { ClientTls } from '../../../node/rest/server/client-tls.js';
 import type { KvBackend, WatchSink } from '../../../node/ports.js';
-import { Change } from '../../../node/cluster/watch/change.js';
+import type { Change } from '../../../node/cluster/watch/change.js';
 import type { AccessGrant } from '../../../platform/access/policy-parser.js';
 import type { AuditRecord } from '../../../platform/access/audit-log.js';
 import type { AuthMode } from '../../../platform/access/auth-mode.js';
@@ -95,9 +95,12 @@ class SeededStore extends MemoryStore {
       const rows = [...this.rows].filter(([key]) =>
         watch.watched.some(({ text, isPrefix }) => (isPrefix ? key.startsWith(text) : key === text)),
       );
-      const changes = rows.map(
-        ([key, row]) => new Change({ ...row, kind: 'put', key: Buffer.from(key), created: true }),
-      );
+      const changes = rows.map(([key, row]): Change => ({
+        ...row,
+        kind: 'put',
+        key: Buffer.from(key),
+        created: true,
+      }));
       sink.changes(changes);
       sink.live();
     };

@@ -4,7 +4,6 @@ import type { HttpResponse } from '../../../platform/http/response.js';
 import { WatchEndpoint } from '../../../node/rest/routes/watch-endpoint.js';
 import type { KvBackend, WatchSink } from '../../../node/ports.js';
 import { KvService, type KvServiceOptions } from '../../../node/service/kv-service.js';
-import { Change } from '../../../node/cluster/watch/change.js';
 import { createBudget } from '../../support/memory-budget.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -54,7 +53,7 @@ it('a watch stream sends no keepalives to a client that is not reading, so that 
     expect(writtenWithin(60_000)).toBeGreaterThan(4);
     takes = false;
     const change = { kind: 'put', version: { epoch: 1, seq: 2 }, created: true, contentType: '' } as const;
-    sinks[0]?.changes([new Change({ ...change, key: bytes('a'), value: bytes('') })]);
+    sinks[0]?.changes([{ ...change, key: bytes('a'), value: bytes('') }]);
     expect(writtenWithin(60_000)).toBe(0);
     takes = true;
     (reply as HttpResponse | null)?.source?.drained();
