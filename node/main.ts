@@ -17,7 +17,7 @@ import {
 } from './backup/create-supervisors.js';
 import { Gateway } from './cluster/coordinator/gateway.js';
 import { TcpControllerConnections } from './cluster/peers/tcp-controller-connections.js';
-import { TcpListener, type TcpListenerOptions } from './cluster/peers/tcp-listener.js';
+import { TcpListener } from './cluster/peers/tcp-listener.js';
 import { createGatewayTransport, TcpPeerConnections } from './cluster/peers/tcp-peers.js';
 import { releaseDiskReserve } from './storage/disk-reserve.js';
 import { monitorFreeSpace } from './storage/free-space-monitor.js';
@@ -32,7 +32,6 @@ import {
 import { runAndLogPendingUnquarantine } from './storage/unquarantine.js';
 import { PeerMessageDispatcher } from './cluster/peers/peer-message-dispatcher.js';
 import { RestoreStagingDirectory } from './backup/restore/staging-directory.js';
-import type { LocalStoreRestorer } from './backup/restore/store-restorer.js';
 import { withBackendTracing, withReplicaTracing } from './telemetry/tracing.js';
 import { registerStorageMetrics, registerWorkerMetrics } from './telemetry/metrics/worker-collector.js';
 import {
@@ -67,7 +66,7 @@ import { randomId } from '../platform/random.js';
 import { StartupError } from '../platform/startup-error.js';
 import { Shutdown } from '../platform/shutdown.js';
 import { watchKeyFile } from '../platform/stream/key-file.js';
-import { ClusterKeyError, type ClusterKeys } from '../platform/stream/cluster-keys.js';
+import { ClusterKeyError } from '../platform/stream/cluster-keys.js';
 import { createStreamSettings } from '../platform/stream/framed-stream.js';
 import { StreamMetrics } from '../platform/stream/stream-metrics.js';
 import { SliceScheduler } from '../platform/time/slice-scheduler.js';
@@ -120,7 +119,7 @@ try {
   for (const warning of configuration.warnings) logger.warn('setting ignored', { warning });
   rejectObsoleteFiles(storePaths(dataDir));
   prepareDataDirectory(dataDir, /^(lock|log|table)\.db(-wal|-shm)?$/);
-  await run();
+  await serve(await createComponents());
 } catch (error) {
   if (error instanceof StartupError) await exitWithStartupError(logger, error.message, error.isTransient);
   if (error instanceof DataDirectoryLockedError) await exitWithStartupError(logger, error.message, true);
@@ -130,7 +129,7 @@ try {
   process.exit(failureExitCode);
 }
 
-async function run(): Promise<void> {
+async function createComponents() {
   const keys = watchKeyFile(values.clusterKeyFile, logger);
   const clock = new SystemClock();
   const endOfTick = new EndOfTickScheduler();
@@ -198,7 +197,7 @@ async function run(): Promise<void> {
   const ticker: Ticker = createTicker(worker, gateway);
   const inbox: PeerMessageDispatcher = new PeerMessageDispatcher(worker, gateway, () => ticker.wake());
   const components = { bootId, store, worker, gateway, restorer, ticker, peers, controllers, tracer, keys };
-  await serve(components, streams, clock, metrics);
+  return { ...components, streams, clock, metrics };
 }
 
 function startWorkerTracer(): Promise<Tracer | null> {
@@ -226,27 +225,10 @@ function createTicker(worker: Worker, gateway: Gateway): Ticker {
   );
 }
 
-interface Components {
-  bootId: string;
-  store: LocalStore;
-  worker: Worker;
-  gateway: Gateway;
-  ticker: Ticker;
-  peers: TcpPeerConnections;
-  controllers: TcpControllerConnections;
-  restorer: LocalStoreRestorer;
-  tracer: Tracer | null;
-  /** The cluster keys that secure communication between processes. */
-  keys: ClusterKeys;
-}
+type Components = Awaited<ReturnType<typeof createComponents>>;
 
-async function serve(
-  components: Components,
-  streams: TcpListenerOptions,
-  clock: SystemClock,
-  metrics: Metrics,
-): Promise<void> {
-  const { bootId, store, worker, gateway, ticker, peers, tracer, keys } = components;
+async function serve(components: Components): Promise<void> {
+  const { bootId, store, worker, gateway, ticker, peers, tracer, keys, streams, clock, metrics } = components;
   const tls = createClientTls(values, keys, logger, rejected);
   const authorizer = createAuthorizer(values, { keys, policyFile, metrics, logger, rejected, tls, worker });
   let leaving = false;

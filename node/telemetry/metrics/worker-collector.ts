@@ -20,7 +20,7 @@ import {
 } from './worker-metrics.js';
 import { stat, statfs } from 'node:fs/promises';
 import path from 'node:path';
-import type { StorageStats } from '../../storage/storage-stats.js';
+import type { LocalStore } from '../../storage/open-local-store.js';
 
 export interface WorkerMetricsSource extends WorkerTelemetrySources {
   peers: { loadOf(peer: WorkerId): { queuedBytes: number; idleForMs: number } | null };
@@ -160,20 +160,11 @@ function applyLag({ log }: Replica): number {
   return Math.max(0, Math.min(log.commitSeq, log.lastSeq) - log.appliedSeq);
 }
 
-interface StorageMetricsSource {
-  stats: StorageStats;
-  paths: { log: string; table: string };
-  log: { readonly queuedBytes: number; readonly inlineCommits: number };
-  table: { readonly emptyBytes: number };
-  /** Returns the disk space that pending checkpoints need. */
-  checkpointBytes: () => number;
-}
-
 /**
  * Registers the metrics of the local store: the stats of its storage threads, and file system usage, which is
  * read at scrape time.
  */
-export function registerStorageMetrics(metrics: Metrics, source: StorageMetricsSource): void {
+export function registerStorageMetrics(metrics: Metrics, source: LocalStore): void {
   const { stats, paths, log, table } = source;
   metrics.histogram(storageMetrics.batch, () => stats.commitEntries);
   metrics.histogram(storageMetrics.fsync, () => stats.commitSeconds);
