@@ -12,15 +12,15 @@ import {
   type OperationOf,
 } from '../../core/protocol/model/transaction-operations.js';
 import {
+  toTransactionWrite,
   maxRequestOverheadBytes,
   decodeTransactionResult,
-  encodeTransaction,
   transactionPartitionsMax,
   type Transaction,
   type TransactionResult,
 } from '../../core/protocol/model/transaction.js';
 import type { Caller, OperationContext } from './operation.js';
-import { noWriteCondition, type Condition, type Expiry, type Put, type Write } from './write.js';
+import type { Condition, Expiry, Put, Write } from './write.js';
 import { notAppliedError } from './json-fields.js';
 import { coordinatorKey, splitTransaction } from '../../core/protocol/model/transaction-parts.js';
 import type { RingRecord } from '../../core/ring/ring-record.js';
@@ -135,23 +135,12 @@ export function encodeTransactionWrite(
   idempotencyKey: string,
   limits: Limits,
 ): WriteOperation {
-  const { conditions, operations, reads } = transaction;
-  const key = operations[0]?.key ?? conditions[0]?.key ?? reads[0] ?? noValue;
-  const value = encodeTransaction(transaction);
+  const operation = toTransactionWrite(transaction, idempotencyKey);
   const bytesMax = limits.maxValueBytes + maxRequestOverheadBytes;
-  if (value.length > bytesMax) {
-    const problem = `the encoded transaction has ${value.length} bytes, the limit is ${bytesMax}`;
-    const cause = 'the key of a write counts again for each of its conditions';
-    throw notAppliedError('body-too-large', `${problem}; ${cause}`);
-  }
-  return {
-    type: 'transaction',
-    key,
-    value,
-    contentType: '',
-    precondition: noWriteCondition,
-    idempotencyKey,
-  };
+  if (operation.value.length <= bytesMax) return operation;
+  const problem = `the encoded transaction has ${operation.value.length} bytes, the limit is ${bytesMax}`;
+  const cause = 'the key of a write counts again for each of its conditions';
+  throw notAppliedError('body-too-large', `${problem}; ${cause}`);
 }
 
 /**

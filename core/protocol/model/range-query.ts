@@ -50,3 +50,17 @@ export function groupLength(
   }
   return 0;
 }
+
+/** Maximum total size of the values in one page of a listing, in bytes. */
+export const pageBytesMax = 8 * 1024 * 1024;
+
+const noBytes = new Uint8Array(0);
+
+/**
+ * Builds a query that lists the keys in `range` in ascending order, with linearizable consistency. Keys are
+ * not grouped by a delimiter.
+ */
+export function buildRangeQuery(range: KeyRange, limit: number, wanted: RangeQuery['wanted']): RangeQuery {
+  const flat = { isReverse: false, delimiter: noBytes, prefix: noBytes };
+  return { ...flat, consistency: 'linearizable', range, limit, wanted, bytesMax: pageBytesMax };
+}

@@ -22,7 +22,7 @@ import {
   type Codec,
   type CodecValue,
 } from '../wire/wire.js';
-import type { WriteOutcome } from './operation.js';
+import type { WriteOperation, WriteOutcome } from './operation.js';
 import { operationCodec, operationRejections, operationResultCodec } from './transaction-operations.js';
 
 /** Maximum number of conditions, of operations and of reads in one transaction. */
@@ -143,4 +143,13 @@ export const decodeTransactionResult = (bytes: Uint8Array): TransactionResult =>
 /** Returns the keys of a transaction's conditions, operations and reads, with duplicates. */
 export function namedKeys({ conditions, operations, reads }: Transaction): Uint8Array[] {
   return [...conditions, ...operations].map(({ key }) => key).concat(reads);
+}
+
+/** Encodes a transaction as a write operation. The transaction's first key determines the partition. */
+export function toTransactionWrite(transaction: Transaction, idempotencyKey = ''): WriteOperation {
+  const { conditions, operations, reads } = transaction;
+  const key = operations[0]?.key ?? conditions[0]?.key ?? reads[0] ?? new Uint8Array(0);
+  const value = encodeTransaction(transaction);
+  const precondition = { type: 'none', versions: null } as const;
+  return { type: 'transaction', key, value, contentType: '', precondition, idempotencyKey };
 }

@@ -9,7 +9,7 @@
 import { clockTickPlaceholderKey } from '../../../core/protocol/model/internal-keys.js';
 import type { WriteOperation } from '../../../core/protocol/model/operation.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction-operations.js';
-import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
+import { toTransactionWrite } from '../../../core/protocol/model/transaction.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Clock, LocalReplicas } from '../../ports.js';
@@ -156,12 +156,5 @@ export class ExpirySweeper {
 
 /** Wraps operations that the sweeper initiates in a transaction that can be submitted as a write. */
 function toInternalTransaction(operations: TransactionOperation[]): WriteOperation {
-  return {
-    type: 'transaction',
-    key: operations[0]?.key ?? new Uint8Array(0),
-    value: encodeTransaction({ conditions: [], operations, reads: [] }),
-    contentType: '',
-    precondition: { type: 'none', versions: null },
-    idempotencyKey: '',
-  };
+  return toTransactionWrite({ conditions: [], operations, reads: [] });
 }

@@ -11,10 +11,10 @@ import {
   type KeyRange,
 } from '../../../core/protocol/model/key-range.js';
 import { keyBytesUpperBound } from '../../../core/limits.js';
-import type { RangeQuery } from '../../../core/protocol/model/range-query.js';
+import { pageBytesMax, buildRangeQuery, type RangeQuery } from '../../../core/protocol/model/range-query.js';
 import { maxDelimiterBytes } from '../../../core/protocol/messages/range-read.js';
 import type { DeleteRangeCommand } from '../../service/operations/delete-range.js';
-import { pageBytesMax, buildRangeQuery, type ListCommand } from '../../service/operations/list.js';
+import type { ListCommand } from '../../service/operations/list.js';
 import { malformedQueryError } from '../../service/write.js';
 import { parseBooleanParameter, parseConsistency } from '../request-fields.js';
 

@@ -1,7 +1,7 @@
 /** Writes the rows of an import or a key restore, retries temporary failures, and counts the outcomes. */
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '../../../core/errors.js';
-import { defaultLimits, type Limits } from '../../../core/limits.js';
+import type { Limits } from '../../../core/limits.js';
 import { conflictWithRejectedWrite } from '../../../core/protocol/model/idempotency.js';
 import { runInKeyOrder, readConcurrencyWeight } from '../../cluster/coordinator/batch.js';
 import type { Clock, KvBackend } from '../../ports.js';
@@ -9,7 +9,6 @@ import {
   decodeTransactionOutcome,
   toStoreOperation,
   toWriteResult,
-  encodeTransactionWrite,
   buildTtlReadTransaction,
   type WriteResult,
 } from '../store-operations.js';
@@ -18,6 +17,7 @@ import type { ImportRow } from './import-row.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import { decodeKey } from '../json-fields.js';
 import { resultsOfType } from '../../../core/protocol/model/transaction-operations.js';
+import { toTransactionWrite } from '../../../core/protocol/model/transaction.js';
 
 /**
  * The outcome of importing one row:
@@ -242,7 +242,7 @@ function compareWithCurrentValue(
     const replaced = { outcome: 'replaced', write: guarded({ type: 'ifMatch', versions }) } as const;
     if (!isEqual) return done(replaced);
     const transaction = { ...buildTtlReadTransaction(key, []), conditions: [{ key, version, exists: true }] };
-    store.write({ ...encodeTransactionWrite(transaction, '', defaultLimits), headOnly: true }, (outcome) => {
+    store.write({ ...toTransactionWrite(transaction), headOnly: true }, (outcome) => {
       const result = decodeTransactionOutcome(outcome);
       if (result === null) return done({ detail: 'the expiry of a key could not be read' });
       const hasTtl = resultsOfType('readTtl', result.results).some(({ expiresInMs }) => expiresInMs !== null);

@@ -7,9 +7,9 @@ import { runInKeyOrder } from '../../cluster/coordinator/batch.js';
 import type { Operation } from '../operation.js';
 import type { StoreFailure } from '../store-operations.js';
 import { deleteKeyOperation, type DeleteCommand } from './delete.js';
-import { buildRangeQuery } from './list.js';
 import { unpackRows, type RangeRow } from '../../../core/protocol/wire/packed-rows.js';
 import { inFlightBytes, whenReserved } from '../request-memory.js';
+import { buildRangeQuery } from '../../../core/protocol/model/range-query.js';
 
 export interface DeleteRangeCommand {
   type: 'deleteRange';

@@ -17,10 +17,10 @@ import { thresholds } from '../../../core/performance-thresholds.js';
 import type { Change } from '../../cluster/watch/change.js';
 import type { PartitionLogPositions } from '../../cluster/watch/cursor.js';
 import { costOf } from '../bulk-scheduler.js';
-import { buildRangeQuery } from '../operations/list.js';
 import type { WatchScope } from './watch-command.js';
 import { unpackRows, type RangeRow } from '../../../core/protocol/wire/packed-rows.js';
 import { listWithin, mapEntryBytes } from '../request-memory.js';
+import { buildRangeQuery } from '../../../core/protocol/model/range-query.js';
 
 const pageBytesMax = 256 * 1024;
 /** Maximum memory for the keys that were written during the listing. */

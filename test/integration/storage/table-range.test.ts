@@ -10,13 +10,13 @@ import { TableReader } from '../../../node/storage/table/table-reader.js';
 import '../../support/property-seed.js';
 import { bytesOf, entry, textOf } from './entries.js';
 import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
-import { buildRangeQuery } from '../../../node/service/operations/list.js';
 import { unpackRows } from '../../../core/protocol/wire/packed-rows.js';
 import { LocalRangePageReader } from '../../../node/cluster/coordinator/ranges/local-range-page-reader.js';
 import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
 import type { LocalReplicas } from '../../../node/ports.js';
 import { CommittedChanges } from '../../../core/replication/state/committed-changes.js';
 import { mergeUnapplied } from '../../../core/replication/primary/merge-unapplied-entries.js';
+import { buildRangeQuery } from '../../../core/protocol/model/range-query.js';
 
 const partitions = Array.from({ length: 12 }, (_, partition) => partition);
 const everything: KeyRange = { start: bytesOf(''), end: null };

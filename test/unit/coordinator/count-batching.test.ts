@@ -2,7 +2,7 @@ import { expect, it } from '@jest/globals';
 import type { RangeResponse, RangeReadOutcome } from '../../../core/protocol/messages/range-read.js';
 import { LocalRangePageReader } from '../../../node/cluster/coordinator/ranges/local-range-page-reader.js';
 import { EventLoopBudget } from '../../../node/cluster/event-loop-budget.js';
-import { buildRangeQuery } from '../../../node/service/operations/list.js';
+import { buildRangeQuery } from '../../../core/protocol/model/range-query.js';
 
 it('counting many keys is spread over several event loop iterations', () => {
   const turns: (() => void)[] = [];

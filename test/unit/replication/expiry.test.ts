@@ -3,13 +3,13 @@ import { afterEach, describe, expect, it } from '@jest/globals';
 import { setThresholds } from '../../../core/performance-thresholds.js';
 import { ExpirySweeper } from '../../../node/cluster/expiry/expiry-sweeper.js';
 import { extractChanges } from '../../../node/cluster/watch/change.js';
-import { buildRangeQuery } from '../../../node/service/operations/list.js';
 import { op } from '../../support/operations.js';
 import { put } from './harness.js';
 import { name, Queue, textOf } from './queue-primary.js';
 import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
 import { unpackRows } from '../../../core/protocol/wire/packed-rows.js';
 import { nextBatchLimit } from '../../../core/replication/table/batch-size.js';
+import { buildRangeQuery } from '../../../core/protocol/model/range-query.js';
 
 afterEach(() => setThresholds());
 

@@ -6,8 +6,8 @@ import { minDataKey } from '../../../core/protocol/model/key-range.js';
 import type { Consistency } from '../../../core/protocol/model/operation.js';
 import { ScriptedWorker } from './harness.js';
 import { unpackRows } from '../../../core/protocol/wire/packed-rows.js';
-import { buildRangeQuery } from '../../../node/service/operations/list.js';
 import { mergeUnapplied } from '../../../core/replication/primary/merge-unapplied-entries.js';
+import { buildRangeQuery } from '../../../core/protocol/model/range-query.js';
 
 function startRead(a: ScriptedWorker, numbers: number[], consistency: Consistency = 'linearizable') {
   const outcomes: (string[] | RangeReadOutcome)[] = [];

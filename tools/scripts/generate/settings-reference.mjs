@@ -14,7 +14,6 @@ import { maxRowsPerPage } from '../../../dist/node/rest/routes/range-request.js'
 import { defaultHttpLimits } from '../../../dist/node/rest/server/limits.js';
 import { jsonValuesMax } from '../../../dist/node/service/json-validation.js';
 import { batchBytesMax, batchItemsMax } from '../../../dist/node/service/operations/batch.js';
-import { pageBytesMax } from '../../../dist/node/service/operations/list.js';
 import { ttlSecondsMax } from '../../../dist/node/service/write.js';
 import { controllerSettings, processSettings } from '../../../dist/operator/config.js';
 import { kubernetesSettings } from '../../../dist/operator/kubernetes/settings.js';
@@ -23,6 +22,7 @@ import { flagNames } from '../../../dist/platform/configuration/setting-name.js'
 import { helpSentence, pageWithSections } from './page-sections.mjs';
 import { code, table } from './schema-tables.mjs';
 import { memoryShares, planMemory } from '../../../dist/core/memory/memory-plan.js';
+import { pageBytesMax } from '../../../dist/core/protocol/model/range-query.js';
 
 const count = (value) => value.toLocaleString('en');
 const days = (seconds) => (seconds === 86_400 ? '1 day' : `${count(seconds / 86_400)} days`);
