@@ -24,7 +24,7 @@ import type { RequestHead } from './server/request-head.js';
 import type { PathAndQuery } from './key-path.js';
 import { historyEndpoint } from './routes/history-endpoint.js';
 import { exportEndpoint } from './routes/export-endpoint.js';
-import { ListEndpoint } from './routes/list-endpoint.js';
+import { listEndpoint } from './routes/list-endpoint.js';
 import { WatchEndpoint } from './routes/watch-endpoint.js';
 import { KvEndpoint } from './routes/kv-endpoint.js';
 import { MultiplexEndpoint, NonBlockingKvEndpoint } from './routes/multiplex-endpoint.js';
@@ -56,7 +56,7 @@ const terraform = {
 export const dataRoutes: readonly DataRoute[] = [
   { path: '/v1/batch', pathItem: batchOperations, endpoint: (services) => new BatchEndpoint(services) },
   { path: '/v1/multiplex', pathItem: multiplexOperations, endpoint: multiplex },
-  { path: '/v1/keys', pathItem: listOperations, endpoint: ({ service }) => new ListEndpoint(service) },
+  { path: '/v1/keys', pathItem: listOperations, endpoint: listEndpoint },
   { path: '/v1/txn', pathItem: transactionOperations, endpoint: transactionEndpoint },
   { path: '/v1/claim', pathItem: claimOperations, endpoint: claimEndpoint },
   { path: '/v1/queue', pathItem: queueOperations, endpoint: queueEndpoint },

@@ -5,15 +5,6 @@ import { toJsonValueFields } from '../../platform/json-value-fields.js';
 import { formatVersion } from './key-versions.js';
 
 /**
- * Converts a key's remaining TTL from milliseconds to the `expiresIn` response field, in seconds. Returns an
- * empty object if `ms` is omitted or negative, which means that the key has no TTL or that the TTL is
- * unknown.
- */
-export function remainingTtlSeconds(ms = -1): { expiresIn?: number } {
-  return ms < 0 ? {} : { expiresIn: ms / 1_000 };
-}
-
-/**
  * Returns the error for a request that was rejected, for the reason `problem`, before it changed any data.
  */
 export function notAppliedError(code: ErrorCode, problem: string): KvorumError {

@@ -54,13 +54,10 @@ export function errorResponses(...codes: ErrorCode[]): Record<string, object> {
   return Object.fromEntries(
     [...byStatus].map(([status, all]) => {
       const description = all.map((code) => `${errorKinds[code].title} (\`${code}\`)`).join('; ');
-      return [String(status), { description, headers: problemHeaders(status), content: problemContent }];
+      const headers = { ...ownHeaders(status), ...(status >= 500 ? { 'X-Request-Id': requestIdSent } : {}) };
+      return [String(status), { description, headers, content: problemContent }];
     }),
   );
-}
-
-function problemHeaders(status: number): Record<string, object> {
-  return { ...ownHeaders(status), ...(status >= 500 ? { 'X-Request-Id': requestIdSent } : {}) };
 }
 
 function ownHeaders(status: number): Record<string, object> {

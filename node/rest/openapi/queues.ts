@@ -13,7 +13,7 @@ import {
   writeHeaders,
   waitedSecondsHeaders,
 } from './components.js';
-import { json, keySchema, responseOf } from './schema-builders.js';
+import { keySchema, responseOf } from './schema-builders.js';
 
 const seconds = { type: 'number', minimum: 0, maximum: claimSecondsMax };
 
@@ -68,11 +68,10 @@ export const claimOperations = {
       requestIdParameter,
     ],
     responses: {
-      '200': {
-        description: 'The job. `DELETE` with its version in `If-Match` completes it.',
-        headers: { ...writeHeaders, ...waitedSecondsHeaders },
-        content: json('ClaimResult'),
-      },
+      '200': responseOf('ClaimResult', 'The job. `DELETE` with its version in `If-Match` completes it.', {
+        ...writeHeaders,
+        ...waitedSecondsHeaders,
+      }),
       '204': { description: 'No job is available.', headers: waitedSecondsHeaders },
       ...writeErrorCodes,
       ...errorResponses('ttl-expired'),
@@ -96,11 +95,11 @@ export const redriveOperations = {
       requestIdParameter,
     ],
     responses: {
-      '200': {
-        description: 'The job is in its queue again, under the returned key.',
-        headers: writeHeaders,
-        content: json('WriteResult'),
-      },
+      '200': responseOf(
+        'WriteResult',
+        'The job is in its queue again, under the returned key.',
+        writeHeaders,
+      ),
       ...writeErrorCodes,
       ...errorResponses('key-not-found'),
     },

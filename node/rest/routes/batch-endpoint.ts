@@ -11,7 +11,7 @@ import {
   type BatchItemResult,
   type BatchResult,
 } from '../../service/operations/batch.js';
-import { remainingTtlSeconds, notAppliedError, storedValueToJson } from '../../service/json-fields.js';
+import { notAppliedError, storedValueToJson } from '../../service/json-fields.js';
 import { formatVersion } from '../../service/key-versions.js';
 import type { Endpoint, RespondCallback, EndpointDependencies } from '../endpoint.js';
 import type { RequestHead } from '../server/request-head.js';
@@ -89,7 +89,7 @@ function itemJson(result: BatchItemResult): ItemJson {
       return {
         status: result.created ? 201 : 200,
         version: formatVersion(result.version),
-        ...remainingTtlSeconds(result.expiresInMs),
+        ...(result.expiresInMs === undefined ? {} : { expiresIn: result.expiresInMs / 1_000 }),
         ...(result.claimExpiresInMs === undefined ? {} : { claimExpiresIn: result.claimExpiresInMs / 1_000 }),
         ...(result.replayed ? { replayed: true } : {}),
       };

@@ -1,11 +1,8 @@
 /** `/v1/keys`: lists, counts or deletes the keys in a range. */
 import { problemResponse, type HttpResponse } from '../../../platform/http/response.js';
-import type { KvService } from '../../service/kv-service.js';
-import type { Caller } from '../../service/operation.js';
 import type { DeleteRangeResult } from '../../service/operations/delete-range.js';
-import type { Endpoint, RespondCallback } from '../endpoint.js';
-import type { RequestHead } from '../server/request-head.js';
-import { parseQuery, type PathAndQuery } from '../key-path.js';
+import type { EndpointDependencies, Endpoint } from '../endpoint.js';
+import { parseQuery } from '../key-path.js';
 import { errorCodeByReason } from './kv-response.js';
 import { rejectConditionalHeaders } from '../request-fields.js';
 import {
@@ -17,23 +14,21 @@ import {
 } from './range-request.js';
 import { rangeJsonResponse, formatListResponse } from './range-response.js';
 
-export class ListEndpoint implements Endpoint<RangeCommand> {
-  readonly executesCommands = true;
-  readonly bodyBytesMax = 0;
+export const listEndpoint = ({ service }: EndpointDependencies): Endpoint<RangeCommand> => ({
+  executesCommands: true,
+  bodyBytesMax: 0,
 
-  constructor(private readonly service: KvService) {}
-
-  accept(head: RequestHead, { query }: PathAndQuery): RangeCommand {
+  accept(head, { query }) {
     if (head.method !== 'DELETE') return parseListCommand(parseQuery(query, listParameters));
     rejectConditionalHeaders(head);
     return parseRangeDelete(parseQuery(query, rangeDeleteParameters));
-  }
+  },
 
-  perform(command: RangeCommand, caller: Caller, respond: RespondCallback): void {
-    if (command.type === 'list') this.service.execute(caller, command, formatListResponse, respond);
-    else this.service.execute(caller, command, deleteRangeResponse, respond);
-  }
-}
+  perform(command, caller, respond) {
+    if (command.type === 'list') service.execute(caller, command, formatListResponse, respond);
+    else service.execute(caller, command, deleteRangeResponse, respond);
+  },
+});
 
 function deleteRangeResponse(_command: unknown, result: DeleteRangeResult): HttpResponse {
   if (result.type === 'deleted')
