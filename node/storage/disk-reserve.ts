@@ -58,9 +58,8 @@ export class DiskReserve {
     try {
       await writeFile(temporary, randomBytes(reserveBytes), { flush: true });
       await rename(temporary, reservePath(this.directory));
-    } catch (error) {
+    } finally {
       await rm(temporary, { force: true });
-      throw error;
     }
   }
 }

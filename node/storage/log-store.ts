@@ -164,8 +164,8 @@ export class LogStore implements ReplicationLogStore {
    * that may still be needed.
    */
   get fileSpace(): { freeBytes: number; usedBytes: number } {
-    const { freeSlots, usedSlots } = this.file;
-    return { freeBytes: freeSlots * blockBytes, usedBytes: usedSlots * blockBytes };
+    const { freeCount, usedCount } = this.file.slots;
+    return { freeBytes: freeCount * blockBytes, usedBytes: usedCount * blockBytes };
   }
 
   submit(commands: LogWriterCommand[], done: (results: LogWriterResult[]) => void): void {
@@ -322,7 +322,7 @@ export class LogStore implements ReplicationLogStore {
       if (isCommitted) this.commitStrategy.recordCommit(ms, performance.now(), batch);
       commitSeconds.record(ms / 1_000);
       commitEntries.record(entryCount(batch.commands));
-      this.checkpoints.onCommit(this.file.takeWrittenBlocks());
+      this.checkpoints.onCommit(this.file.slots.takeWrittenBlocks());
     }
     let offset = 0;
     for (const { count, done } of batch.submitted) {

@@ -148,15 +148,17 @@ export class LogBlockAllocator {
     return this.latest.record * itemsBound + this.latest.items;
   }
 
+  /** Number of fixed-size blocks in the log file that are free to be overwritten. */
   get freeCount(): number {
     return this.free.length;
   }
 
+  /** Number of fixed-size blocks in the log file that hold entries which are still needed. */
   get usedCount(): number {
     return this.slotCount - this.free.length;
   }
 
-  /** Returns the number of blocks written since the last call. */
+  /** Returns the number of blocks written since the last call, including those of failed transactions. */
   takeWrittenBlocks(): number {
     const written = this.writtenBlocks;
     this.writtenBlocks = 0;

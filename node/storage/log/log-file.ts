@@ -56,8 +56,6 @@ export interface LogFileOptions {
   worker?: string;
   /** Whether to verify the checksum of every entry on opening. Defaults to false. */
   verify?: boolean | 'afterUncleanEnd';
-  /** Maximum file size in pages, for tests of a full disk. */
-  maxPages?: number;
   /** Overrides the schema migrations, for tests that simulate a later release. */
   migrations?: readonly Migration[];
 }
@@ -94,7 +92,7 @@ export class LogFile {
     try {
       if (typeof source === 'string') source = opened = new Database(source, { timeout: busyTimeoutMs });
       this.database = source;
-      configureLogDatabase(this.database, options.maxPages);
+      configureLogDatabase(this.database);
       const { migrations = logMigrations } = options;
       migrateSchema(this.database, sqliteApplicationIds.log, migrations);
       this.tables = new LogTables(this.database, migrations);
@@ -167,17 +165,7 @@ export class LogFile {
     return this.state.replica(partition);
   }
 
-  /** Number of fixed-size blocks in the log file that are free to be overwritten. */
-  get freeSlots(): number {
-    return this.state.slots.freeCount;
-  }
-
-  /** Number of fixed-size blocks in the log file that hold entries which are still needed. */
-  get usedSlots(): number {
-    return this.state.slots.usedCount;
-  }
-
-  /** The allocator of the file's blocks. Callers may use it only to shrink the file. */
+  /** The allocator of the file's blocks. Callers may use it only to read statistics and to shrink the file. */
   get slots(): LogBlockAllocator {
     return this.state.slots;
   }
@@ -185,11 +173,6 @@ export class LogFile {
   /** Frees the blocks of some compacted entries, as each commit does. Returns whether more remain. */
   releaseCompacted(): boolean {
     return this.state.releaseSome();
-  }
-
-  /** Returns the number of blocks written since the last call, including those of failed transactions. */
-  takeWrittenBlocks(): number {
-    return this.state.slots.takeWrittenBlocks();
   }
 
   /**
@@ -371,14 +354,13 @@ export class LogFile {
  * Automatic WAL checkpoints are disabled, because they would delay commits. They are scheduled separately
  * instead.
  */
-export function configureLogDatabase(database: Database.Database, maxPages?: number): void {
+export function configureLogDatabase(database: Database.Database): void {
   enableIncrementalVacuum(database);
   database.pragma('journal_mode = WAL');
   database.pragma('synchronous = FULL');
   database.pragma('wal_autocheckpoint = 0');
   setWalSizeLimit(database);
   database.pragma('cache_size = -4096');
-  if (maxPages !== undefined) database.pragma(`max_page_count = ${maxPages}`);
 }
 
 function isValidEntry(bytes: Uint8Array, epoch: number, seq: number): boolean {

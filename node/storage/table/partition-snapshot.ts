@@ -68,18 +68,9 @@ export class PartitionSnapshotReader {
     if (this.rowsDone) return true;
     const rows = this.rowStatement.iterate(this.slot, this.lastKey);
     for (const columns of rows) {
-      const { key, epoch, seq, contentType, metadata, value, checksum } = parseRowColumns(columns);
-      snapshotRecordCodec.write(writer, {
-        type: 'row',
-        key,
-        epoch,
-        seq,
-        contentType,
-        metadata,
-        value,
-        checksum,
-      });
-      this.lastKey = key;
+      const row = parseRowColumns(columns);
+      snapshotRecordCodec.write(writer, Object.assign(row, { type: 'row' } as const));
+      this.lastKey = row.key;
       if (writer.at >= maxBytes) return false;
     }
     this.rowsDone = true;

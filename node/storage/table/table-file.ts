@@ -21,13 +21,11 @@ import {
   type Entry,
   toKeyString,
 } from '../../../core/protocol/wire/log-entry.js';
-import type { Row } from '../../../core/protocol/model/operation.js';
-import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import type { IdempotencyLimits } from '../../../core/replication/state/partition-clock.js';
 import type { ReceivedSnapshotChunk, TableCleanup } from '../../../core/replication/state/replica-effect.js';
 import { oldestDataFormat } from '../../../core/ring/data-format.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
-import type { StoredJobs, AppliedPosition, IdempotencyRecord } from '../../ports.js';
+import type { AppliedPosition } from '../../ports.js';
 import { truncateWal, makeCommitsDurable, setWalSizeLimit, tryCheckpoint } from '../wal.js';
 import { migrateSchema, migrateForDataFormat, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
@@ -49,15 +47,12 @@ import { TableRows } from './table-rows.js';
 import { tableMigrations } from './table-schema.js';
 import { TableSlots, type TableReplica, type StagedSnapshot } from './table-slots.js';
 import { sqliteApplicationIds } from '../../../platform/store-header.js';
-import type { Deadline, DeadlineRead } from '../../../core/replication/primary/deadline-scan.js';
 import { minMemoryLimit, planCaches } from '../../../core/memory/memory-plan.js';
 
 export interface TableFileOptions {
   /** Store ID to use if the file is new. */
   newStoreId: string;
   limits: IdempotencyLimits & { memoryLimit?: number };
-  /** Maximum file size in pages, for tests of a full disk. */
-  maxPages?: number;
   /** Overrides the schema migrations, for tests that simulate a later release. */
   migrations?: readonly Migration[];
 }
@@ -82,7 +77,8 @@ export class TableFile {
   private readonly slots: TableSlots;
   private readonly rows: TableRows;
   private readonly idempotencyRecords: IdempotencyRecords;
-  private readonly reader: TableReader;
+  /** Reads through the writable connection. */
+  readonly reader: TableReader;
   private readonly migrations: readonly Migration[];
   private synced: AppliedPosition[];
   private failed = false;
@@ -100,7 +96,7 @@ export class TableFile {
     try {
       if (typeof source === 'string') source = opened = new Database(source, { timeout: busyTimeoutMs });
       this.database = source;
-      configure(this.database, options.maxPages);
+      configure(this.database);
       const { tableWriter } = planCaches(options.limits.memoryLimit ?? minMemoryLimit);
       this.database.pragma(`cache_size = -${tableWriter / 1024}`);
       this.migrations = options.migrations ?? tableMigrations;
@@ -120,40 +116,6 @@ export class TableFile {
   private openStore(newStoreId: string): string {
     this.database.prepare('INSERT OR IGNORE INTO store VALUES (1, ?, 0)').run(newStoreId);
     return this.database.prepare<[], string>('SELECT store_id FROM store').pluck().get() ?? '';
-  }
-
-  /** Returns the row of a key, or null if the key does not exist. @throws StorageError */
-  get(partition: number, key: Uint8Array, headOnly?: boolean): Row | null | 'corrupt' {
-    return this.reader.get(partition, key, headOnly);
-  }
-
-  /** Returns whether a key exists, without reading its value. @throws StorageError */
-  has(partition: number, key: Uint8Array): boolean | 'corrupt' {
-    return this.reader.has(partition, key);
-  }
-
-  /** Reads the rows in a key range of `partitions`. @throws StorageError */
-  readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {
-    return this.reader.readRange(partitions, read);
-  }
-
-  /** Reads the index of deadlines. @throws StorageError */
-  readDeadlines(partition: number, read: DeadlineRead): Deadline[] | 'corrupt' {
-    return this.reader.readDeadlines(partition, read);
-  }
-
-  /** Returns the size of a key's value, or 0 if the row is missing or corrupt. @throws StorageError */
-  valueBytes(partition: number, key: Uint8Array): number {
-    return this.reader.valueBytes(partition, key);
-  }
-
-  readJobs<T>(partition: number, read: (jobs: StoredJobs) => T): T | 'corrupt' {
-    return this.reader.readJobs(partition, read);
-  }
-
-  /** Returns the stored result for an idempotency key, or null if there is none. @throws StorageError */
-  getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
-    return this.reader.getIdempotencyRecord(partition, idempotencyKey);
   }
 
   positions(): AppliedPosition[] {
@@ -458,11 +420,10 @@ export class TableFile {
   }
 }
 
-function configure(database: Database.Database, maxPages: number | undefined): void {
+function configure(database: Database.Database): void {
   enableIncrementalVacuum(database);
   database.pragma('journal_mode = WAL');
   database.pragma('synchronous = NORMAL');
   database.pragma('wal_autocheckpoint = 10000');
   setWalSizeLimit(database);
-  if (maxPages !== undefined) database.pragma(`max_page_count = ${maxPages}`);
 }

@@ -112,7 +112,7 @@ async function benchTable(): Promise<void> {
   });
   const keys = Array.from({ length: 50_000 }, (_, index) => bytesOf(keyOf(1 + ((index * 7_919) % 100_000))));
   await measure('table, point reads', keys.length, () => {
-    for (const key of keys) if (table.get(1, key) === null) throw new Error('a key is missing');
+    for (const key of keys) if (table.reader.get(1, key) === null) throw new Error('a key is missing');
   });
   table.close();
 }

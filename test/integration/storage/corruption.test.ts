@@ -156,11 +156,11 @@ function checkTable(table: TableFile, partition: number, throughSeq: number): bo
   let intact = true;
   for (let seq = 1; seq <= throughSeq; seq += 1) {
     const expected = decodeEntryContent(written(partition, seq));
-    const row = table.get(partition, bytesOf(`key-${seq}`));
+    const row = table.reader.get(partition, bytesOf(`key-${seq}`));
     if (row === null || row === 'corrupt') intact = false;
     else judge([textOf(row.value), row.version], [textOf(expected.value), expected.version]);
     if (expected.idempotencyKey !== '') {
-      const reply = table.getIdempotencyRecord(partition, expected.idempotencyKey);
+      const reply = table.reader.getIdempotencyRecord(partition, expected.idempotencyKey);
       if (reply === null) intact = false;
       else judge([reply.version, reply.idempotencyKey], [expected.version, expected.idempotencyKey]);
     }

@@ -58,7 +58,8 @@ function freeBytes(directory: string): number {
  * only and without threads.
  */
 function withinBound(directory: string): void {
-  const log = new LogFile(path.join(directory, 'log.db'), { clusterId: 'c', newStoreId: 'a1', maxPages: 60 });
+  const log = new LogFile(path.join(directory, 'log.db'), { clusterId: 'c', newStoreId: 'a1' });
+  log.database.pragma('max_page_count = 60');
   log.commit([promise(1, 1), sync(1, 1)]);
   let seq = 0;
   const write = () => {

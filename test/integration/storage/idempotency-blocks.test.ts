@@ -28,7 +28,7 @@ function keyed(seq: number, idempotencyKey: string, logTime = 5_000): Entry {
 }
 
 function seqOf(table: TableFile, idempotencyKey: string): number | null {
-  return table.getIdempotencyRecord(1, idempotencyKey)?.version.seq ?? null;
+  return table.reader.getIdempotencyRecord(1, idempotencyKey)?.version.seq ?? null;
 }
 
 function blocksIn(table: TableFile): number {
@@ -54,7 +54,7 @@ describe('idempotency records (saved results of writes, stored on disk in blocks
     write(table, [keyed(5, 'c')]);
     expect(blocksIn(table)).toBe(2);
     expect(['a', 'b', 'c', 'd'].map((key) => seqOf(table, key))).toEqual([1, 3, 5, null]);
-    expect(table.getIdempotencyRecord(1, 'b')).toEqual({
+    expect(table.reader.getIdempotencyRecord(1, 'b')).toEqual({
       idempotencyKey: 'b',
       version: { epoch: 5, seq: 3 },
       created: true,
@@ -114,7 +114,7 @@ describe('idempotency records (saved results of writes, stored on disk in blocks
     const idOf = (key: string, value: string) =>
       idempotencyRecordIdOf({ ...put(key), value: Buffer.from(value), idempotencyKey: 'i' });
     write(table, [keyed(1, idOf('a', '1')), keyed(2, idOf('b', '1')), keyed(3, 'i')]);
-    expect(table.getIdempotencyRecord(1, idOf('a', '2'))?.idempotencyKey).toBe(idOf('a', '1'));
+    expect(table.reader.getIdempotencyRecord(1, idOf('a', '2'))?.idempotencyKey).toBe(idOf('a', '1'));
     const ids = [idOf('a', '1'), idOf('b', '2'), idOf('c', '1'), 'i'];
     expect(ids.map((id) => seqOf(table, id))).toEqual([1, 2, null, 3]);
   });

@@ -73,14 +73,14 @@ it('follows the rows, is rebuilt from a snapshot, and is empty after all jobs ar
   const random = new Random(1, 'jobs');
   for (let step = 0; step < 200; step += 1) {
     write(random.pick(keys), random.pick(['ready', 'delayed', 'claimed', 'deleted'] as const));
-    expect(table.readJobs(1, readAll)).toEqual(readAll(scanJobs(rows)));
+    expect(table.reader.readJobs(1, readAll)).toEqual(readAll(scanJobs(rows)));
   }
   const snapshot = table.openSnapshot(1);
   table.stage(1, { number: 2, atSeq: seq, chunk: 0, ...snapshot.read(1e9) });
   snapshot.close();
   table.installSnapshot(1, 2);
   while (table.reclaim(2));
-  expect(table.readJobs(1, readAll)).toEqual(readAll(scanJobs(rows)));
+  expect(table.reader.readJobs(1, readAll)).toEqual(readAll(scanJobs(rows)));
   for (const key of keys) write(key, 'deleted');
   for (const name of ['rows', 'jobs', 'job_counts'])
     expect(table.database.prepare(`SELECT * FROM ${name}`).all()).toEqual([]);

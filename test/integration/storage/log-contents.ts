@@ -32,7 +32,7 @@ export function slotCount(database: Database.Database): number {
 export function expectAllSlotsFree(log: LogFile): void {
   log.commit([1, 2].map((partition) => ({ type: 'trim', partition, throughSeq: 1e9 })));
   const latest = log.database.prepare('SELECT max(slot) FROM log').pluck().get();
-  expect([log.freeSlots, latest]).toEqual([slotCount(log.database), slotCount(log.database)]);
+  expect([log.slots.freeCount, latest]).toEqual([slotCount(log.database), slotCount(log.database)]);
 }
 
 /** Reopens the log, verifies all checksums, and returns the partition's entries as `storedEntries` does. */

@@ -164,9 +164,9 @@ describe('LogFile', () => {
     log.commit([{ type: 'trim', partition: 1, throughSeq: 600 }]);
     expect(seqs(log, 1, 600)).toEqual([]);
     expect(seqs(log, 1, 601)).toHaveLength(400);
-    expect(log.freeSlots).toBeGreaterThan(slots / 2);
+    expect(log.slots.freeCount).toBeGreaterThan(slots / 2);
     const again = open(database);
-    expect(again.freeSlots).toBe(log.freeSlots);
+    expect(again.slots.freeCount).toBe(log.slots.freeCount);
     expect(seqs(again, 1, 601)).toHaveLength(400);
     again.commit([append(1, 5, entries(5, 1_001, 1_500))]);
     expect(slotCount(database)).toBe(slots);
@@ -283,7 +283,8 @@ describe('LogFile', () => {
 
   it('rolls back a transaction when the disk is full, and continues when space is available', () => {
     const database = new Database(':memory:');
-    const log = new LogFile(database, { ...identity, maxPages: 40 });
+    const log = new LogFile(database, identity);
+    log.database.pragma('max_page_count = 40');
     log.commit(started);
     const large = entry(5, 4, { value: 'x'.repeat(300_000) });
     const commands: LogWriterCommand[] = [

@@ -184,12 +184,12 @@ describe('LogFile against a model', () => {
           rejected += expected.filter((status) => status === 'refused').length;
           taken += expected.filter((status) => status === 'done').length;
           if (then === 'reopen') {
-            const { freeSlots } = log;
+            const freeSlots = log.slots.freeCount;
             log.close();
             log = new LogFile(file, { ...options, verify: true });
             expect([...log.corruptSeqs]).toEqual([]);
             // Slot accounting is the same after reopening: no slot leaks and no live slot is freed.
-            expect(log.freeSlots).toBe(freeSlots);
+            expect(log.slots.freeCount).toBe(freeSlots);
           }
           expectSame(log, model);
         }

@@ -61,12 +61,12 @@ describe('shrinking the log file', () => {
             if (plan === null) continue;
             expect(new LogTables(database).shrink(plan)).toBe('done');
             log.slots.shrunk(plan);
-            expect(slotCount(database)).toBe(log.freeSlots + log.usedSlots);
+            expect(slotCount(database)).toBe(log.slots.freeCount + log.slots.usedCount);
             expect([contentsOf(log), contentsOf(openLog(database))]).toEqual([before, before]);
           }
         }
         shrinkLog(log, database);
-        expect(log.freeSlots).toBeLessThanOrEqual(1);
+        expect(log.slots.freeCount).toBeLessThanOrEqual(1);
         expect(contentsOf(openLog(database))).toEqual(contentsOf(log));
         database.close();
       }),

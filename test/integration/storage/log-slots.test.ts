@@ -47,12 +47,12 @@ describe('block storage in the replication log file', () => {
     const log = open(database);
     log.commit([...initialBoot, append(1, 5, entries(5, 1, 5)), append(2, 5, entries(5, 1, 5))]);
     log.commit([{ type: 'trim', partition: 1, throughSeq: 5 }]);
-    expect(log.freeSlots).toBe(0);
+    expect(log.slots.freeCount).toBe(0);
     expect(entriesAfterReopen(database, 2)).toHaveLength(5);
     log.commit([{ type: 'trim', partition: 2, throughSeq: 5 }]);
-    expect(log.freeSlots).toBe(1);
+    expect(log.slots.freeCount).toBe(1);
     log.commit([append(2, 5, entries(5, 6, 6))]);
-    expect([slotCount(database), log.freeSlots]).toEqual([1, 0]);
+    expect([slotCount(database), log.slots.freeCount]).toEqual([1, 0]);
     expect(entriesAfterReopen(database, 2)).toEqual([[5, 6]]);
   });
 
@@ -73,7 +73,7 @@ describe('block storage in the replication log file', () => {
       [5, 4],
     ]);
     expect(entriesAfterReopen(database, 2)).toEqual([[5, 1]]);
-    expect(open(database).freeSlots).toBe(log.freeSlots);
+    expect(open(database).slots.freeCount).toBe(log.slots.freeCount);
   });
 
   it('packs the large entries of one transaction contiguously', () => {
@@ -94,7 +94,7 @@ describe('block storage in the replication log file', () => {
     }
     // A record keeps all of its slots while any of its entries is live.
     log.commit([{ type: 'trim', partition: 1, throughSeq: 14 }]);
-    expect(log.freeSlots).toBeLessThan(14);
+    expect(log.slots.freeCount).toBeLessThan(14);
     expect(entriesAfterReopen(database, 2)).toHaveLength(2);
     expectAllSlotsFree(log);
   });
@@ -181,9 +181,9 @@ describe('block storage in the replication log file', () => {
       expect(new Set(results.map(({ status }) => status))).toEqual(new Set(['full']));
       database.pragma('max_page_count = 100000');
       expect(storedEntries(log, 1)).toEqual(entries(5, 5, 12).map(({ epoch, seq }) => [epoch, seq]));
-      expect(open(database).freeSlots).toBe(log.freeSlots);
+      expect(open(database).slots.freeCount).toBe(log.slots.freeCount);
       log.commit([append(1, 5, entries(5, 13, 14)), append(2, 5, entries(5, 4, 9))]);
-      expect(open(database).freeSlots).toBe(log.freeSlots);
+      expect(open(database).slots.freeCount).toBe(log.slots.freeCount);
       for (const one of [log, open(database)]) {
         expect(storedEntries(one, 1)).toEqual(entries(5, 5, 14).map(({ epoch, seq }) => [epoch, seq]));
         expect(storedEntries(one, 2)).toHaveLength(9);
@@ -322,12 +322,12 @@ describe('block storage in the replication log file', () => {
     const log = open(database);
     log.commit([...initialBoot, append(1, 5, entries(5, 1, 50_000)), append(2, 5, entries(5, 1, 9))]);
     log.commit([{ type: 'trim', partition: 1, throughSeq: 50_000 }]);
-    const first = log.freeSlots;
+    const first = log.slots.freeCount;
     expect(first).toBeGreaterThan(0);
     expect(first).toBeLessThan(slotCount(database) / 2);
     expect(entriesAfterReopen(database, 2)).toHaveLength(9);
     for (let seq = 10; seq <= 14; seq += 1) log.commit([append(2, 5, entries(5, seq, seq))]);
-    expect(log.freeSlots).toBeGreaterThan(slotCount(database) - 5);
+    expect(log.slots.freeCount).toBeGreaterThan(slotCount(database) - 5);
     expectAllSlotsFree(log);
     expect(entriesAfterReopen(database, 1)).toEqual([]);
   });

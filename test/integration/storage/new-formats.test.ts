@@ -47,11 +47,10 @@ describe('a log entry in a new data format', () => {
   let table: TableFile;
 
   /** Opens the files as the next release would. */
-  function openLater(maxPages?: number): void {
-    const bound = maxPages === undefined ? {} : { maxPages };
+  function openLater(): void {
     const paths = { log: path.join(directory, 'log.db'), table: path.join(directory, 'table.db') };
-    log = new LogFile(paths.log, { ...identity, ...bound, migrations: later(logMigrations) });
-    table = new TableFile(paths.table, { ...identity, ...bound, migrations: later(tableMigrations) });
+    log = new LogFile(paths.log, { ...identity, migrations: later(logMigrations) });
+    table = new TableFile(paths.table, { ...identity, migrations: later(tableMigrations) });
   }
 
   function closeBoth(): void {
@@ -97,7 +96,8 @@ describe('a log entry in a new data format', () => {
 
   it('does not prevent a downgrade if writing it fails because the disk is full', async () => {
     closeBoth();
-    openLater(1);
+    openLater();
+    for (const { database } of [log, table]) database.pragma('max_page_count = 1');
     expect(log.commit([append(1, 5, [ofNextFormat(2)])])).toEqual([{ status: 'full' }]);
     expect(table.apply([{ partition: 1, entries: [ofNextFormat(2)] }])).toBe('full');
     expect([schemaOf(log).number, schemaOf(table).number]).toEqual([logSchema, tableSchema]);

@@ -42,13 +42,13 @@ function apply(...changes: Change[]): void {
 }
 
 function stateOf(key: string, headOnly = false) {
-  const row = table.get(1, bytesOf(key), headOnly);
+  const row = table.reader.get(1, bytesOf(key), headOnly);
   if (row === null || row === 'corrupt') return row;
   return { seq: row.version.seq, bytes: row.value.length, expiresAt: row.metadata?.expiresAt };
 }
 
 function deadlines({ at = 0, key = '', through = Infinity, limit = 10 } = {}) {
-  const found = table.readDeadlines(1, { after: { at, key: bytesOf(key) }, through, limit });
+  const found = table.reader.readDeadlines(1, { after: { at, key: bytesOf(key) }, through, limit });
   return found === 'corrupt' ? found : found.map((each) => `${each.at} ${textOf(each.key)}`);
 }
 

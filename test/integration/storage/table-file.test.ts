@@ -15,7 +15,7 @@ function open(database = new Database(':memory:')): TableFile {
 }
 
 function valueOf(table: TableFile, partition: number, key: string): string | null {
-  const row = table.get(partition, bytesOf(key));
+  const row = table.reader.get(partition, bytesOf(key));
   if (row === 'corrupt') throw new Error('corrupt');
   return row === null ? null : textOf(row.value);
 }
@@ -58,7 +58,7 @@ describe('TableFile', () => {
     expect(valueOf(table, 1, 'b')).toBe('');
     expect(valueOf(table, 2, 'a')).toBe('other');
     expect(valueOf(table, 3, 'a')).toBeNull();
-    expect(table.get(1, bytesOf('a'))).toMatchObject({
+    expect(table.reader.get(1, bytesOf('a'))).toMatchObject({
       version: { epoch: 5, seq: 2 },
       contentType: 'text/plain',
     });
@@ -117,10 +117,10 @@ describe('TableFile', () => {
     const table = open();
     const first = entry(5, 1);
     const { key } = decodeEntryContent(first);
-    expect(table.has(1, key)).toBe(false);
+    expect(table.reader.has(1, key)).toBe(false);
     table.apply([{ partition: 1, entries: [first] }]);
-    expect(table.has(1, key)).toBe(true);
-    expect(table.has(2, key)).toBe(false);
+    expect(table.reader.has(1, key)).toBe(true);
+    expect(table.reader.has(2, key)).toBe(false);
     const plan = table.database
       .prepare('EXPLAIN QUERY PLAN SELECT 1 FROM rows WHERE slot = 1 AND key = ?')
       .all(key);
@@ -131,17 +131,17 @@ describe('TableFile', () => {
     const table = open();
     const first = entry(5, 1, { idempotencyKey: 'i', created: false, logTime: 5_000 });
     table.apply([{ partition: 1, entries: [first] }]);
-    expect(table.getIdempotencyRecord(1, 'i')).toEqual({
+    expect(table.reader.getIdempotencyRecord(1, 'i')).toEqual({
       idempotencyKey: 'i',
       version: { epoch: 5, seq: 1 },
       created: false,
       kind: 'put',
     });
-    expect(table.getIdempotencyRecord(2, 'i')).toBeNull();
+    expect(table.reader.getIdempotencyRecord(2, 'i')).toBeNull();
     table.apply([{ partition: 1, entries: [entry(5, 2, { logTime: 6_000 })] }]);
-    expect(table.getIdempotencyRecord(1, 'i')).not.toBeNull();
+    expect(table.reader.getIdempotencyRecord(1, 'i')).not.toBeNull();
     table.apply([{ partition: 1, entries: [entry(5, 3, { logTime: 6_001 })] }]);
-    expect(table.getIdempotencyRecord(1, 'i')).toBeNull();
+    expect(table.reader.getIdempotencyRecord(1, 'i')).toBeNull();
   });
 
   it('never evicts an idempotency record before its minimum TTL, regardless of the count', () => {
@@ -151,11 +151,11 @@ describe('TableFile', () => {
     for (let seq = 1; seq <= 50; seq += 1) write(seq, 5_000);
     write(51, 5_100);
     expect(table.replica(1)?.idempotencyCount).toBe(51);
-    expect(table.getIdempotencyRecord(1, 'i1')).not.toBeNull();
+    expect(table.reader.getIdempotencyRecord(1, 'i1')).not.toBeNull();
     write(52, 5_101);
     expect(table.replica(1)?.idempotencyCount).toBe(3);
-    expect(table.getIdempotencyRecord(1, 'i49')).toBeNull();
-    expect(table.getIdempotencyRecord(1, 'i50')).not.toBeNull();
+    expect(table.reader.getIdempotencyRecord(1, 'i49')).toBeNull();
+    expect(table.reader.getIdempotencyRecord(1, 'i50')).not.toBeNull();
   });
 
   it.each([1, 500, 1e9])(
@@ -195,9 +195,10 @@ describe('TableFile', () => {
     for (const table of [source, target]) table.apply([{ partition: 1, entries: rest }]);
     expect(contents(target, 1)).toBe(contents(source, 1));
     target.apply([{ partition: 1, entries: [entry(5, 45, { logTime: 1_700_000_001_100 })] }]);
-    expect([target.getIdempotencyRecord(1, 'i1'), target.getIdempotencyRecord(1, 'i4')?.version.seq]).toEqual(
-      [null, 44],
-    );
+    expect([
+      target.reader.getIdempotencyRecord(1, 'i1'),
+      target.reader.getIdempotencyRecord(1, 'i4')?.version.seq,
+    ]).toEqual([null, 44]);
   });
 
   it('provides a snapshot that excludes later writes, even for an empty partition', () => {
@@ -256,22 +257,23 @@ describe('TableFile', () => {
     const changes = ["value = x'00'", 'seq = 9', "content_type = 'x'", 'checksum = 1'];
     for (const change of changes) {
       table.database.exec(`SAVEPOINT s; UPDATE rows SET ${change} WHERE seq = 2`);
-      expect(table.get(1, bytesOf('key-2'))).toBe('corrupt');
+      expect(table.reader.get(1, bytesOf('key-2'))).toBe('corrupt');
       table.database.exec('ROLLBACK TO s; RELEASE s');
     }
     expect(valueOf(table, 1, 'key-2')).toBe('value-2');
     table.database.exec('UPDATE reply_blocks SET checksum = 8');
-    expect(() => table.getIdempotencyRecord(1, 'i')).toThrow('corrupt');
+    expect(() => table.reader.getIdempotencyRecord(1, 'i')).toThrow('corrupt');
   });
 
   it('rolls back when the disk is full, and continues when space is available', () => {
     const database = new Database(':memory:');
-    const table = new TableFile(database, { ...options, maxPages: 40 });
+    const table = new TableFile(database, options);
+    table.database.pragma('max_page_count = 40');
     table.apply([{ partition: 1, entries: entries(5, 1, 2) }]);
     const large = entry(5, 3, { value: 'x'.repeat(300_000), idempotencyKey: 'i' });
     expect(table.apply([{ partition: 1, entries: [large] }])).toBe('full');
     expect(table.positions()).toEqual([{ partition: 1, seq: 2 }]);
-    expect(table.getIdempotencyRecord(1, 'i')).toBeNull();
+    expect(table.reader.getIdempotencyRecord(1, 'i')).toBeNull();
     database.pragma('max_page_count = 100000');
     expect(table.apply([{ partition: 1, entries: [large] }])).toBe('applied');
     expect(table.positions()).toEqual([{ partition: 1, seq: 3 }]);

@@ -35,7 +35,7 @@ function tableOf(writes: readonly Write[], file = ':memory:'): TableFile {
 }
 
 function readOnce(table: TableFile | TableReader, from: readonly number[], read: PartitionRangeRead) {
-  const found = table.readRange(from, read);
+  const found = (table instanceof TableFile ? table.reader : table).readRange(from, read);
   if (found === 'corrupt') throw new Error('the table is corrupt');
   const rows = unpackRows(found);
   return { ...found, rows, keys: rows.map(({ key }) => Buffer.from(key).toString()) };
@@ -180,7 +180,7 @@ describe('reading keys from several partitions', () => {
   it('reports a value that fails its checksum', () => {
     const table = tableOf([[1, 'a']]);
     table.database.exec("UPDATE rows SET value = x'00'");
-    expect(table.readRange(partitions, { ...keysOnly, wanted: 'values' })).toBe('corrupt');
+    expect(table.reader.readRange(partitions, { ...keysOnly, wanted: 'values' })).toBe('corrupt');
   });
 
   it('reports versions and applied positions, and omits dropped partitions whose rows still exist', () => {

@@ -47,7 +47,7 @@ function fill(table: TableFile, values: number, deleted: number): void {
 function keysOf(table: TableFile, values: number): string[] {
   const keys = Array.from({ length: values }, (_, index) => `key-${index + 1}`);
   return keys.filter((key) => {
-    const row = table.get(1, bytesOf(key));
+    const row = table.reader.get(1, bytesOf(key));
     if (row === 'corrupt') throw new Error(`${key} is damaged`);
     return row?.value.length === mebibyte;
   });

@@ -92,31 +92,31 @@ export class SqliteEngine implements StorageEngine {
   }
 
   get(partition: number, key: Uint8Array, headOnly?: boolean): Row | null | 'corrupt' {
-    return this.openTable().get(partition, key, headOnly);
+    return this.openTable().reader.get(partition, key, headOnly);
   }
 
   readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt' {
-    return this.openTable().readRange(partitions, read);
+    return this.openTable().reader.readRange(partitions, read);
   }
 
   readDeadlines(partition: number, read: DeadlineRead): Deadline[] | 'corrupt' {
-    return this.openTable().readDeadlines(partition, read);
+    return this.openTable().reader.readDeadlines(partition, read);
   }
 
   valueBytes(partition: number, key: Uint8Array): number {
-    return this.openTable().valueBytes(partition, key);
+    return this.openTable().reader.valueBytes(partition, key);
   }
 
   readJobs<T>(partition: number, read: (jobs: StoredJobs) => T): T | 'corrupt' {
-    return this.openTable().readJobs(partition, read);
+    return this.openTable().reader.readJobs(partition, read);
   }
 
   has(partition: number, key: Uint8Array): boolean | 'corrupt' {
-    return this.openTable().has(partition, key);
+    return this.openTable().reader.has(partition, key);
   }
 
   getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
-    return this.openTable().getIdempotencyRecord(partition, idempotencyKey);
+    return this.openTable().reader.getIdempotencyRecord(partition, idempotencyKey);
   }
 
   apply(batches: { partition: number; entries: readonly Entry[] }[], dataFormat: number): void {
@@ -281,7 +281,7 @@ export class SqliteEngine implements StorageEngine {
     const pages = table.pragma('page_count', { simple: true }) as number;
     const pageBytes = table.pragma('page_size', { simple: true }) as number;
     return {
-      log: (this.log?.usedSlots ?? 0) * blockBytes,
+      log: (this.log?.slots.usedCount ?? 0) * blockBytes,
       table: pages * pageBytes - freePageBytes(table),
     };
   }
@@ -311,7 +311,7 @@ export class SqliteEngine implements StorageEngine {
     const found = this.databases.table.prepare<[number], RowColumns>(rowsOfPartition).raw().all(partition);
     for (const [key, epoch, seq, value, ...columns] of found) {
       const text = Buffer.from(key).toString('latin1');
-      const corrupt = this.table?.get(partition, key) === 'corrupt';
+      const corrupt = this.table?.reader.get(partition, key) === 'corrupt';
       rows.set(text, {
         epoch,
         seq,
