@@ -6,17 +6,16 @@
  * server authenticate each other with the cluster's shared secret key.
  */
 import { json, text } from 'node:stream/consumers';
-import { once } from 'node:events';
-import { request, type IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isSafePath } from '../../core/backup/target-layout.js';
 import { describeTarget, type PvcLocation } from '../../core/backup/target-spec.js';
-import { dial } from '../../platform/stream/transport.js';
-import type { ClusterKey, ClusterKeys } from '../../platform/stream/cluster-keys.js';
+import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import { FileBackedClusterKeys } from '../../platform/stream/key-file.js';
 import { httpStatusToErrorKind } from './backup-file-server.js';
 import { TargetError, type StoredFile, type BackupTarget } from './target.js';
+import { requestWithClusterKey } from '../../platform/http/internal-client.js';
 
 /** Idle timeout of a request. */
 const idleTimeoutMs = 30_000;
@@ -92,56 +91,22 @@ export class PvcTarget implements BackupTarget {
     return new TargetError('unreachable', reason, { cause: error });
   }
 
-  private async request(method: string, pathname: string, content?: Uint8Array): Promise<IncomingMessage> {
+  private async request(method: string, path: string, body?: Uint8Array): Promise<IncomingMessage> {
+    const { host, port } = this.location;
+    const headers = { Host: host, 'Content-Length': body?.length ?? 0 };
+    const options = { method, path, headers, body, idleTimeoutMs };
     for (let attempt = 1; ; attempt += 1) {
       try {
-        return await this.requestWithAnyKey((key) => this.send(key, method, pathname, content));
+        const response = await requestWithClusterKey(this.clusterKeys, { host, port }, options);
+        const { statusCode = 0 } = response;
+        if (statusCode < 300) return response;
+        const reason = await text(response);
+        throw new TargetError(httpStatusToErrorKind(statusCode), `${this.description}: ${reason}`);
       } catch (error) {
         const failure = error instanceof TargetError ? error : this.unreachable(error);
         if (failure.kind !== 'unreachable' || attempt >= maxAttempts) throw failure;
         await pause(initialBackoffMs * 2 ** (attempt - 1));
       }
     }
-  }
-
-  private async requestWithAnyKey(send: (key: ClusterKey) => Promise<IncomingMessage>) {
-    let cause: unknown;
-    for (const key of this.clusterKeys.all) {
-      let response: IncomingMessage;
-      try {
-        response = await send(key);
-      } catch (error) {
-        // The cluster key may be being rotated, so try the next one.
-        cause = error;
-        continue;
-      }
-      const { statusCode = 0 } = response;
-      if (statusCode < 300) return response;
-      const reason = await text(response);
-      throw new TargetError(httpStatusToErrorKind(statusCode), `${this.description}: ${reason}`);
-    }
-    throw this.unreachable(cause);
-  }
-
-  private async send(
-    key: ClusterKey,
-    method: string,
-    pathname: string,
-    content: Uint8Array | undefined,
-  ): Promise<IncomingMessage> {
-    const { host, port } = this.location;
-    const sent = request({
-      method,
-      path: pathname,
-      headers: { Host: host, 'Content-Length': content?.length ?? 0 },
-      createConnection: () => dial({ host, port }, key),
-    });
-    sent.setTimeout(idleTimeoutMs, () => sent.destroy(new Error('the request timed out')));
-    const responded = once(sent, 'response') as Promise<[IncomingMessage]>;
-    sent.end(content);
-    const [response] = await responded;
-    // Later errors reach the caller through the response stream.
-    sent.on('error', () => undefined);
-    return response;
   }
 }

@@ -3,11 +3,10 @@
  * cluster's shared secret as a pre-shared key. It therefore needs no certificate, and works whether or not
  * TLS is enabled for ordinary clients.
  */
-import { once } from 'node:events';
-import { request, type IncomingMessage } from 'node:http';
+import { request, type IncomingMessage, type RequestOptions } from 'node:http';
 import { internalAuthorizationHeader } from '../access/internal-token.js';
 import { dial } from '../stream/transport.js';
-import type { ClusterKey, ClusterKeys } from '../stream/cluster-keys.js';
+import type { ClusterKeys } from '../stream/cluster-keys.js';
 import { readStreamWithLimit } from '../read-stream-with-limit.js';
 
 export interface InternalRequest {
@@ -36,40 +35,42 @@ export async function fetchInternalJson(keys: ClusterKeys, options: InternalRequ
   const { onBehalfOf } = options;
   const client: Record<string, string> = typeof onBehalfOf === 'string' ? { Authorization: onBehalfOf } : {};
   const credentials = onBehalfOf === undefined ? internalAuthorizationHeader(keys) : client;
-  const headers = { ...credentials, ...options.headers };
-  let cause: unknown;
-  for (const key of keys.all) {
-    let response: IncomingMessage;
-    try {
-      response = await send(new URL(options.url), key, headers, signal);
-    } catch (error) {
-      cause = error;
-      continue;
-    }
-    return read(response, options.maxBytes);
-  }
-  throw new Error(`the process at ${options.url} did not respond`, { cause });
+  const { hostname, port, host, pathname, search } = new URL(options.url);
+  const address = { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port) };
+  const sent = {
+    path: pathname + search,
+    headers: { ...credentials, ...options.headers, Host: host },
+    signal,
+  };
+  const response = await requestWithClusterKey(keys, address, sent).catch((cause: unknown) => {
+    throw new Error(`the process at ${options.url} did not respond`, { cause });
+  });
+  return read(response, options.maxBytes);
 }
 
-async function send(
-  { hostname, port, host, pathname, search }: URL,
-  key: ClusterKey,
-  headers: Record<string, string>,
-  signal: AbortSignal,
+/**
+ * Sends a request and resolves when the response starts. Each cluster key is tried in turn, because the server may
+ * have only one of them during a key rotation. If all attempts fail, rejects with the last error.
+ */
+export async function requestWithClusterKey(
+  keys: ClusterKeys,
+  address: { host: string; port: number },
+  { body, idleTimeoutMs = 0, ...options }: RequestOptions & { body?: Uint8Array; idleTimeoutMs?: number },
 ): Promise<IncomingMessage> {
-  const address = { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port) };
-  const sent = request({
-    path: pathname + search,
-    headers: { ...headers, Host: host },
-    signal,
-    createConnection: () => dial(address, key),
-  });
-  const responded = once(sent, 'response') as Promise<[IncomingMessage]>;
-  sent.end();
-  const [response] = await responded;
-  // Later errors are reported to the reader of the response stream.
-  sent.on('error', () => undefined);
-  return response;
+  let failure: unknown;
+  for (const key of keys.all) {
+    try {
+      return await new Promise((resolve, reject) => {
+        const sent = request({ ...options, createConnection: () => dial(address, key) }, resolve);
+        sent.setTimeout(idleTimeoutMs, () => sent.destroy(new Error('the request timed out')));
+        // Later errors are reported to the reader of the response stream.
+        sent.on('error', reject).end(body);
+      });
+    } catch (error) {
+      failure = error;
+    }
+  }
+  throw failure;
 }
 
 async function read(response: IncomingMessage, maxBytes: number): Promise<unknown> {
