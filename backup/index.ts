@@ -10,7 +10,7 @@ export { readArchivedVersions } from './read/key-history.js';
 export { BackupKeyBatchReader } from './read/backup-key-batch-reader.js';
 export type { BackupKeyReadRequest } from './read/backup-key-batch-reader.js';
 export { KeyReaderError, restoreKeys } from './restore-keys.js';
-export type { KeyBatchResult, RestoredRowBatch, KeyRestoreTotals } from './restore-keys.js';
+export type { RestoredRowBatch, KeyRestoreTotals } from './restore-keys.js';
 export {
   InvalidTargetError,
   openSerializedTarget,

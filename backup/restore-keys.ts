@@ -52,9 +52,9 @@ export class KeyReaderError extends Error {
  * Example keys that differed between the cluster and the backup, grouped by what the restore did:
  * - `created`: the key was missing and was restored.
  * - `replaced`: the key had a different value, which was overwritten.
- * - `kept`: the key had a different value, which was left unchanged.
+ * - `skipped`: the key had a different value, which was left unchanged.
  */
-type KeySamples = Record<'created' | 'replaced' | 'kept', readonly string[]>;
+type KeySamples = Record<'created' | 'replaced' | 'skipped', readonly string[]>;
 
 /** The cumulative result of a key restore. */
 export interface KeyRestoreTotals {
@@ -62,10 +62,9 @@ export interface KeyRestoreTotals {
   samples: KeySamples;
 }
 
-/** The result of writing one batch. */
-export interface KeyBatchResult {
-  counts: Omit<KeyRestoreCounts, 'ended'>;
-  samples: KeySamples;
+/** The result of writing one batch, as `/v1/import` reports it. */
+interface KeyBatchResult extends Record<'created' | 'replaced' | 'unchanged' | 'skipped', number> {
+  sampleKeys: KeySamples;
 }
 
 /**
@@ -89,7 +88,7 @@ export async function restoreKeys(
   source: AsyncIterable<RestoredRowBatch>,
   sink: KeyRestoreDestination,
 ): Promise<KeyRestoreTotals> {
-  const samples = { created: [], replaced: [], kept: [] };
+  const samples = { created: [], replaced: [], skipped: [] };
   let totals: KeyRestoreTotals = { counts: emptyKeyRestoreCounts, samples };
   for await (const { rows, completedPartitions, expired } of source) {
     const startedAtMs = performance.now();
@@ -102,9 +101,10 @@ export async function restoreKeys(
 }
 
 function addBatch(totals: KeyRestoreTotals, batch: KeyBatchResult): KeyRestoreTotals {
-  const counts = addKeyRestoreCounts(totals.counts, { ...batch.counts, ended: 0 });
+  const { created, replaced, unchanged: equal, skipped: kept, sampleKeys } = batch;
+  const counts = addKeyRestoreCounts(totals.counts, { created, replaced, equal, kept, ended: 0 });
   const samples = { ...totals.samples };
-  for (const outcome of ['created', 'replaced', 'kept'] as const)
-    samples[outcome] = [...samples[outcome], ...batch.samples[outcome]].slice(0, maxReportedSampleKeys);
+  for (const outcome of ['created', 'replaced', 'skipped'] as const)
+    samples[outcome] = [...samples[outcome], ...sampleKeys[outcome]].slice(0, maxReportedSampleKeys);
   return { counts, samples };
 }

@@ -5,8 +5,8 @@
  */
 import { tmpdir } from 'node:os';
 import { Option, type Command } from 'commander';
-import type { KeyBatchResult, KeyRestoreTotals } from '../../backup/index.js';
-import { importKeys, KvorumError, UnknownOutcomeError, type ImportResult } from '../../client/src/index.js';
+import type { KeyRestoreTotals } from '../../backup/index.js';
+import { importKeys, KvorumError, UnknownOutcomeError } from '../../client/src/index.js';
 import { createPrivateDirectory } from '../../platform/private-directory.js';
 import { formatRestoreSummary } from '../../platform/restore-summary.js';
 import { runningClusterId, defaultBackupTarget, configureDecryptionKey } from './backup.js';
@@ -83,10 +83,9 @@ async function restoreKeys(prefix: string, options: RestoreKeysOptions): Promise
     const point = instant === null ? 'no consistent recovery point' : `recovery point ${instant}`;
     printNotice(`restoring from backup ${id}: ${point} (cluster ${clusterId})`);
     const totals = await backupModule.restoreKeys(source.batches(), {
-      async write(rows) {
+      write(rows) {
         const lines = rows.map((row) => `${JSON.stringify(row)}\n`);
-        const result = await importKeys(destination, lines, { partial: true, onConflict, dryRun, timeoutMs });
-        return toBatchResult(result);
+        return importKeys(destination, lines, { partial: true, onConflict, dryRun, timeoutMs });
       },
       onProgress({ counts }, done) {
         if (dryRun !== true) written = counts.created + counts.replaced;
@@ -120,21 +119,12 @@ async function findBackupTarget(options: RestoreKeysOptions): Promise<string> {
   throw new UsageError('specify the backup target with --from DIR or --from s3://BUCKET/PREFIX');
 }
 
-function toBatchResult(result: ImportResult): KeyBatchResult {
-  const { created, replaced, unchanged, skipped, sampleKeys } = result;
-  return {
-    counts: { created, replaced, equal: unchanged, kept: skipped },
-    samples: { ...sampleKeys, kept: sampleKeys.skipped },
-  };
-}
-
 /**
  * Converts the key counts of a restore to JSON output, with the same field names as the output of `import`.
  */
 function toJson({ counts, samples }: KeyRestoreTotals): object {
   const { created, replaced, equal: unchanged, kept: skipped } = counts;
-  const sampleKeys = { created: samples.created, replaced: samples.replaced, skipped: samples.kept };
-  return { created, replaced, unchanged, skipped, expired: counts.ended, sampleKeys };
+  return { created, replaced, unchanged, skipped, expired: counts.ended, sampleKeys: samples };
 }
 
 /** Returns the error for a restore that failed after it had written keys. */
@@ -147,7 +137,7 @@ function printSummary(totals: KeyRestoreTotals, prefix: string, options: Restore
   const { counts, samples } = totals;
   const { dryRun = false, onConflict } = options;
   const changed = [...samples.created, ...samples.replaced];
-  const texts = formatRestoreSummary(counts, { changed, kept: samples.kept }, dryRun);
+  const texts = formatRestoreSummary(counts, { changed, kept: samples.skipped }, dryRun);
   for (const text of texts) printNotice(text);
   if (counts.kept > 0 && onConflict === 'skip')
     printNotice('use --on-conflict overwrite to replace them with the values from the backup');

@@ -42,6 +42,8 @@ interface SessionEntry {
   controller: string;
   reader: KeyBatchReader;
   report: KeyRestoreReport;
+  /** Sends `report` to the controller periodically. */
+  timer: NodeJS.Timeout;
   isActive: boolean;
 }
 
@@ -50,7 +52,6 @@ const maxSessions = 2;
 
 export class KeyRestoreSupervisor implements KeyRestoreHandler {
   private readonly sessions = new Map<string, SessionEntry>();
-  private timer: NodeJS.Timeout | null = null;
 
   constructor(private readonly options: KeyRestoreSupervisorOptions) {}
 
@@ -63,9 +64,9 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
       return this.options.report(controller, { ...report, state: 'waiting', reason });
     }
     const reader = this.options.startReader?.() ?? new BackupKeyReader();
-    const entry: SessionEntry = { controller, reader, report, isActive: true };
+    const timer = setInterval(() => this.options.report(controller, entry.report), reportIntervalMs);
+    const entry: SessionEntry = { controller, reader, report, timer, isActive: true };
     this.sessions.set(command.run, entry);
-    this.timer ??= setInterval(() => this.reportAll(), reportIntervalMs);
     void this.restore(entry, command).then(
       () => this.finish(entry, { state: 'done', reason: '' }),
       (error: unknown) => this.finish(entry, toFailureReport(error)),
@@ -91,43 +92,30 @@ export class KeyRestoreSupervisor implements KeyRestoreHandler {
           isDryRun,
         });
         await writer.write(rows.map((row) => toImportRow(row, limits)));
-        const { counts, samples } = writer;
-        return {
-          counts: { ...counts, equal: counts.unchanged, kept: counts.skipped },
-          samples: { ...samples, kept: samples.skipped },
-        };
+        return { ...writer.counts, sampleKeys: writer.samples };
       },
       onProgress({ counts, samples }, done) {
         const encode = (keys: readonly string[]) =>
           keys.slice(0, maxReportedSampleKeys).map((key) => Buffer.from(key));
         const changed = encode([...samples.created, ...samples.replaced]);
-        entry.report = { ...entry.report, done, counts, changed, kept: encode(samples.kept) };
+        entry.report = { ...entry.report, done, counts, changed, kept: encode(samples.skipped) };
       },
     });
   }
 
   private finish(entry: SessionEntry, end: Pick<KeyRestoreReport, 'state' | 'reason'>): void {
-    entry.reader.end();
     if (!entry.isActive) return;
-    entry.report = { ...entry.report, ...end };
-    this.options.report(entry.controller, entry.report);
+    this.options.report(entry.controller, { ...entry.report, ...end });
     this.end(entry.report.run);
-  }
-
-  private reportAll(): void {
-    for (const { controller, report } of this.sessions.values()) this.options.report(controller, report);
   }
 
   private end(run: string): void {
     const entry = this.sessions.get(run);
-    if (entry !== undefined) {
-      entry.isActive = false;
-      entry.reader.end();
-    }
+    if (entry === undefined) return;
+    entry.isActive = false;
+    entry.reader.end();
+    clearInterval(entry.timer);
     this.sessions.delete(run);
-    if (this.sessions.size > 0 || this.timer === null) return;
-    clearInterval(this.timer);
-    this.timer = null;
   }
 
   controllerDisconnected(controller: string): void {
