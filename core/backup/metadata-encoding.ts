@@ -94,7 +94,8 @@ function hasChecksum(document: object, checksum: unknown): boolean {
   }
 }
 
-function asciiText(document: object, indent: number): string {
+/** Serializes `document` as JSON in which all non-ASCII characters are escaped. */
+export function asciiText(document: object, indent: number): string {
   const escape = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return JSON.stringify(document, null, indent).replace(/[^\n -~]/g, escape);
 }

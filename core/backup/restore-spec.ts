@@ -1,6 +1,7 @@
 /** Specifies the backup from which to restore. It is transmitted as ASCII JSON and parsed by its consumer. */
-import { tryParseJson } from '../json.js';
+import { tryParseJson, isJsonObject } from '../json.js';
 import { validateTargetSpec, type TargetSpec } from './target-spec.js';
+import { asciiText } from './metadata-encoding.js';
 
 export interface RestoreSpec {
   target: TargetSpec;
@@ -17,15 +18,14 @@ export interface RestoreSpec {
 
 /** Serializes the request as JSON, escaping everything except printable ASCII. */
 export function formatRestoreSpec(restore: RestoreSpec): string {
-  const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return JSON.stringify(restore).replace(/[^ -~]/g, escaped);
+  return asciiText(restore, 0);
 }
 
 /** Parses the output of {@link formatRestoreSpec}. Returns null if the text is invalid. */
 export function parseRestoreSpec(text: string): RestoreSpec | null {
   const value = tryParseJson(text);
-  if (typeof value !== 'object' || value === null) return null;
-  const { target, store, backup, at } = value as Record<string, unknown>;
+  if (!isJsonObject(value)) return null;
+  const { target, store, backup, at } = value;
   const spec = validateTargetSpec(target);
   if (spec === null || typeof store !== 'string' || typeof backup !== 'string') return null;
   const restore = { target: spec, store, backup };

@@ -10,17 +10,12 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { sanitizeFailureReason } from '../../../core/backup/backup-message.js';
 import { InvalidMetadataError } from '../../../core/backup/metadata-encoding.js';
-import type {
-  LogArchiveCommandOf,
-  LogArchiveReport,
-  LatestRestorePoint,
-} from '../../../core/backup/log-archive-message.js';
+import type { LogArchiveCommandOf, LogArchiveReport } from '../../../core/backup/log-archive-message.js';
 import {
   logFileName,
   logArchiveDirectory,
   restorePointFileName,
 } from '../../../core/backup/target-layout.js';
-import type { RestorePointFile } from '../../../core/backup/recovery-window.js';
 import { unpackEntryGroups } from '../../storage/entry-batch.js';
 import { writeDataFile, type StoredFileInfo } from '../../../backup/format/data-files.js';
 import { writeLatestPointer } from '../../../backup/format/latest-pointer.js';
@@ -153,8 +148,7 @@ export class LogArchiver {
         const stored = await writeDataFile(target, directory + name, content);
         return { ...stored, name: stored.name.slice(directory.length) };
       } catch (error) {
-        if (!(error instanceof TargetError)) throw error;
-        this.report({ type: 'delayed', run: location.run, reason: sanitizeFailureReason(error.message) });
+        this.report({ type: 'delayed', run: location.run, reason: describeTargetError(error) });
         await pause(retryDelayMs);
       }
     }
@@ -165,19 +159,16 @@ export class LogArchiver {
     const { run, directory } = location;
     const { number, wallMs, content } = command;
     const name = `${logArchiveDirectory(directory)}/${restorePointFileName(number, new Date(wallMs).toISOString(), attempt)}`;
-    const log = { isIntact: true };
-    const reason = await captureTargetError(async () => {
-      log.isIntact = await this.checkDependencies(command);
-      if (!log.isIntact) return;
+    try {
+      if (!(await this.checkDependencies(command)))
+        return this.report({ type: 'previousPointMissing', run, number });
       await uploadAndVerifyFile(target, name, content);
       this.lastRestorePoint = name;
       await writeLatestPointer(target, directory, 'mark', path.posix.basename(name));
-    });
-    this.report(
-      log.isIntact
-        ? { type: 'restorePointResult', run, number, reason }
-        : { type: 'previousPointMissing', run, number },
-    );
+      this.report({ type: 'restorePointResult', run, number, reason: '' });
+    } catch (error) {
+      this.report({ type: 'restorePointResult', run, number, reason: describeTargetError(error) });
+    }
   }
 
   /**
@@ -202,39 +193,29 @@ export class LogArchiver {
 
   private async reportLatestRestorePoint(): Promise<void> {
     const { target, location } = this.options;
-    const found: { number: number; newest: LatestRestorePoint | null } = { number: 0, newest: null };
-    const reason = await captureTargetError(async () => {
-      const file = (await listRestorePoints(target, location.directory)).at(-1);
-      if (file === undefined) return;
-      found.number = file.number;
-      found.newest = await this.readLatest(file);
-    });
-
-    this.report({ type: 'latest', run: location.run, reason, ...found });
-  }
-
-  /**
-   * Reads the latest restore point from the backup target. Returns null if it is corrupt or has an
-   * unsupported format. The next restore point is then not treated as its continuation.
-   */
-  private async readLatest(file: RestorePointFile): Promise<LatestRestorePoint | null> {
+    const report: LogArchiveReport = {
+      type: 'latest',
+      run: location.run,
+      reason: '',
+      number: 0,
+      newest: null,
+    };
     try {
-      const { partitions, ...restorePoint } = await readRestorePoint(this.options.target, file);
-      return { ...restorePoint, partitions: partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq })) };
+      const file = (await listRestorePoints(target, location.directory)).at(-1);
+      if (file === undefined) return this.report(report);
+      report.number = file.number;
+      const { partitions, ...point } = await readRestorePoint(target, file);
+      report.newest = { ...point, partitions: partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq })) };
     } catch (error) {
-      if (error instanceof InvalidMetadataError) return null;
-      throw error;
+      // If the restore point is corrupt or has an unsupported format, the next one does not continue it.
+      if (!(error instanceof InvalidMetadataError)) report.reason = describeTargetError(error);
     }
+    this.report(report);
   }
 }
 
-/** Runs `action`, and returns the message of its `TargetError`, or '' on success. */
-async function captureTargetError(action: () => Promise<unknown>): Promise<string> {
-  try {
-    await action();
-    return '';
-  } catch (error) {
-    if (!(error instanceof TargetError)) throw error;
-    return sanitizeFailureReason(error.message === '' ? error.kind : error.message);
-  }
+/** Returns a non-empty reason for a `TargetError`, and rethrows any other error. */
+function describeTargetError(error: unknown): string {
+  if (!(error instanceof TargetError)) throw error;
+  return sanitizeFailureReason(error.message === '' ? error.kind : error.message);
 }

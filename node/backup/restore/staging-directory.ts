@@ -87,10 +87,6 @@ export class RestoreStagingDirectory {
     if (directory !== undefined) writeAtomically(directory, 'take', '');
   }
 
-  get exists(): boolean {
-    return this.listDirectories().length > 0;
-  }
-
   /** Deletes all database files that were restored from a backup into staging directories. */
   deleteAll(): void {
     for (const directory of this.listDirectories()) rmSync(directory, { recursive: true, force: true });

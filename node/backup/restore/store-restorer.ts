@@ -71,9 +71,7 @@ export class LocalStoreRestorer implements BackupRestorer {
 
   private start(specJson: string, command: RestoreCommand | null): void {
     const { dataDir, clusterId, limits, clock } = this.options;
-    const { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition } = limits;
-    const idempotencyLimits = { idempotencyTtlMs, idempotencyMinTtlMs, maxIdempotencyKeysPerPartition };
-    const loaderTask = { specJson, command, dataDir, clusterId, limits: idempotencyLimits };
+    const loaderTask = { specJson, command, dataDir, clusterId, limits };
     const task = JSON.stringify(loaderTask);
     if (this.task === task && (this.child !== null || clock.now() < this.retryAt)) return;
     this.child?.end();
@@ -132,7 +130,7 @@ export class LocalStoreRestorer implements BackupRestorer {
     // The ring needs no restored local store, so none will be requested again.
     this.mayNeedRestoredStore = false;
     this.close();
-    if (this.staging.exists) this.staging.deleteAll();
+    this.staging.deleteAll();
   }
 
   /** Kills the child process that loads the backup, so that it does not outlive the worker. */

@@ -13,7 +13,7 @@ import { unpackEntryGroups } from '../../storage/entry-batch.js';
 import type { BackupLocation, BackupWriterReport, BackupWriterCommand } from './backup-ipc.js';
 import type { CompressedBackupFile } from '../data-file-builder.js';
 import { writeDataFile } from '../../../backup/format/data-files.js';
-import { CorruptPartitionError, PartitionDumper } from './partition-dump.js';
+import { CorruptPartitionError, dumpPartition } from './partition-dump.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
 import { LogTailFileBuilder } from '../log-tail-file.js';
 import type { BackupTarget } from '../../../backup/targets/target.js';
@@ -89,11 +89,9 @@ export class BackupWriter {
   private upload: Promise<void> = Promise.resolve();
   /** Promise chain that processes messages sequentially, in order of arrival. */
   private messageQueue: Promise<void> = Promise.resolve();
-  private readonly dumper: PartitionDumper;
 
   constructor(private readonly options: BackupWriterOptions) {
     this.fileBytes = options.fileBytes ?? backupFileBytes;
-    this.dumper = new PartitionDumper(options.tablePath, this.fileBytes);
     this.tail = new LogTailFileBuilder(this.fileBytes);
   }
 
@@ -148,7 +146,7 @@ export class BackupWriter {
   }
 
   private async archive(partition: number): Promise<void> {
-    const { run } = this.options.location;
+    const { location, tablePath } = this.options;
     const read = await this.follow(partition);
     // False once the partition has been dropped, which needs no further report.
     const isCurrent = () => this.reads.get(partition) === read;
@@ -157,11 +155,11 @@ export class BackupWriter {
     const attempt = `${this.options.attempt}.${readId}`;
     const files: BackupFile[] = [];
     try {
-      for await (const file of this.dumper.files({ partition, epoch, afterSeq })) {
+      for await (const file of dumpPartition(tablePath, this.fileBytes, { partition, epoch, afterSeq })) {
         if (!isCurrent()) return;
         files.push(await this.store(partitionFileName(partition, files.length + 1, attempt), file));
       }
-      if (isCurrent()) this.report({ type: 'archived', run, partition, files }, readId);
+      if (isCurrent()) this.report({ type: 'archived', run: location.run, partition, files }, readId);
     } catch (error) {
       const reason = sanitizeFailureReason((error as Error).message);
       if (error instanceof CorruptPartitionError) this.options.send({ type: 'damaged', partition, reason });

@@ -53,67 +53,65 @@ const lastKeySql = 'SELECT key FROM rows WHERE id = ?';
 const nextBlockSql = `SELECT last_seq, replies, checksum FROM main.reply_blocks
   WHERE slot = ? AND last_seq > ? ORDER BY last_seq LIMIT 1`;
 
-export class PartitionDumper {
-  /**
-   * Creates a dumper that reads the table file at `path`.
-   *
-   * @param fileBytes - Size at which a backup file is closed and the next one is started.
-   */
-  constructor(
-    private readonly path: string,
-    private readonly fileBytes: number,
-  ) {}
-
-  /** Yields the files of a partition in key order. @throws CorruptPartitionError, StorageError */
-  async *files(dumped: DumpedPartition): AsyncGenerator<CompressedBackupFile> {
-    let after: Uint8Array | null = new Uint8Array(0);
-    for (let part = 1; after !== null; part += 1) {
-      const read = await this.readPart(dumped, part, after);
-      after = read.lastKey;
-      yield await read.file.seal({ partitions: [dumped.partition], seq: read.seq });
-    }
+/**
+ * Yields the backup files of a partition in key order.
+ *
+ * @param fileBytes - Size at which a backup file is closed and the next one is started.
+ * @throws CorruptPartitionError, StorageError
+ */
+export async function* dumpPartition(
+  tablePath: string,
+  fileBytes: number,
+  dumped: DumpedPartition,
+): AsyncGenerator<CompressedBackupFile> {
+  let after: Uint8Array | null = new Uint8Array(0);
+  for (let part = 1; after !== null; part += 1) {
+    const file = openFile(tablePath, fileBytes);
+    const read = await readPart(file, dumped, part, after);
+    after = read.lastKey;
+    yield await file.seal({ partitions: [dumped.partition], seq: read.seq });
   }
+}
 
-  private openFile(): DataFileBuilder {
-    try {
-      const table = new Database(this.path, { readonly: true, fileMustExist: true });
-      table.pragma(`main.cache_size = -${cacheKibibytes}`);
-      return new DataFileBuilder('partition', this.fileBytes, table);
-    } catch (error) {
-      throw toStorageError('cannot open the table file for a backup', error);
-    }
+function openFile(tablePath: string, fileBytes: number): DataFileBuilder {
+  try {
+    const table = new Database(tablePath, { readonly: true, fileMustExist: true });
+    table.pragma(`main.cache_size = -${cacheKibibytes}`);
+    return new DataFileBuilder('partition', fileBytes, table);
+  } catch (error) {
+    throw toStorageError('cannot open the table file for a backup', error);
   }
+}
 
-  /**
-   * Copies a partition's rows into one new backup file, starting after the key `after`. The returned
-   * `lastKey` is the key after which the next file starts, or null if all rows have been copied.
-   */
-  private async readPart(
-    { partition, epoch, afterSeq }: DumpedPartition,
-    part: number,
-    after: Uint8Array,
-  ): Promise<{ file: DataFileBuilder; seq: number; lastKey: Uint8Array | null }> {
-    const file = this.openFile();
-    const { database } = file;
-    try {
-      const replica = database.prepare<[number], [slot: number, seq: number, time: number]>(replicaSql).raw();
-      // A partition that was never written to has no row in `replicas`.
-      const [slot, seq, logTime] = replica.get(partition) ?? [0, 0, 0];
-      if (seq < afterSeq) throw new StorageError(`partition ${partition} was removed from this worker`);
-      database.prepare('INSERT INTO about VALUES (?, ?, ?, ?, ?)').run(partition, part, epoch, seq, logTime);
-      if (part === 1) copyIdempotencyRecords(partition, slot, database);
-      const copySlice = createSliceCopier(partition, slot, file);
-      let lastKey: Uint8Array | null = after;
-      while (lastKey !== null && !file.isFull) {
-        const from: Uint8Array = lastKey;
-        lastKey = await runThrottled(() => copySlice(from));
-      }
-      return { file, seq, lastKey };
-    } catch (error) {
-      file.discard();
-      if (error instanceof CorruptPartitionError) throw error;
-      throw toStorageError('cannot read the table file for a backup', error);
+/**
+ * Copies a partition's rows into one new backup file, starting after the key `after`. The returned
+ * `lastKey` is the key after which the next file starts, or null if all rows have been copied.
+ */
+async function readPart(
+  file: DataFileBuilder,
+  { partition, epoch, afterSeq }: DumpedPartition,
+  part: number,
+  after: Uint8Array,
+): Promise<{ seq: number; lastKey: Uint8Array | null }> {
+  const { database } = file;
+  try {
+    const replica = database.prepare<[number], [slot: number, seq: number, time: number]>(replicaSql).raw();
+    // A partition that was never written to has no row in `replicas`.
+    const [slot, seq, logTime] = replica.get(partition) ?? [0, 0, 0];
+    if (seq < afterSeq) throw new StorageError(`partition ${partition} was removed from this worker`);
+    database.prepare('INSERT INTO about VALUES (?, ?, ?, ?, ?)').run(partition, part, epoch, seq, logTime);
+    if (part === 1) copyIdempotencyRecords(partition, slot, database);
+    const copySlice = createSliceCopier(partition, slot, file);
+    let lastKey: Uint8Array | null = after;
+    while (lastKey !== null && !file.isFull) {
+      const from: Uint8Array = lastKey;
+      lastKey = await runThrottled(() => copySlice(from));
     }
+    return { seq, lastKey };
+  } catch (error) {
+    file.discard();
+    if (error instanceof CorruptPartitionError) throw error;
+    throw toStorageError('cannot read the table file for a backup', error);
   }
 }
 

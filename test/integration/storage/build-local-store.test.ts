@@ -1,4 +1,4 @@
-import { renameSync } from 'node:fs';
+import { readdirSync, renameSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
@@ -116,7 +116,7 @@ describe('local store built from a backup', () => {
     expect([restored.storeId, restored.completeStoreIds]).toEqual(['', [first]]);
     restored.markForInstall(first);
     expect(restored.installMarked('c', 'w')).toBe(true);
-    expect(restored.exists).toBe(false);
+    expect(readdirSync(directory).filter((name) => name.startsWith('restored'))).toEqual([]);
     const store = await open(directory);
     expect(store.recovered.storeId).toBe(first);
     await store.close();
@@ -163,7 +163,7 @@ describe('local store built from a backup', () => {
       renameSync(path.join(directory, name), path.join(directory, `${name}.disowned-1`));
     renameSync(path.join(restored.directory, 'table.db'), path.join(directory, 'table.db'));
     expect(restored.installMarked('c', 'w')).toBe(true);
-    expect(restored.exists).toBe(false);
+    expect(readdirSync(directory).filter((name) => name.startsWith('restored'))).toEqual([]);
     const store = await open(directory);
     expect(store.recovered.storeId).toBe('b2');
     await store.close();
