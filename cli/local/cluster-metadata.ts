@@ -6,6 +6,7 @@
  */
 import { defaultPartitionCount } from '../../core/ring/partition-count.js';
 import { desiredReplicationFactor } from '../../core/ring/replication-factor.js';
+import { StartupError } from '../../platform/startup-error.js';
 
 /** Version of `cluster.json`. A lower version identifies a directory in an unsupported data format. */
 export const metadataFormatVersion = 2;
@@ -39,11 +40,8 @@ export interface DataDirectoryState {
   newId: () => string;
 }
 
-export type ResolvedTopology =
-  { type: 'agreed'; metadata: ClusterMetadata } | { type: 'refused'; reason: string };
-
-/** Combines the stored metadata with the requested topology, or rejects the request if they conflict. */
-export function resolveTopology(state: DataDirectoryState, requested: RequestedTopology): ResolvedTopology {
+/** Combines the stored metadata with the requested topology. Throws a `StartupError` if they conflict. */
+export function resolveTopology(state: DataDirectoryState, requested: RequestedTopology): ClusterMetadata {
   const { directory, found, hasData } = state;
   const before = hasData ? found : null;
   const partitions = requested.partitions ?? before?.partitions ?? defaultPartitionCount(requested.workers);
@@ -51,7 +49,7 @@ export function resolveTopology(state: DataDirectoryState, requested: RequestedT
     const reason =
       `${directory} contains a cluster with ${before.partitions} partitions, which cannot be changed to ${partitions}: ` +
       `omit --partitions, or choose another directory with --data-dir`;
-    return { type: 'refused', reason };
+    throw new StartupError(reason);
   }
   const { workers } = requested;
   const chosen = explicitFactor(requested.replicationFactor, found);
@@ -65,16 +63,15 @@ export function resolveTopology(state: DataDirectoryState, requested: RequestedT
     const reason =
       `${origin} ${replicationFactor} replicas, but --workers is ${workers}: ` +
       `increase --workers or decrease --replication-factor`;
-    return { type: 'refused', reason };
+    throw new StartupError(reason);
   }
-  const metadata: ClusterMetadata = {
+  return {
     formatVersion: metadataFormatVersion,
     clusterId: found?.clusterId ?? state.newId(),
     partitions,
     replicationFactor,
     replicationFactorChosen: chosen !== null,
   };
-  return { type: 'agreed', metadata };
 }
 
 /**

@@ -80,12 +80,11 @@ export class DataDirectory {
       const found = readMetadata(directory);
       const hasData = known > 0 || existsSync(ringFile(directory));
       const state = { directory, found, hasData, newId: randomId };
-      const topology = resolveTopology(state, { ...requested, workers });
-      if (topology.type === 'refused') throw new StartupError(topology.reason);
+      const metadata = resolveTopology(state, { ...requested, workers });
       if (workers < known) rejectUnsafeScaleDown(directory, workers);
-      writeMetadata(directory, topology.metadata);
+      writeMetadata(directory, metadata);
       writeFileSync(pidFile(directory), String(process.pid));
-      return new DataDirectory(directory, lock, topology.metadata, workers);
+      return new DataDirectory(directory, lock, metadata, workers);
     } catch (error) {
       lock.release();
       throw error instanceof StartupError ? error : toDataDirectoryError(directory, error);

@@ -27,22 +27,15 @@ const recordFile = 'home.json';
  */
 export function ensureDeploymentId(directory: string): string {
   const file = path.join(path.resolve(directory), recordFile);
-  const found = readRecord(file);
-  return found !== null && isOriginal(file, found) ? found.home : createDeploymentId(file);
+  const record: Partial<DeploymentRecord> = readJsonFile(file) ?? {};
+  const { home } = record;
+  // A missing or invalid file also gets a new ID.
+  return typeof home === 'string' && home !== '' && isOriginal(file, record)
+    ? home
+    : createDeploymentId(file);
 }
 
-/**
- * Reads the file that stores the deployment ID. Returns null if the file is missing or invalid, in which case
- * the caller generates a new ID.
- */
-function readRecord(file: string): DeploymentRecord | null {
-  const record: Partial<DeploymentRecord> | null = readJsonFile(file);
-  const { home, path: at, inode, bornAt } = record ?? {};
-  const isValid = [home, at, inode, bornAt].every((field) => typeof field === 'string') && home !== '';
-  return isValid ? (record as DeploymentRecord) : null;
-}
-
-function isOriginal(file: string, record: DeploymentRecord): boolean {
+function isOriginal(file: string, record: Partial<DeploymentRecord>): boolean {
   const { ino, birthtimeNs } = statSync(file, { bigint: true });
   const isSameFile = record.path === file && record.inode === String(ino);
   return isSameFile && (record.bornAt === '' || record.bornAt === String(birthtimeNs));

@@ -56,7 +56,7 @@ export class ManagedProcess {
     const log = openLog(this.plan.logFile);
     const { nodeOptions, program, arguments: given } = this.plan;
     const commandArguments = ['--enable-source-maps', ...nodeOptions, path.join(root, program), ...given];
-    const env = childEnvironment(this.plan);
+    const env = childEnvironment(this.plan.role);
     const child = spawn(process.execPath, commandArguments, { stdio: ['ignore', log, log, 'ipc'], env });
     closeSync(log);
     this.child = child;
@@ -177,7 +177,7 @@ function isTooLarge(file: string): boolean {
  * child would misread them as its own settings. The exception is that workers inherit the backup secrets,
  * which must not be passed as arguments because all users of the host can see those.
  */
-function childEnvironment({ role }: PlannedProcess): NodeJS.ProcessEnv {
+export function childEnvironment(role: PlannedProcess['role']): NodeJS.ProcessEnv {
   const isSecret = (name: string) => role === 'worker' && secrets.has(name);
   const isInherited = (name: string) => isSecret(name) || !name.startsWith(environmentPrefix);
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => isInherited(name)));

@@ -8,6 +8,7 @@
  * Do not move or rename this file. The operator writes its path into the Job, whose image may be from a
  * different release than the operator.
  */
+import { once } from 'node:events';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -32,7 +33,7 @@ import { createPrivateDirectory } from '../../platform/private-directory.js';
 import { readSettings, stopOnSighup } from '../../platform/process-lifecycle.js';
 import { fetchClusterStatus } from './status-client.js';
 import { peerPortOffset } from './config.js';
-import { parseStartupError } from './managed-process.js';
+import { parseStartupError, childEnvironment } from './managed-process.js';
 import { restoreSettings } from './restore-settings.js';
 import { findFreeBasePort } from './port-check.js';
 import type { ImportResult } from '../../client/src/index.js';
@@ -69,9 +70,7 @@ const program = {
  * Environment variables for the temporary cluster. All `KVORUM_*` variables except the backup secrets are
  * removed, so that the cluster does not inherit settings that make it take backups or require authentication.
  */
-const environment = Object.fromEntries(
-  Object.entries(process.env).filter(([name]) => !/^KVORUM_(?!BACKUP_(CREDENTIALS|IDENTITY)$)/.test(name)),
-);
+const environment = childEnvironment('worker');
 const host = '127.0.0.1';
 const pollMs = 250;
 const requestTimeoutMs = 60_000;
@@ -246,9 +245,8 @@ function printResult(result: TestResult): void {
 
 async function end(code: number): Promise<never> {
   if (child !== null && child.exitCode === null && child.signalCode === null) {
-    const closed = new Promise((resolve) => child?.once('close', resolve));
     child.kill('SIGTERM');
-    await closed;
+    await once(child, 'close');
   }
   process.exit(code);
 }

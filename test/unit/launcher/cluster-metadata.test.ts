@@ -9,6 +9,7 @@ import {
   type DataDirectoryState,
   type RequestedTopology,
 } from '../../../cli/local/cluster-metadata.js';
+import { StartupError } from '../../../platform/startup-error.js';
 
 function agreed(found: Partial<ClusterMetadata> | null, desired: Partial<RequestedTopology>, hasData = true) {
   const known: ClusterMetadata = {
@@ -24,13 +25,12 @@ function agreed(found: Partial<ClusterMetadata> | null, desired: Partial<Request
     hasData: found !== null && hasData,
     newId: () => 'new',
   };
-  const agreement = resolveTopology(input, {
-    partitions: null,
-    replicationFactor: null,
-    workers: 4,
-    ...desired,
-  });
-  return agreement.type === 'agreed' ? agreement.metadata : agreement.reason;
+  try {
+    return resolveTopology(input, { partitions: null, replicationFactor: null, workers: 4, ...desired });
+  } catch (error) {
+    if (error instanceof StartupError) return error.message;
+    throw error;
+  }
 }
 
 describe('the replication factor of a local cluster', () => {
