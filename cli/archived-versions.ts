@@ -22,10 +22,9 @@ export interface ArchivedVersion {
   bytes: number;
   /** Time of the write. */
   time: string;
-  /** The value. Present only if this version was requested specifically. */
-  valueBase64?: string;
-  /** Whether the version had a TTL. Present together with `valueBase64`. */
-  expiring?: boolean;
+  value: Uint8Array;
+  /** Whether the version had a TTL. */
+  isExpiring: boolean;
 }
 
 export interface ArchiveLookupOptions extends ConnectionOptions {
@@ -39,15 +38,11 @@ export interface ArchiveLookupOptions extends ConnectionOptions {
   sourceCluster?: string;
 }
 
-/**
- * Yields the archived versions of a key, latest first, without their values. With `wantedVersion`, yields
- * only that version, with its value. `target` is the location of the backups.
- */
+/** Yields the archived versions of a key, latest first. `target` is the location of the backups. */
 export async function* listArchivedVersions(
   target: string,
   key: string,
   options: ArchiveLookupOptions,
-  wantedVersion?: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
   const { BackupCatalog, openTargetAtLocation, readArchivedVersions } = await import('../backup/index.js');
   const { sourceCluster: store = '' } = options;
@@ -59,11 +54,7 @@ export async function* listArchivedVersions(
     for await (const { epoch, seq, isDelete, contentType, value, logTimeMs, isExpiring } of versions) {
       const version = `${epoch}-${seq}`;
       const time = new Date(logTimeMs).toISOString();
-      const found = { version, deleted: isDelete, type: contentType, bytes: value.length, time };
-      if (wantedVersion === undefined) yield found;
-      if (version !== wantedVersion) continue;
-      yield { ...found, valueBase64: Buffer.from(value).toString('base64'), expiring: isExpiring };
-      return;
+      yield { version, deleted: isDelete, type: contentType, bytes: value.length, time, value, isExpiring };
     }
   } catch (cause) {
     const message = `Cannot read the log archive in ${target}: ${(cause as Error).message}`;
@@ -73,25 +64,23 @@ export async function* listArchivedVersions(
 
 /** Restores an archived version with a conditional write, which fails if the key is modified concurrently. */
 export async function restoreArchivedVersion(
-  clientFor: (contentType: string) => Collection<Uint8Array>,
+  store: Collection<Uint8Array>,
   key: string,
   found: ArchivedVersion,
-  expiry: ExpiryOptions = {},
+  expiry: ExpiryOptions,
 ): Promise<UndoResult> {
-  const store = clientFor(found.type);
   const current = await inspect(store, key);
   if (found.deleted) {
     const result = current && (await store.delete(key, { ifMatch: current.version }));
     return { key, version: result?.version ?? found.version, restored: undefined };
   }
   const condition = current === undefined ? { ifAbsent: true } : { ifMatch: current.version };
-  const keepsExpiry = found.expiring === true && expiry.ttl === undefined;
+  const keepsExpiry = found.isExpiring && expiry.ttl === undefined;
   if (keepsExpiry && current?.expiresIn === undefined) {
     const message = `The earlier value of ${JSON.stringify(key)} had a TTL: specify --ttl to restore it`;
     throw new InvalidRequestError(message, { code: 'expiry-required', applied: 'nothing' });
   }
-  const value = new Uint8Array(Buffer.from(found.valueBase64 ?? '', 'base64'));
   const newExpiry = keepsExpiry ? ({ ttl: 'keep' } as const) : expiry;
-  const { version } = await store.put(key, value, { ...condition, ...newExpiry });
+  const { version } = await store.put(key, found.value, { ...condition, ...newExpiry });
   return { key, version, restored: found.version };
 }

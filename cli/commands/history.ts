@@ -53,7 +53,7 @@ async function history(key: string, options: HistoryCommandOptions): Promise<Com
   }
   const archived =
     options.archive === undefined ? [] : listArchivedVersions(options.archive, validKey, options);
-  for await (const row of archived)
+  for await (const { value: _value, isExpiring: _isExpiring, ...row } of archived)
     if (oldest === '' || isNewerVersion(oldest, row.version)) await print(row, row.time);
   if (found > 0) return 'done';
   printNotice(`no history is retained for key ${JSON.stringify(key)}`);
@@ -82,11 +82,11 @@ async function undoWithArchive(key: string, options: UndoCommandOptions): Promis
         'the previous version has been compacted; use --to with one of the versions that ' +
           '`kvorum history` lists with the same --archive',
       );
-    const found = [];
-    for await (const version of listArchivedVersions(archive, key, options, to)) found.push(version);
-    const [wanted] = found;
-    if (wanted === undefined) throw error;
-    return restoreArchivedVersion((type) => createClient(options, type), key, wanted, expiry);
+    let wanted;
+    for await (wanted of listArchivedVersions(archive, key, options)) if (wanted.version === to) break;
+    // The write starts after the archive reader has closed, so that a cleanup error cannot hide its outcome.
+    if (wanted?.version !== to) throw error;
+    return restoreArchivedVersion(createClient(options, wanted.type), key, wanted, expiry);
   }
 }
 
