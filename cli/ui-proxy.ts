@@ -3,6 +3,7 @@
  * workers) at one URL. It blocks other local users and cross-origin requests, because proxied requests may
  * carry the privileges of the user who started it.
  */
+import { once } from 'node:events';
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -60,16 +61,8 @@ export class UiProxy {
 
   /** Listens on `port`, or on any free port if it is 0. Throws if the port is in use. */
   async listen(port: number): Promise<void> {
-    await new Promise<void>((resolve, reject) => {
-      this.server.once('error', reject);
-      this.server.listen(port, host, resolve);
-    });
+    await once(this.server.listen(port, host), 'listening');
     ({ port: this.port } = this.server.address() as AddressInfo);
-  }
-
-  close(): void {
-    this.server.close();
-    this.server.closeAllConnections();
   }
 
   /** Reusable sign-in URL for the user to copy. */

@@ -2,7 +2,6 @@
 import type { Command } from 'commander';
 import { describeFaultTolerance } from '../../core/ring/fault-tolerance.js';
 import { KvorumError, UnavailableError } from '../../client/src/index.js';
-import type { AgentFetch } from '../connection/http-agent-fetch.js';
 import { defaultControllerUrl, type ControllerLookupOptions } from '../connection/controller-discovery.js';
 import type { CommandOutcome } from '../exit-codes.js';
 import {
@@ -18,15 +17,9 @@ import {
   type StatusResponse,
 } from '../diagnostics.js';
 import { formatTable, writeData, writeJson } from '../output.js';
-import {
-  resolveEndpoints,
-  createFetch,
-  isDefaultCluster,
-  normalizeUrl,
-  type ConnectionOptions,
-} from '../connection/connection-options.js';
+import { isDefaultCluster, normalizeUrl, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
-import { fetchControllerStatus, fetchStatus } from '../connection/status-client.js';
+import { fetchControllerStatus, fetchWorkerStatus } from '../connection/status-client.js';
 import { sharedHelpTexts, type CommandActionFactory } from './command-definition.js';
 
 const statusPath = '/v1/status';
@@ -35,11 +28,8 @@ async function status(options: ControllerLookupOptions): Promise<CommandOutcome>
   const { view, findings: found, restarts } = await readStatus(options);
   const findings = [...found, ...(restarts === null ? [] : diagnoseBackups(restarts, view))];
   if (options.output === 'json') {
-    const known =
-      restarts === null
-        ? {}
-        : { restarts: restarts.workers, backup: restarts.backup, faultTolerance: restarts.faultTolerance };
-    await writeJson({ ...view, findings, ...known });
+    const { workers, backup, faultTolerance } = restarts ?? {};
+    await writeJson({ ...view, findings, restarts: workers, backup, faultTolerance });
   } else {
     const safe = new Map(restarts?.workers.map((worker) => [worker.id, worker.safe ? 'safe' : 'unsafe']));
     const rows = view.workers.map(({ id, url, state, primaries, replicas }) =>
@@ -74,15 +64,14 @@ interface StatusReport {
  */
 async function readStatus(options: ControllerLookupOptions): Promise<StatusReport> {
   // Reserve half of the timeout for the workers, in case the controller does not respond.
-  const timeout = options.timeout / 2;
+  const attempt = { ...options, timeout: options.timeout / 2 };
   const given = options.controller ?? (isDefaultCluster(options) ? defaultControllerUrl : undefined);
   const findings: Diagnostic[] = [];
   if (given !== undefined) {
     const controller = normalizeUrl(given);
     try {
-      const fetch = createFetch(options);
-      const view = await fetchControllerStatus<StatusResponse>([controller], statusPath, timeout, fetch);
-      const restarts = await readRestarts(() => Promise.resolve([controller]), timeout, fetch);
+      const view = await fetchControllerStatus<StatusResponse>(attempt, [controller], statusPath);
+      const restarts = await readRestarts(attempt, () => Promise.resolve([controller]));
       return { view, findings: diagnoseStatus(view), restarts };
     } catch (error) {
       if (!(error instanceof UnavailableError)) throw error;
@@ -90,8 +79,8 @@ async function readStatus(options: ControllerLookupOptions): Promise<StatusRepor
     }
   }
   const { kubeCluster } = options;
-  const view = await fetchWorkerStatus<StatusResponse>(options, statusPath, timeout);
-  const restarts = kubeCluster && (await readRestarts(kubeCluster.controllers, timeout, kubeCluster.fetch));
+  const view = await fetchWorkerStatus<StatusResponse>(attempt, statusPath);
+  const restarts = kubeCluster && (await readRestarts(attempt, kubeCluster.controllers));
   findings.push(...withClusterFlags(diagnoseStatus(view), options));
   return { view, findings, restarts: restarts ?? null };
 }
@@ -101,17 +90,11 @@ async function readStatus(options: ControllerLookupOptions): Promise<StatusRepor
  * each controller address is tried in turn. Returns null if the report cannot be fetched.
  */
 async function readRestarts(
+  options: ConnectionOptions,
   controllers: () => Promise<string[]>,
-  timeout: number,
-  fetch: AgentFetch,
 ): Promise<RestartSafetyResponse | null> {
   try {
-    return await fetchControllerStatus<RestartSafetyResponse>(
-      await controllers(),
-      '/v1/restart-safety',
-      timeout,
-      fetch,
-    );
+    return await fetchControllerStatus(options, await controllers(), '/v1/restart-safety');
   } catch (error) {
     // The controller is unreachable.
     if (error instanceof KvorumError) return null;
@@ -121,7 +104,7 @@ async function readRestarts(
 
 async function explain(key: string, options: ConnectionOptions): Promise<CommandOutcome> {
   const target = `/v1/explain?key=${encodeURIComponent(validateArgumentText(key))}`;
-  const view = await fetchWorkerStatus<ExplainResponse>(options, target, options.timeout);
+  const view = await fetchWorkerStatus<ExplainResponse>(options, target);
   const findings = withClusterFlags(diagnoseKey(view), options);
   if (options.output === 'json') {
     await writeJson({ ...view, findings });
@@ -135,10 +118,6 @@ async function explain(key: string, options: ConnectionOptions): Promise<Command
     await writeData(`${location}\n\n${table}${formatDiagnostics(findings)}`);
   }
   return isKeyWritable(view) ? 'done' : 'no';
-}
-
-function fetchWorkerStatus<View>(options: ConnectionOptions, path: string, timeoutMs: number): Promise<View> {
-  return fetchStatus(resolveEndpoints(options), path, timeoutMs, createFetch(options));
 }
 
 /**

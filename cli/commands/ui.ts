@@ -9,7 +9,7 @@ import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeResult } from '../output.js';
 import { UiProxy } from '../ui-proxy.js';
 import { resolveEndpoints, createFetch, readToken } from '../connection/connection-options.js';
-import { fetchStatus } from '../connection/status-client.js';
+import { fetchWorkerStatus } from '../connection/status-client.js';
 import { createIntegerParser, sharedHelpTexts, type CommandActionFactory } from './command-definition.js';
 
 interface UiOptions extends ControllerLookupOptions {
@@ -19,11 +19,11 @@ interface UiOptions extends ControllerLookupOptions {
 
 /** Runs the proxy until the process is interrupted. */
 async function ui(options: UiOptions): Promise<CommandOutcome> {
-  const { kubeCluster, timeout, port = 0 } = options;
+  const { kubeCluster, port = 0 } = options;
   const workers = resolveEndpoints(options);
   const fetch = createFetch(options);
   // Check that the cluster is reachable. An authentication error is accepted: the UI prompts for a token.
-  await fetchStatus(workers, '/v1/whoami', timeout, fetch).catch((error: unknown) => {
+  await fetchWorkerStatus(options, '/v1/whoami').catch((error: unknown) => {
     if (!(error instanceof AccessError)) throw error;
   });
   const controller = await findController(options);

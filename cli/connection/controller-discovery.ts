@@ -34,7 +34,7 @@ export async function findController(options: ControllerLookupOptions): Promise<
   const fetch = createFetch(options);
   for (const worker of await createWorkerOrder(resolveEndpoints(options), fetch, requestTimeoutMs)()) {
     const reported = await fetchReportedController(worker, fetch).catch(() => null);
-    if (reported !== null) return (await isControllerOf(worker, reported, fetch)) ? reported : null;
+    if (reported !== null) return (await isControllerOf(worker, reported, options)) ? reported : null;
   }
   return null;
 }
@@ -53,16 +53,12 @@ async function fetchReportedController(worker: string, fetch: AgentFetch): Promi
   return reported.origin;
 }
 
-async function isControllerOf(worker: string, controller: string, fetch: AgentFetch): Promise<boolean> {
+async function isControllerOf(worker: string, url: string, options: ConnectionOptions): Promise<boolean> {
   const { port } = new URL(worker);
   try {
-    const status = await fetchControllerStatus<StatusResponse>(
-      [controller],
-      '/v1/status',
-      requestTimeoutMs,
-      fetch,
-    );
-    return status.workers.some(({ url }) => new URL(url).port === port);
+    const attempt = { ...options, timeout: requestTimeoutMs };
+    const status = await fetchControllerStatus<StatusResponse>(attempt, [url], '/v1/status');
+    return status.workers.some((known) => new URL(known.url).port === port);
   } catch {
     return false;
   }

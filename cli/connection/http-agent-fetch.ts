@@ -20,21 +20,15 @@ type ConnectionRequest = Pick<Parameters<Fetch>[1], 'method' | 'headers' | 'sign
  * Creates a `fetch` function.
  *
  * @param startRequest - Starts the HTTP request.
- * @param toErrorResponse - Converts a connection error to a synthetic response, or returns null to reject.
  */
 export function createAgentFetch(
   startRequest: (url: URL, request: ConnectionRequest) => ClientRequest,
-  toErrorResponse: (error: Error) => Response | null = () => null,
 ): AgentFetch {
   return (url, { method, headers, body, signal }) =>
     new Promise((resolve, reject) => {
       const sent = startRequest(new URL(url), { method, headers, signal });
       sent.on('response', (response) => resolve(toFetchResponse(response)));
-      sent.on('error', (error) => {
-        const response = toErrorResponse(error);
-        if (response === null) reject(error);
-        else resolve(response);
-      });
+      sent.on('error', reject);
       sent.end(body);
     });
 }

@@ -8,7 +8,7 @@ import {
   type KvorumError,
 } from '../../client/src/index.js';
 import { uncachedGetInit, type AgentFetch } from './http-agent-fetch.js';
-import { readToken } from './connection-options.js';
+import { readToken, createFetch, resolveEndpoints, type ConnectionOptions } from './connection-options.js';
 import { createWorkerOrder } from './worker-order.js';
 
 /** Timeout per URL, so that one unresponsive server does not use up the overall timeout. */
@@ -19,25 +19,20 @@ const maxRequestMs = 3_000;
  * the controller's port does not support TLS.
  */
 export function fetchControllerStatus<View>(
+  options: ConnectionOptions,
   urls: readonly string[],
   target: string,
-  timeoutMs: number,
-  fetch: AgentFetch,
 ): Promise<View> {
-  return fetchFirst(urls, target, performance.now() + timeoutMs, (url, init) =>
-    fetch(url, { ...init, headers: {} }),
-  );
+  const fetch = createFetch(options);
+  const withoutToken: AgentFetch = (url, init) => fetch(url, { ...init, headers: {} });
+  return fetchFirst(urls, target, performance.now() + options.timeout, withoutToken);
 }
 
 /** Reads a status endpoint of a worker. Prefers a ready one, because a faulty worker may have a stale view. */
-export async function fetchStatus<View>(
-  workers: readonly string[],
-  target: string,
-  timeoutMs: number,
-  fetch: AgentFetch,
-): Promise<View> {
-  const deadline = performance.now() + timeoutMs;
-  return fetchFirst(await createWorkerOrder(workers, fetch, timeoutMs)(), target, deadline, fetch);
+export async function fetchWorkerStatus<View>(options: ConnectionOptions, target: string): Promise<View> {
+  const deadline = performance.now() + options.timeout;
+  const [workers, fetch] = [resolveEndpoints(options), createFetch(options)];
+  return fetchFirst(await createWorkerOrder(workers, fetch, options.timeout)(), target, deadline, fetch);
 }
 
 /** Tries `urls` in order and returns the first successful response. Throws the last error if all fail. */

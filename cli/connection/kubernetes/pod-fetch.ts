@@ -11,11 +11,12 @@ export type ConnectToPod = (pod: string, port: number) => Promise<Duplex>;
 
 export function createPodFetch(connect: ConnectToPod): AgentFetch {
   const agent = new PodAgent(connect);
-  return createAgentFetch(({ hostname, port, pathname, search }, { headers, ...options }) => {
+  const fetch = createAgentFetch(({ hostname, port, pathname, search }, { headers, ...options }) => {
     const target = { agent, hostname, port, path: pathname + search };
     // The connection terminates at the pod's loopback address, where other Host values are rejected.
     return request({ ...target, ...options, headers: { ...headers, Host: 'localhost' } });
-  }, toDeniedResponse);
+  });
+  return (url, init) => fetch(url, init).catch(toDeniedResponse);
 }
 
 class PodAgent extends Agent {
@@ -34,10 +35,10 @@ class PodAgent extends Agent {
 
 /**
  * Converts a 401 or 403 error from a Kubernetes port-forward into an HTTP error response. The Kvorum client
- * then reports the missing permission instead of retrying the connection. Returns null for any other error.
+ * then reports the missing permission instead of retrying the connection. Rethrows any other error.
  */
-function toDeniedResponse(error: Error): Response | null {
-  if (!(error instanceof PodConnectionError) || ![401, 403].includes(error.status)) return null;
+function toDeniedResponse(error: unknown): Response {
+  if (!(error instanceof PodConnectionError) || ![401, 403].includes(error.status)) throw error;
   const { message, status } = error;
   const detail = `${message}. The get and create permissions on pods/portforward are required.`;
   return Response.json({ code: 'port-forward-denied', detail, applied: 'nothing' }, { status });
