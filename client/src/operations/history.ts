@@ -7,6 +7,7 @@ import {
   rowValueBytes,
   fetchPaginatedRows,
   type JsonRow,
+  type Query,
 } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
@@ -68,13 +69,7 @@ export async function* history(
   checkArguments(arguments, { collection: 'Collection', key: 'string', options: callOptionTypes });
   const store = asHttpCollection(collection);
   const query = { key: store.prefix + key };
-  for await (const row of fetchPaginatedRows<HistoryRow>(
-    store,
-    '/v1/history',
-    query,
-    'versions',
-    callOptions,
-  )) {
+  for await (const row of fetchHistory(store, query, callOptions)) {
     const { version, deleted = false, created, bytes = 0 } = row;
     yield { version, deleted, bytes, ...(created && { created }) };
   }
@@ -173,18 +168,16 @@ async function readLatestRows(
 ): Promise<HistoryRow[]> {
   const query = { ...range, values: 'true', includeTtl: 'true', key: store.prefix + key };
   const rows: HistoryRow[] = [];
-  for await (const row of fetchPaginatedRows<HistoryRow>(
-    store,
-    '/v1/history',
-    query,
-    'versions',
-    callOptions,
-  )) {
+  for await (const row of fetchHistory(store, query, callOptions)) {
     rows.push(row);
     // Versions from before the key was created are not needed.
     if (row.created === true || rows.length === Number(range.limit)) break;
   }
   return rows;
+}
+
+function fetchHistory(store: HttpCollection<unknown>, query: Query, callOptions: CallOptions) {
+  return fetchPaginatedRows<HistoryRow>(store, '/v1/history', query, 'versions', callOptions);
 }
 
 function historyCompactedError(key: string): InvalidRequestError {

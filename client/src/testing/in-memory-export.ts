@@ -59,25 +59,16 @@ export async function importRows(
   if (problem !== undefined) return problem;
   if (lines.some(({ row }) => row.notBefore !== undefined && queueOf(row.key) === undefined))
     return problemResponse('invalid-import', 'notBefore requires the key of a job.');
-  const outcomes = new Map(lines.map((line) => [line, importRow(table, line.row, onConflict, isDryRun)]));
-  const having = (outcome: Outcome) => lines.filter((line) => outcomes.get(line) === outcome);
-  const names = (outcome: Outcome) => having(outcome).map(({ row }) => row.key);
-  const [created, replaced, skipped] = [names('created'), names('replaced'), names('skipped')];
-  const compared = {
-    ...{ created: created.length, replaced: replaced.length, skipped: skipped.length },
-    unchanged: having('unchanged').length,
-    sampleKeys: {
-      created: created.slice(0, maxSamples),
-      replaced: replaced.slice(0, maxSamples),
-      skipped: skipped.slice(0, maxSamples),
-    },
-  };
-  return okResponse({
-    rows: isDryRun ? 0 : created.length + replaced.length,
-    expired: having('expired').length,
-    conflicts: having('conflict').length,
-    ...(onConflict === null ? {} : compared),
-  });
+  const counts = { created: 0, replaced: 0, skipped: 0, unchanged: 0, expired: 0, conflict: 0 };
+  const sampleKeys: Partial<Record<Outcome, string[]>> = { created: [], replaced: [], skipped: [] };
+  for (const { row } of lines) {
+    const outcome = importRow(table, row, onConflict, isDryRun);
+    counts[outcome] += 1;
+    if (counts[outcome] <= maxSamples) sampleKeys[outcome]?.push(row.key);
+  }
+  const { expired, conflict: conflicts, ...compared } = counts;
+  const result = { rows: isDryRun ? 0 : counts.created + counts.replaced, expired, conflicts };
+  return okResponse(onConflict === null ? result : { ...result, ...compared, sampleKeys });
 }
 
 function importRow(

@@ -31,7 +31,6 @@ const statusByCode = {
   'malformed-body': 400,
   'malformed-key': 400,
   'malformed-query': 400,
-  'too-many-partitions': 400,
   'unknown-parameter': 400,
   'key-not-found': 404,
   'unknown-path': 404,

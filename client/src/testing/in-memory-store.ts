@@ -23,6 +23,7 @@ import {
   validateExpiry,
   extendTtl,
   findFailedPrecondition,
+  buildRow,
   type FakeStoreWrite,
 } from './in-memory-write.js';
 
@@ -156,9 +157,7 @@ export class MemoryStore {
     const number = computeIncrement(row, { by: by ?? 0, min, max });
     if (typeof number !== 'number') return number;
     const version = this.table.nextVersion();
-    const contentType = row?.contentType ?? '';
-    const value = toBytes(String(number));
-    this.table.put(key, { value, contentType, version, expiresAtMs: expiryAfterWrite(write, row) });
+    this.table.put(key, buildRow({ ...write, value: String(number) }, version, row));
     return okResponse({ key, value: number, version }, version);
   }
 

@@ -10,6 +10,7 @@ import {
 } from './in-memory-responses.js';
 import type { FakeStoreRow } from './in-memory-table.js';
 import { ownerUnsupported } from '../arguments.js';
+import { maxTtlSeconds } from '../operations/export-format.js';
 
 /** A write, in the form of a batch operation. */
 export interface FakeStoreWrite {
@@ -28,8 +29,6 @@ export interface FakeStoreOperation extends Partial<IncrementArguments>, FakeSto
   contentType?: string;
   delay?: number;
 }
-
-const maxTtlSeconds = 315_360_000;
 
 /** Returns the hash tag of a key, with its braces: the text from the first `{` to the next `}`, unless empty. */
 export const tagOf = (key: string): string | undefined => /^[^{]*(\{[^}]+\})/.exec(key)?.[1];
