@@ -20,7 +20,7 @@ export interface ProgramDescription {
  * each flag's camel-case name, such as `dataDir`, to its raw string value.
  */
 export type CommandLine =
-  | { type: 'values'; texts: Map<string, string>; configFile: string | null }
+  | { type: 'values'; texts: Map<string, string> }
   | { type: 'help'; text: string }
   | { type: 'wrong'; problem: string };
 
@@ -83,7 +83,7 @@ function collect(command: Command): CommandLine {
   for (const [name, value] of Object.entries(command.opts<Record<string, string | boolean>>())) {
     if (command.getOptionValueSource(name) === 'cli') texts.set(name, String(value));
   }
-  return { type: 'values', texts, configFile: texts.get('config') ?? null };
+  return { type: 'values', texts };
 }
 
 function formatEpilog(program: ProgramDescription): string {

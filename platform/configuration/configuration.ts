@@ -63,7 +63,7 @@ export function readConfiguration<S extends Settings>(
   if (commandLine.type === 'wrong') return { type: 'wrong', problems: [commandLine.problem] };
   const sources: Sources = { given: new Map(), problems: [], warnings: [] };
   // Read the sources from lowest to highest precedence: later ones overwrite earlier ones.
-  const configFile = commandLine.configFile ?? input.environment[`${environmentPrefix}CONFIG`] ?? '';
+  const configFile = commandLine.texts.get('config') ?? input.environment[`${environmentPrefix}CONFIG`] ?? '';
   if (configFile !== '') readFileInto(sources, settings, configFile, input);
   readEnvironmentInto(sources, settings, input);
   merge(sources, settings, (name) => commandLine.texts.get(name), flagName);

@@ -42,7 +42,7 @@ const unusedProbeMs = 60_000;
 
 export class Metrics {
   private readonly registry = new Registry();
-  private readonly declared = new Map<string, MetricDeclaration>();
+  private readonly declared = new Set<string>();
   readonly contentType = this.registry.contentType;
   readonly perPartition: boolean;
   readonly enabled: boolean;
@@ -50,11 +50,6 @@ export class Metrics {
   constructor(options: MetricsOptions = {}) {
     this.perPartition = options.perPartition ?? false;
     this.enabled = options.enabled ?? true;
-  }
-
-  /** The declarations registered so far, by name. */
-  get declarations(): ReadonlyMap<string, MetricDeclaration> {
-    return this.declared;
   }
 
   /** Registers the runtime metrics: CPU, memory, file descriptors and garbage collection. */
@@ -113,9 +108,8 @@ export class Metrics {
     return this.registry.metrics();
   }
 
-  private register(declaration: MetricDeclaration) {
-    const { name, help, labels } = declaration;
-    this.declared.set(name, declaration);
+  private register({ name, help, labels }: MetricDeclaration) {
+    this.declared.add(name);
     return { name, help, labelNames: Object.keys(labels), registers: [this.registry] };
   }
 }
