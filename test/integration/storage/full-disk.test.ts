@@ -110,6 +110,8 @@ describe.each(commitStrategies)('full disk, with the log committed %s', (_, comm
     };
     expect(await write()).toBe('done');
     expect(await apply(store, 1, [entry(1, 1, { value })])).toBe('applied');
+    // On a full disk, a checkpoint may only repeat the previous result.
+    await checkpoint(store);
     writeFileSync(ballast, Buffer.alloc(freeBytes(directory) - 200_000));
 
     let status: string | undefined = 'done';
