@@ -44,20 +44,22 @@ const requestIdSent = {
 };
 const retryAfter = { required: true, description: 'Seconds to wait before retrying.', schema: digits };
 
-/** Returns OpenAPI responses for the error codes, grouped by HTTP status. */
+/** Returns placeholders for the `responses` of an operation, which {@link groupErrorsByStatus} replaces. */
 export function errorResponses(...codes: ErrorCode[]): Record<string, object> {
-  const byStatus = new Map<number, ErrorCode[]>();
-  for (const code of codes) {
-    const { status } = errorKinds[code];
-    byStatus.set(status, [...(byStatus.get(status) ?? []), code]);
+  return Object.fromEntries(codes.map((code) => [code, errorKinds[code]]));
+}
+
+/** Replaces the error codes in `responses` by one response per HTTP status, unless that status already has one. */
+export function groupErrorsByStatus(responses: Record<string, object>): Record<string, object> {
+  const codes = Object.keys(responses).filter((name): name is ErrorCode => name in errorKinds);
+  const grouped = Object.fromEntries(Object.entries(responses).filter(([name]) => !(name in errorKinds)));
+  for (const { status } of codes.map((code) => errorKinds[code])) {
+    const all = codes.filter((code) => errorKinds[code].status === status);
+    const description = all.map((code) => `${errorKinds[code].title} (\`${code}\`)`).join('; ');
+    const headers = { ...ownHeaders(status), ...(status >= 500 ? { 'X-Request-Id': requestIdSent } : {}) };
+    grouped[status] ??= { description, headers, content: problemContent };
   }
-  return Object.fromEntries(
-    [...byStatus].map(([status, all]) => {
-      const description = all.map((code) => `${errorKinds[code].title} (\`${code}\`)`).join('; ');
-      const headers = { ...ownHeaders(status), ...(status >= 500 ? { 'X-Request-Id': requestIdSent } : {}) };
-      return [String(status), { description, headers, content: problemContent }];
-    }),
-  );
+  return grouped;
 }
 
 function ownHeaders(status: number): Record<string, object> {

@@ -5,7 +5,7 @@
 import type { ErrorCode } from '../../../core/errors.js';
 import { dataRoutes } from '../data-routes.js';
 import { importOperations } from './multi-key-operations.js';
-import { keyPathParameter, errorResponses, keyQueryParameter } from './components.js';
+import { keyPathParameter, errorResponses, groupErrorsByStatus, keyQueryParameter } from './components.js';
 import { componentSchemas } from './schemas.js';
 import { nonNegativeIntSchema, responseOf, stringSchema } from './schema-builders.js';
 
@@ -52,19 +52,19 @@ interface Operation {
   responses: Record<string, object>;
 }
 
-/** Adds bearer authentication and its error responses to all paths except `publicPaths`. */
-function withAuthentication<Paths extends Record<string, object>>(paths: Paths): Paths {
+/** Builds the error responses of all paths, and adds bearer authentication to all except `publicPaths`. */
+function completePaths<Paths extends Record<string, object>>(paths: Paths): Paths {
   const rejections = errorResponses(
     ...(['unauthenticated', 'forbidden', 'tls-required', 'origin-not-allowed'] as const),
     ...(['rate-limited', 'policy-not-loaded'] as const),
   );
   const all = Object.entries(paths).map(([path, item]): [string, object] => {
-    if (publicPaths.includes(path)) return [path, item];
+    const isPublic = publicPaths.includes(path);
     const parts = Object.entries(item).map(([name, part]: [string, unknown]): [string, unknown] => {
       if (name === 'parameters') return [name, part];
       const operation = part as Operation;
-      const responses = { ...rejections, ...operation.responses, '403': rejections['403'] };
-      return [name, { ...operation, responses, security: [{ token: [] }, {}] }];
+      const responses = groupErrorsByStatus({ ...operation.responses, ...(isPublic ? {} : rejections) });
+      return [name, { ...operation, responses, ...(isPublic ? {} : { security: [{ token: [] }, {}] }) }];
     });
     return [path, Object.fromEntries(parts)];
   });
@@ -83,7 +83,7 @@ export const openApiDocument = {
       '504 means that the outcome is unknown.',
     license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
   },
-  paths: withAuthentication({
+  paths: completePaths({
     ...Object.fromEntries(listedRoutes.map(({ path, pathItem }) => [path, pathItem])),
     '/v1/import': importOperations,
     '/v1/explain': explanation(keyQueryParameter, ''),

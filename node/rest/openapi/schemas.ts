@@ -77,6 +77,7 @@ const changeRow = objectSchema({
   ...contentSchemas,
   version: keyVersionSchema,
   'deleted?': booleanSchema(),
+  'expired?': booleanSchema(),
 });
 
 const exportRow = objectSchema({

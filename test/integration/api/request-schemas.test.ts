@@ -148,3 +148,11 @@ describe('the schema of a parameter', () => {
 it('the OpenAPI 3.0 specification uses no schema keyword that exists only in OpenAPI 3.1', () => {
   expect(JSON.stringify(openApi30Document)).not.toMatch(/"(then|propertyNames)":|"exclusiveMinimum":\d/);
 });
+
+it.each(['malformed-header', 'too-many-partitions', 'overloaded', 'rate-limited', 'policy-not-loaded'])(
+  'the specification lists %s for transactions, although other errors have the same status',
+  (code) => {
+    const paths: Record<string, object> = openApiDocument.paths;
+    expect(JSON.stringify(paths['/v1/txn'])).toContain(`(\`${code}\`)`);
+  },
+);
