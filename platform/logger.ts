@@ -5,6 +5,11 @@
 import { pino } from 'pino';
 import type { LogEventName } from '../core/log-event.js';
 
+const maxBacklogBytes = 1024 * 1024;
+/** Maximum size of one write. On Linux, pipe writes up to this size (PIPE_BUF) are not interleaved with others. */
+const maxWriteBytes = 4_096;
+const retryMs = 1_000;
+
 export type LogFields = Record<string, unknown> & { event?: LogEventName };
 
 export const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const;
@@ -62,19 +67,33 @@ export function createLogger(options: LoggerOptions): Logger {
 }
 
 /**
- * Returns a writer for standard output. It is synchronous, so that the last entry before an exit is not lost.
- * Write errors are ignored.
+ * Returns a writer for standard output. It is synchronous, so that the last entry before an exit is not lost,
+ * but does not wait for a full pipe. Entries that exceed the backlog limit are dropped.
  */
 function standardOutput(): (line: string) => void {
-  const destination = pino.destination({ fd: 1, sync: true });
-  destination.on('error', () => undefined);
-  return (line) => {
-    try {
-      destination.write(line);
-    } catch {
-      // The disk is full or the reader has exited, and there is nowhere to report that.
-    }
-  };
+  const destination = openStandardOutput({
+    sync: true,
+    maxLength: maxBacklogBytes,
+    retryEAGAIN: () => false,
+  });
+  return (line) => void destination.write(line);
+}
+
+/** Opens standard output. After an error such as a full disk, the destination keeps its backlog and retries. */
+export function openStandardOutput(options: {
+  sync: boolean;
+  maxLength?: number;
+  retryEAGAIN?: () => boolean;
+}) {
+  // The first access to this property makes a pipe or socket non-blocking.
+  void process.stdout;
+  const destination = pino.destination({ ...options, fd: 1, maxWrite: maxWriteBytes });
+  let retry: NodeJS.Timeout | undefined;
+  destination.on('error', () => {
+    clearTimeout(retry);
+    retry = setTimeout(() => destination.write(''), retryMs).unref();
+  });
+  return destination;
 }
 
 /** Reformats JSON lines as `21:03:44.120 info  worker-1 ring adopted version=12 epoch=40`. */

@@ -87,6 +87,8 @@ export function exitOnUncaughtError(logger: Logger): void {
   const end = (error: unknown) => exitWithError(logger, error);
   process.on('uncaughtException', end);
   process.on('unhandledRejection', end);
+  // A failure to write diagnostics is no reason to exit.
+  process.stderr.on('error', () => undefined);
 }
 
 /** Logs the error and exits with {@link failureExitCode}. */

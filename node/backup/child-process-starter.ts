@@ -3,7 +3,7 @@
  * its credentials and the memory for backup files stay out of the worker. `child.ts` is their entry point.
  */
 import { constants, setPriority } from 'node:os';
-import { fork } from 'node:child_process';
+import { fork, type ChildProcess } from 'node:child_process';
 import path from 'node:path';
 import { sanitizeFailureReason } from '../../core/backup/backup-message.js';
 
@@ -54,18 +54,27 @@ export function createChildProcessStarter<FromChild>(
 ): ChildProcessStarter<object, FromChild> {
   const { execArgv, isLowPriority, stopSignal } = roleSettings[role];
   return (onMessage, onExit) => {
-    const child = fork(path.join(import.meta.dirname, 'child.js'), [`--role=${role}`], {
-      execArgv,
-      serialization: 'advanced',
-      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-    });
-    if (isLowPriority) lowerProcessPriority(child.pid);
     let isActive = true;
     const reportExit = (reason: string) => {
       if (!isActive) return;
       isActive = false;
       onExit(sanitizeFailureReason(reason));
     };
+    let child: ChildProcess;
+    try {
+      child = fork(path.join(import.meta.dirname, 'child.js'), [`--role=${role}`], {
+        execArgv,
+        serialization: 'advanced',
+        // Inheriting a descriptor would make it blocking for the worker too.
+        stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+      });
+    } catch (error) {
+      // Node.js emits only some errors as events, and throws the others, such as ENOMEM.
+      setImmediate(() => reportExit((error as Error).message));
+      return { send: () => undefined, end: () => void (isActive = false) };
+    }
+    child.stderr?.pipe(process.stderr);
+    if (isLowPriority) lowerProcessPriority(child.pid);
     child.on('message', (message) => {
       if (isActive) onMessage(message as FromChild);
     });

@@ -6,7 +6,7 @@
  * requests until the backlog shrinks.
  */
 import { Buffer } from 'node:buffer';
-import { pino } from 'pino';
+import { openStandardOutput } from '../logger.js';
 import type { AuditLevel } from './auth-mode.js';
 
 export interface AuditRecord {
@@ -37,12 +37,6 @@ export interface AuditRecord {
 const dropAboveBytes = 1024 * 1024;
 /** Size of the unwritten audit backlog, in bytes, above which new write requests are rejected. */
 const maxBacklogBytes = 16 * 1024 * 1024;
-/**
- * Maximum size of one write. On Linux, pipe writes up to this size (PIPE_BUF) are not interleaved with
- * others.
- */
-const maxWriteBytes = 4_096;
-const retryMs = 1_000;
 
 export interface AuditOutput {
   /** Bytes that were accepted and are not written yet. */
@@ -89,7 +83,7 @@ export class AuditLog {
 }
 
 function standardOutput(): AuditOutput {
-  const destination = pino.destination({ fd: 1, sync: false, maxWrite: maxWriteBytes });
+  const destination = openStandardOutput({ sync: false });
   const output = {
     backlogBytes: 0,
     write(line: string) {
@@ -99,11 +93,5 @@ function standardOutput(): AuditOutput {
   };
   destination.on('write', (bytes: number) => (output.backlogBytes -= bytes));
   destination.on('drain', () => (output.backlogBytes = 0));
-  // After an error such as a full disk, the destination keeps its backlog and resumes on the next write.
-  let retry: NodeJS.Timeout | undefined;
-  destination.on('error', () => {
-    clearTimeout(retry);
-    retry = setTimeout(() => destination.write(''), retryMs).unref();
-  });
   return output;
 }

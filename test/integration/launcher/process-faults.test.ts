@@ -1,0 +1,49 @@
+/** Tests that a process keeps running if its output is not read, or if it cannot start a child process. */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { afterEach, expect, it, jest } from '@jest/globals';
+import { until } from '../../support/until.js';
+
+jest.setTimeout(120_000);
+
+const root = new URL('../../../', import.meta.url).href;
+let child: ChildProcess;
+
+afterEach(() => void child.kill('SIGKILL'));
+
+/** Runs `script`, and returns the first message that it sends, or else its exit code. */
+function run(script: string): Promise<unknown> {
+  const source = `
+    import { createLogger } from '${root}platform/logger.js';
+    import { createChildProcessStarter } from '${root}node/backup/child-process-starter.js';
+    const startChild = (onExit) => createChildProcessStarter('backup')(() => {}, onExit);
+    process.on('disconnect', () => process.exit());
+    ${script}`;
+  child = spawn(process.execPath, ['--input-type=module', '--eval', source], {
+    stdio: ['ignore', 'pipe', 'ignore', 'ipc'],
+    timeout: 60_000,
+  });
+  return new Promise((resolve) => child.once('message', resolve).once('exit', resolve));
+}
+
+it('keeps running while its log is not read, and resumes with complete lines', async () => {
+  const outcome = await run(`
+    const logger = createLogger({ level: 'info', format: 'json', fields: {} });
+    startChild(() => {}).end();
+    for (let line = 0; line < 4_000; line += 1) logger.info('x'.repeat(1_000));
+    setInterval(() => logger.info('resumed'), 100);
+    process.send('running');`);
+  expect(outcome).toBe('running');
+  let output = '';
+  child.stdout?.on('data', (chunk) => (output += String(chunk)));
+  await until(() => output.includes('resumed'));
+  const lines = output.split('\n').slice(0, -1);
+  expect(lines.map((line): unknown => JSON.parse(line)).length).toBeLessThan(4_000);
+});
+
+it('reports a child process that cannot be started', async () => {
+  // Node.js throws E2BIG synchronously, as it does ENOMEM.
+  const outcome = await run(`
+    process.env.OVERSIZED = 'x'.repeat(4_000_000);
+    startChild((reason) => process.send(reason)).send({});`);
+  expect(outcome).toContain('E2BIG');
+});
