@@ -19,10 +19,11 @@ const idlePollIntervalMs = 1_000;
 export function monitorFreeSpace(
   directory: string,
   worker: Pick<Worker, 'isIdle' | 'diskMeasured'>,
-  store: Pick<LocalStore, 'space' | 'checkpointBytes'>,
+  store: Pick<LocalStore, 'space' | 'checkpointBytes' | 'checkFiles'>,
 ): void {
   const reserve = new DiskReserve(directory);
   const poll = async () => {
+    store.checkFiles();
     // Ignore errors: if the directory is inaccessible, the store's own writes will report it.
     const space = await readSpace(directory).catch(() => null);
     // Read `isIdle` before reporting, because the report itself counts as activity.

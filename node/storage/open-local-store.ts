@@ -2,6 +2,7 @@
  * Opens a worker's local store: locks the data directory, recovers the log and table files, and starts their
  * threads. This is the worker's only entry point to the store.
  */
+import { accessSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import type { RecoveredLocalStore } from '../../core/protocol/messages/log-writer-command.js';
 import type { DatabaseFileUsage } from '../../core/replication/state/disk-pressure.js';
@@ -70,6 +71,8 @@ export interface LocalStore {
   space: () => DatabaseFileUsage;
   /** Returns the disk space that is needed to checkpoint the WALs of both files, in bytes. */
   checkpointBytes: () => number;
+  /** Calls `onFailure` if a file was deleted. Writes to it would still succeed, but not survive a restart. */
+  checkFiles: () => void;
   /**
    * Writes all submitted data, records a clean shutdown and unlocks the directory. Repeated calls return the
    * same promise.
@@ -149,7 +152,15 @@ async function openOnce(
     const close = () => (closing ??= closeStore(storeDirectory, opened.log, table));
     const space = () => ({ ...fileUsage(opened.log, table), isWalOversized: isWalOversized(paths.table) });
     const checkpointBytes = () => pendingGrowth(paths, opened.log, table);
-    return { recovered: opened.recovered, log, table, stats, paths, space, checkpointBytes, close };
+    const checkFiles = () => {
+      try {
+        for (const file of [paths.log, paths.table]) accessSync(`${realpathSync.native(file)}-wal`);
+      } catch (error) {
+        if (closing === null && (error as NodeJS.ErrnoException).code === 'ENOENT') onFailure(error as Error);
+      }
+    };
+    const { recovered } = opened;
+    return { recovered, log, table, stats, paths, space, checkpointBytes, checkFiles, close };
   } catch (error) {
     failed = true;
     await log?.close(false);
