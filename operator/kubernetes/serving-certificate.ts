@@ -22,6 +22,7 @@ import type { ClusterEventSink } from '../events/event-batcher.js';
 import type { ApiObject, ConfigMap, Metadata, Secret } from './api/api-objects.js';
 import {
   describeApiFailure,
+  hasErrorStatus,
   isNotFound,
   isPermanentFailure,
   serverSideApplyRequest,
@@ -50,6 +51,8 @@ export interface ServingCertificateOptions extends ClusterContext {
 }
 
 const recheckMs = 10_000;
+/** Time after which a check continues in the background, for example while an admission webhook hangs. */
+const maxWaitMs = 1_000;
 const fields = { cert: 'tls.crt', key: 'tls.key', ca: caBundleField } as const;
 /** Annotation on the serving certificate's Secret that stores `ServingState.publishedAt`. */
 const publishedAnnotation = 'kvorum.dev/ca-published-at';
@@ -61,10 +64,7 @@ const rotationEvents = {
   remove: ['CARotationCompleted', 'Removed the previous CA certificate'],
 } as const;
 
-/**
- * A Kubernetes API request failed in a way that a retry may fix. The error has a message only if the API
- * server responded with a 5xx status.
- */
+/** A Kubernetes API request failed in a way that a retry may fix. The error has no message after a conflict. */
 class TransientError extends Error {}
 /** A permanent failure that an administrator must fix. The message describes the problem. */
 class PermanentError extends Error {}
@@ -78,6 +78,7 @@ interface StoredObject {
 export class ServingCertificate {
   /** Why there is no usable certificate; '' if there is one or none is needed. */
   problem = '';
+  private isChecking = false;
   private checkedAt = -Infinity;
   private checkedInputs = '';
   private loggedSerial = '';
@@ -89,11 +90,21 @@ export class ServingCertificate {
     this.copies = new CaCopies(options);
   }
 
-  /**
-   * Creates or renews the serving certificate as needed. Returns false after a transient failure. After a
-   * result of true, either the certificate is usable or `problem` explains why not.
-   */
+  /** Creates or renews the serving certificate as needed, and updates `problem`. Returns false after a conflict. */
   async reconcile(cluster: KvorumCluster): Promise<boolean> {
+    if (this.isChecking) return true;
+    this.isChecking = true;
+    return new Promise((resolve, reject) => {
+      const cancel = this.options.timers.after(maxWaitMs, () => resolve(true));
+      const finish = () => {
+        cancel();
+        this.isChecking = false;
+      };
+      this.check(cluster).finally(finish).then(resolve, reject);
+    });
+  }
+
+  private async check(cluster: KvorumCluster): Promise<boolean> {
     const { timers } = this.options;
     const { uid, spec } = cluster;
     const isNeeded = cluster.spec.tls !== 'none';
@@ -116,7 +127,7 @@ export class ServingCertificate {
     } catch (error) {
       if (error instanceof TransientError) {
         if (this.checkedInputs === inputs || !isNeeded) return true;
-        // A server error can last, and must neither go unreported nor delay failover.
+        // A server error or timeout can last, and must neither go unreported nor delay failover.
         this.problem = error.message;
         return error.message !== '';
       }
@@ -248,8 +259,9 @@ export class ServingCertificate {
 
     const cert = secretField(stored, fields.cert);
     if (cert === '') throw new PermanentError(`Waiting for cert-manager to issue Secret ${tls}`);
-    if (!isCertificate(cert))
-      throw new PermanentError(`${fields.cert} of Secret ${tls} is not a PEM certificate`);
+    const problem = servingCertificateProblem(parseKeyPair(stored), this.options.timers.wall());
+    if (problem !== '')
+      throw new PermanentError(`Secret ${tls} has no usable tls.crt and tls.key: ${problem}`);
     // A publicly trusted issuer provides no CA certificate.
     const bundle = secretField(stored, fields.ca);
     await (bundle === '' ? this.checkPublishedCa(cluster, cert) : this.publish(cluster, bundle));
@@ -342,18 +354,9 @@ function secretField(secret: StoredObject | null, field: string): string {
   return Buffer.from(secret?.data[field] ?? '', 'base64').toString('utf8');
 }
 
-function isCertificate(pem: string): boolean {
-  try {
-    new X509Certificate(pem);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
 function requireSuccess(response: ApiResponse, what: string): unknown {
   if (response.type === 'done') return response.body;
   const message = `${what}: ${describeApiFailure(response)}`;
   if (isPermanentFailure(response)) throw new PermanentError(message);
-  throw new TransientError(response.type === 'refused' && response.status >= 500 ? message : '');
+  throw new TransientError(hasErrorStatus(response, 409) ? '' : message);
 }

@@ -3,8 +3,10 @@ import { X509Certificate } from 'node:crypto';
 import { describe, expect, it, jest } from '@jest/globals';
 import type { ConfigMap, Secret } from '../../../operator/kubernetes/api/api-objects.js';
 import { parsePolicy } from '../../../platform/access/compiled-policy.js';
+import { createCa, issueCertificate } from '../../../platform/tls/built-in-ca.js';
 import type { StoredObject } from '../../support/fake-api/fake-objects.js';
 import { ModelCluster, namespace } from './model-cluster.js';
+import { create } from './secured-model.js';
 
 jest.setTimeout(120_000);
 
@@ -133,6 +135,42 @@ describe('the serving certificate', () => {
     const data = { 'tls.crt': Buffer.from('garbage').toString('base64') };
     const body = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'kv-tls' }, data };
     cluster.api.handle({ method: 'POST', path: `/api/v1/namespaces/${namespace}/secrets`, query: {}, body });
-    await reached(cluster, () => secured(cluster)?.message.includes('not a PEM certificate') === true);
+    await reached(cluster, () => secured(cluster)?.message.includes('no usable tls.crt') === true);
+  });
+});
+
+describe('a certificate from cert-manager', () => {
+  function start(ageMs: number) {
+    const cluster = kubernetes();
+    const issuedAt = cluster.api.wall() - ageMs;
+    const { cert, key } = issueCertificate(createCa('company', issuedAt), ['kv'], issuedAt);
+    const data = { 'tls.crt': btoa(cert), 'tls.key': btoa(key) };
+    create(cluster, 'api/v1/secrets', { metadata: { name: 'kv-tls' }, data });
+    cluster.createCluster({ clients: { issuerRef: { name: 'company-ca' } } });
+    return { cluster, transport: cluster.startOperator().transport };
+  }
+
+  it('is reported if it has expired', async () => {
+    const { cluster } = start(1_000 * 86_400_000);
+    await cluster.time.run(15_000);
+    expect(secured(cluster)?.message).toContain('it has expired');
+    expect(cluster.condition('Ready')).toBe('False');
+  });
+
+  it('blocks neither the status nor a rollout while its requests time out', async () => {
+    const { cluster, transport } = start(0);
+    const send = transport.request.bind(transport);
+    const spy = jest.spyOn(transport, 'request').mockImplementation(async (request) => {
+      if (!request.path.includes('/certificates/')) return send(request);
+      await new Promise<void>((resolve) => cluster.after(10_000, resolve));
+      return { type: 'unanswered', reason: 'timeout' };
+    });
+    await cluster.time.run(20_000);
+    expect(secured(cluster)?.message).toBe('Certificate kv-tls: timeout');
+    cluster.patchSpec({ image: 'kvorum:2' });
+    const updated = () => cluster.pods().filter((pod) => JSON.stringify(pod.spec).includes('kvorum:2'));
+    await reached(cluster, () => updated().length === 4, 60_000);
+    spy.mockRestore();
+    await reached(cluster, () => cluster.condition('Ready') === 'True');
   });
 });
