@@ -2,34 +2,29 @@
  * Distributes the access policy to all workers. It is sent immediately when it changes, and resent to workers
  * that have not yet reported its version.
  */
-import type { Limits } from '../limits.js';
 import type { SerializedPolicy } from '../protocol/messages/access-policy-message.js';
-import type { WorkerRequestSender } from './worker-request-sender.js';
-import type { WorkerDirectory, WorkerRecord } from './workers/worker-directory.js';
+import type { WorkerRecord } from './workers/worker-directory.js';
+import type { ControllerComponents } from './controller-components.js';
 
 export class AccessPolicyPublisher {
   private policy: SerializedPolicy | null = null;
 
-  constructor(
-    private readonly limits: Limits,
-    private readonly workers: WorkerDirectory,
-    private readonly requests: Pick<WorkerRequestSender, 'send'>,
-  ) {}
+  constructor(private readonly components: ControllerComponents) {}
 
   /** Sets the policy to distribute. Null stops the distribution. */
   publish(policy: SerializedPolicy | null, now: number): void {
     this.policy = policy;
-    for (const worker of this.workers.all()) worker.accessSentAt = -Infinity;
+    for (const worker of this.components.workers.all()) worker.accessSentAt = -Infinity;
     this.tick(now);
   }
 
   tick(now: number): void {
     const { policy } = this;
     if (policy === null) return;
-    for (const worker of this.workers.all()) {
+    for (const worker of this.components.workers.all()) {
       if (!this.isDue(worker, policy, now)) continue;
       worker.accessSentAt = now;
-      this.requests.send(worker.id, { type: 'access', ...policy });
+      this.components.requests.send(worker.id, { type: 'access', ...policy });
     }
   }
 
@@ -44,6 +39,8 @@ export class AccessPolicyPublisher {
     const { liveness, bootId, access, accessSentAt } = worker;
     if (liveness === 'dead' || bootId === '') return false;
     if (accessSentAt === -Infinity) return true;
-    return (access?.version ?? 0) < version && now - accessSentAt >= 2 * this.limits.heartbeatIntervalMs;
+    return (
+      (access?.version ?? 0) < version && now - accessSentAt >= 2 * this.components.limits.heartbeatIntervalMs
+    );
   }
 }

@@ -24,12 +24,7 @@ import { ControllerStats } from './workers/controller-stats.js';
 import { DegradationDetector } from './workers/degradation-detector.js';
 import { FailureDetector } from './workers/failure-detector.js';
 import { LocalStoreRegistry } from './workers/local-store-registry.js';
-import {
-  arePromisedEpochsVerified,
-  isDegraded,
-  isWorkerUp,
-  WorkerDirectory,
-} from './workers/worker-directory.js';
+import { WorkerDirectory } from './workers/worker-directory.js';
 
 export interface ControllerMachineOptions extends ConfiguredTopology {
   /** ID of this controller. It determines the owner of reserved epochs, so no other run may ever use it. */
@@ -94,7 +89,7 @@ export class ControllerComponents {
     this.topology = new DesiredTopology(options, this.updater, workers);
     this.detector = new FailureDetector(limits, workers, emit, this.stats);
     this.requests = new WorkerRequestSender(limits, this.updater, workers, emit);
-    this.access = new AccessPolicyPublisher(limits, workers, this.requests);
+    this.access = new AccessPolicyPublisher(this);
     this.cuts = new ConsistentCutCoordinator({
       record: () => (this.updater.trusted ? this.updater.record : null),
       hasSentHeartbeat: (worker) => (workers.get(worker)?.bootId ?? '') !== '',
@@ -104,37 +99,20 @@ export class ControllerComponents {
     this.initializer = new RingInitializer(initializer, this.updater, workers, ringCreated, emit);
     this.retries = new RetryBackoff(id);
     this.formats = new DataFormatUpgradeGate(limits.rollbackWindowMs, workers);
-    this.edits = new RingEditor(this.topology, this.updater, workers, {
-      logEvent: (message, fields) => this.logEvent(message, fields),
-      isBusy: (partition) => this.reconfigurations.isReconfiguring(partition),
-      confirmedLossToken,
-      changed: (now) => {
-        this.schedule.planImmediately();
-        this.requests.publish(now);
-        this.requests.connect();
-      },
-    });
-    this.reconfigurations = new ActiveReconfigurations({
-      limits,
-      updater: this.updater,
-      reserved: this.reserved,
-      send: (worker, request) => this.requests.send(worker, request),
-      isUp: (identity) => isWorkerUp(workers.get(identity.id), identity),
-      isDegraded: (worker) => isDegraded(workers.get(worker)),
-      isCompared: (identity) => arePromisedEpochsVerified(workers.get(identity.id), identity),
-      bootCountOf: (worker) => workers.get(worker)?.bootCount ?? 0,
-      timeoutFactor: (partition) => this.retries.timeoutFactor(partition),
-      nextRequestId: () => (this.requestId += 1),
-      taskEnded: (outcome, now) => this.taskEnded(outcome, now),
-      committed: (now) => this.requests.publish(now),
-    });
+    this.edits = new RingEditor(this, confirmedLossToken);
+    this.reconfigurations = new ActiveReconfigurations(this);
+  }
+
+  /** Returns a new ID for the requests of one step of a reconfiguration. */
+  nextRequestId(): number {
+    return (this.requestId += 1);
   }
 
   logEvent(message: string, fields: LogFields): void {
     this.emit({ type: 'logEvent', message, fields });
   }
 
-  private taskEnded(outcome: ReconfigurationOutcome, now: number): void {
+  taskEnded(outcome: ReconfigurationOutcome, now: number): void {
     this.schedule.planImmediately();
     this.retries.taskEnded(outcome, now);
     this.stats.taskEnded(outcome, now);

@@ -23,7 +23,7 @@ import {
 } from './planner-input.js';
 import { selectStrandedReplicas, storesReplica } from './stranded-replicas.js';
 import type { LearnerChange, ReconfigurationTask } from '../reconfiguration-task.js';
-import { isDegraded, isWorkerUp, isWorkerStable, isLocalStoreVerified } from '../workers/worker-directory.js';
+import { isDegraded, isWorkerStable, isLocalStoreVerified } from '../workers/worker-directory.js';
 
 export interface ReplacementPlan {
   changes: LearnerChange[];
@@ -159,7 +159,7 @@ export function planEmergencyReplacement(
   const isSurplus = record.voters.length > view.record.replicationFactor;
   if (lost !== undefined && isSurplus) return { leaving: lost, joining: null };
   const desired = view.desired?.[partition]?.voters ?? [];
-  const learner = record.learners.find((found) => isWorkerUp(view.workers.get(found.id), found));
+  const learner = record.learners.find((found) => view.workers.isUp(found));
   const joining = learner ?? joiningWorker(view, record, desired, lost);
   return lost === undefined || joining === null ? null : { leaving: lost, joining };
 }
@@ -176,7 +176,7 @@ function leavingVoter(
   const mayLeave = (voter: ReplicaIdentity) =>
     voter.id !== record.primary.id || !isRuleEnabled('leader-stays-voter');
   const surplus = record.voters.filter((voter) => !desired.includes(voter.id) && mayLeave(voter));
-  const absent = surplus.find((voter) => !isWorkerUp(view.workers.get(voter.id), voter));
+  const absent = surplus.find((voter) => !view.workers.isUp(voter));
   return absent ?? surplus[0] ?? null;
 }
 

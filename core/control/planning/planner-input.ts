@@ -85,7 +85,7 @@ export function shouldPauseWrites(view: PlannerInput, partition: number): boolea
 }
 
 export function liveVoters(view: PlannerInput, record: PartitionRecord): ReplicaIdentity[] {
-  return record.voters.filter((voter) => isWorkerUp(view.workers.get(voter.id), voter));
+  return record.voters.filter((voter) => view.workers.isUp(voter));
 }
 
 /**
@@ -160,7 +160,7 @@ export function isPartitionHealthy(
   if (record === undefined || report === null) return false;
   return (voters ?? record.voters).every(
     (voter) =>
-      isWorkerUp(view.workers.get(voter.id), voter) &&
+      view.workers.isUp(voter) &&
       !isReplicaCorrupt(view, partition, voter.id) &&
       (voter.id === record.primary.id || isFollowerCaughtUp(report, voter)),
   );

@@ -2,7 +2,8 @@
 import type { WorkerReport } from '../../protocol/messages/control-message.js';
 import type { RingRecord, WorkerId } from '../../ring/ring-record.js';
 import type { ReconfigurationTask } from '../reconfiguration-task.js';
-import { Reconfiguration, type ReconfigurationDependencies } from './reconfiguration.js';
+import { Reconfiguration } from './reconfiguration.js';
+import type { ControllerComponents } from '../controller-components.js';
 
 /**
  * Maximum number of reconfiguration batches (groups of partitions whose primary or voters are changed
@@ -21,7 +22,7 @@ const waitMsMax = 10_000;
 export class ActiveReconfigurations {
   batches: readonly Reconfiguration[] = [];
 
-  constructor(private readonly dependencies: ReconfigurationDependencies) {}
+  constructor(private readonly components: ControllerComponents) {}
 
   isReconfiguring(partition: number): boolean {
     return this.batches.some((batch) => batch.isReconfiguring(partition));
@@ -54,7 +55,7 @@ export class ActiveReconfigurations {
   }
 
   begin(tasks: readonly ReconfigurationTask[], record: RingRecord, now: number): void {
-    const batch = new Reconfiguration(tasks, record, this.dependencies, now);
+    const batch = new Reconfiguration(tasks, record, this.components, now);
     this.batches = [...this.batches, batch];
     batch.tick(now);
   }

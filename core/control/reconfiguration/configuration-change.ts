@@ -10,13 +10,10 @@ import {
   type PartitionRecord,
   type ReplicaIdentity,
   type RingRecord,
-  type WorkerId,
 } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import { isSamePartitionConfig, type PartitionReconfiguration } from './partition-reconfiguration.js';
-
-/** Returns the boot count (number of process starts) that a worker last reported. */
-type BootCountLookup = (worker: WorkerId) => number;
+import type { WorkerDirectory } from '../workers/worker-directory.js';
 
 /**
  * Returns whether a planned reconfiguration is still valid, because the partition's configuration has not
@@ -74,7 +71,7 @@ export function withCommittedConfigurations(
   record: RingRecord,
   items: readonly PartitionReconfiguration[],
   epoch: number,
-  bootCountOf: BootCountLookup,
+  workers: WorkerDirectory,
 ): RingRecord | null {
   const partitions = [...record.partitions];
   let changed = false;
@@ -87,7 +84,7 @@ export function withCommittedConfigurations(
   }
   if (!changed) return null;
   if (isRuleEnabled('boot-count-in-record')) return { ...record, partitions };
-  return { ...record, partitions: withReportedBootCounts(partitions, bootCountOf) };
+  return { ...record, partitions: withReportedBootCounts(partitions, workers) };
 }
 
 /** Returns the records that result from an election, indexed by partition. */
@@ -114,9 +111,12 @@ function newConfiguration(
  * Sets the boot count of each partition's primary to the latest value that its worker reported. This is
  * deliberately unsafe, and runs only when a mutation test disables the rule `boot-count-in-record`.
  */
-function withReportedBootCounts(partitions: PartitionRecord[], bootCountOf: BootCountLookup) {
+function withReportedBootCounts(partitions: PartitionRecord[], workers: WorkerDirectory) {
   return partitions.map((partition) => {
-    const bootCount = Math.max(partition.primary.bootCount, bootCountOf(partition.primary.id));
+    const bootCount = Math.max(
+      partition.primary.bootCount,
+      workers.get(partition.primary.id)?.bootCount ?? 0,
+    );
     return { ...partition, primary: { ...partition.primary, bootCount } };
   });
 }

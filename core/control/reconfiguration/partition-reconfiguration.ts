@@ -21,52 +21,36 @@ import type { FenceResponse } from './leader-selection.js';
 export type ReconfigurationState =
   'pausing' | 'allocating' | 'fencing' | 'syncing' | 'ready' | 'committing' | 'done' | 'failed';
 
-export interface PartitionReconfiguration {
-  task: ReconfigurationTask;
+export class PartitionReconfiguration {
   state: ReconfigurationState;
-  /** The partition's old configuration, as it was when the new epoch was allocated. */
-  base: PartitionRecord;
-  responses: Map<WorkerId, FenceResponse>;
+  responses = new Map<WorkerId, FenceResponse>();
   /**
    * Workers that have responded to the controller's request to reject earlier epochs (the fence request). The
    * request covers several partitions, and a worker is listed even if its response omitted this one.
    */
-  responded: Set<WorkerId>;
-  quorumAt: number | null;
-  chosen: FenceResponse | null;
-  voters: ReplicaIdentity[];
-  synced: ReplicaIdentity[];
-  progress: number;
+  responded = new Set<WorkerId>();
+  quorumAt: number | null = null;
+  chosen: FenceResponse | null = null;
+  voters: ReplicaIdentity[] = [];
+  synced: ReplicaIdentity[] = [];
+  progress = 0;
   /** Boot count of the leader, as it reported it. */
-  leaderBootCount: number;
-  deadline: number;
+  leaderBootCount = 0;
+  deadline = Infinity;
   /** Whether the reconfiguration failed because the voters' disks had lost acknowledged writes. */
-  lostData: boolean;
-}
+  lostData = false;
 
-export function createPartitionReconfiguration(
-  task: ReconfigurationTask,
-  base: PartitionRecord,
-): PartitionReconfiguration {
-  return {
-    task,
-    state: task.pauseFor === null ? 'allocating' : 'pausing',
-    base,
-    responses: new Map(),
-    responded: new Set(),
-    quorumAt: null,
-    chosen: null,
-    voters: [],
-    synced: [],
-    progress: 0,
-    leaderBootCount: 0,
-    deadline: Infinity,
-    lostData: false,
-  };
-}
+  constructor(
+    public task: ReconfigurationTask,
+    /** The partition's old configuration, as it was when the new epoch was allocated. */
+    public base: PartitionRecord,
+  ) {
+    this.state = task.pauseFor === null ? 'allocating' : 'pausing';
+  }
 
-export function isReconfigurationFinished(item: PartitionReconfiguration): boolean {
-  return item.state === 'done' || item.state === 'failed';
+  get isFinished(): boolean {
+    return this.state === 'done' || this.state === 'failed';
+  }
 }
 
 /**

@@ -1,8 +1,9 @@
 /** Builds the requests of a reconfiguration, batching all partitions into one message per worker. */
 import type { ControlRequest, ControlRequestOf } from '../../protocol/messages/control-message.js';
-import type { ReplicaIdentity, WorkerId } from '../../ring/ring-record.js';
+import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { PartitionReconfiguration } from './partition-reconfiguration.js';
+import { arePromisedEpochsVerified, type WorkerDirectory } from '../workers/worker-directory.js';
 
 export interface AddressedControlRequest {
   worker: WorkerId;
@@ -34,14 +35,14 @@ export function buildPauseWritesRequests(
 export function buildFenceRequests(
   items: readonly PartitionReconfiguration[],
   head: { requestId: number; ringVersion: number; epoch: number },
-  stores: { isCompared(identity: ReplicaIdentity): boolean },
+  workers: WorkerDirectory,
 ): AddressedControlRequest[] {
   const byWorker = new Map<WorkerId, ControlRequestOf<'fence'>>();
   for (const { task, base, responses } of items) {
     const fenced = isRuleEnabled('voters-only') ? base.voters : [...base.voters, ...base.learners];
     for (const voter of fenced) {
       const { id } = voter;
-      if (responses.has(id) || !stores.isCompared(voter)) continue;
+      if (responses.has(id) || !arePromisedEpochsVerified(workers.get(id), voter)) continue;
       const request = byWorker.get(id) ?? { type: 'fence', ...head, partitions: [] };
       request.partitions.push(task.partition);
       byWorker.set(id, request);

@@ -8,14 +8,8 @@
  * The allocation and the commit are compare-and-swaps, except in an election: it takes a reserved epoch, and commits
  * in memory.
  */
-import type { ControlRequest, WorkerReportOf } from '../../protocol/messages/control-message.js';
-import type { Limits } from '../../limits.js';
-import {
-  includesReplica,
-  type ReplicaIdentity,
-  type RingRecord,
-  type WorkerId,
-} from '../../ring/ring-record.js';
+import type { WorkerReportOf } from '../../protocol/messages/control-message.js';
+import { includesReplica, type RingRecord, type WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import {
   selectLeader,
@@ -37,40 +31,16 @@ import {
   buildBecomeLeaderRequests,
   type AddressedControlRequest,
 } from './reconfiguration-request.js';
-import type { ReconfigurationTask, ReconfigurationOutcome } from '../reconfiguration-task.js';
+import type { ReconfigurationTask } from '../reconfiguration-task.js';
 import {
-  isReconfigurationFinished,
   isMajoritySynced,
-  createPartitionReconfiguration,
   votersAfterReconfiguration,
   recordSyncProgress,
-  type PartitionReconfiguration,
+  PartitionReconfiguration,
 } from './partition-reconfiguration.js';
-import type { ReservedEpochs } from '../ring/reserved-epochs.js';
-import type { RingChangeOutcome, RingUpdater } from '../ring/ring-updater.js';
-
-/** The controller services that a reconfiguration uses. */
-export interface ReconfigurationDependencies {
-  limits: Limits;
-  updater: RingUpdater;
-  reserved: ReservedEpochs;
-  /** Sends a request, directly or relayed by another worker. */
-  send(worker: WorkerId, request: ControlRequest): void;
-  /** Returns whether the worker is believed to be alive with this local store. */
-  isUp(identity: ReplicaIdentity): boolean;
-  isDegraded(worker: WorkerId): boolean;
-  isCompared(identity: ReplicaIdentity): boolean;
-  /** Returns the boot count that the worker last reported. */
-  bootCountOf: (worker: WorkerId) => number;
-  /**
-   * Returns the multiplier for the partition's reconfiguration timeouts. It grows after each failed
-   * reconfiguration.
-   */
-  timeoutFactor(partition: number): number;
-  nextRequestId(): number;
-  taskEnded(outcome: ReconfigurationOutcome, now: number): void;
-  committed(now: number): void;
-}
+import type { RingChangeOutcome } from '../ring/ring-updater.js';
+import type { ControllerComponents } from '../controller-components.js';
+import { isDegraded } from '../workers/worker-directory.js';
 
 const resendMs = 200;
 const allocationsMax = 4;
@@ -93,12 +63,12 @@ export class Reconfiguration {
   constructor(
     tasks: readonly ReconfigurationTask[],
     record: RingRecord,
-    private readonly dependencies: ReconfigurationDependencies,
+    private readonly components: ControllerComponents,
     readonly startedAt: number,
   ) {
     for (const task of tasks) {
       const base = record.partitions[task.partition];
-      if (base !== undefined) this.items.set(task.partition, createPartitionReconfiguration(task, base));
+      if (base !== undefined) this.items.set(task.partition, new PartitionReconfiguration(task, base));
     }
     this.startPause(startedAt);
   }
@@ -108,12 +78,11 @@ export class Reconfiguration {
   }
 
   isReconfiguring(partition: number): boolean {
-    const item = this.items.get(partition);
-    return item !== undefined && !isReconfigurationFinished(item);
+    return this.items.get(partition)?.isFinished === false;
   }
 
   get finished(): boolean {
-    return this.list().every(isReconfigurationFinished);
+    return this.list().every((item) => item.isFinished);
   }
 
   tick(now: number): void {
@@ -133,8 +102,8 @@ export class Reconfiguration {
 
   private startPause(now: number): void {
     const items = this.inState('pausing');
-    this.pauseId = this.dependencies.nextRequestId();
-    for (const item of items) item.deadline = now + this.dependencies.limits.writePauseTimeoutMs + resendMs;
+    this.pauseId = this.components.nextRequestId();
+    for (const item of items) item.deadline = now + this.components.limits.writePauseTimeoutMs + resendMs;
     this.sendAll(buildPauseWritesRequests(items, this.pauseId));
   }
 
@@ -157,7 +126,7 @@ export class Reconfiguration {
    * prolong the pause of the other partitions in the batch.
    */
   private expirePause(now: number): void {
-    const { reconfigurationBatchWaitMs } = this.dependencies.limits;
+    const { reconfigurationBatchWaitMs } = this.components.limits;
     const late = this.pausedSince !== null && now - this.pausedSince >= reconfigurationBatchWaitMs;
     for (const item of this.inState('pausing')) {
       if (late || now >= item.deadline) this.fail(item, 'the primary did not pause writes in time', now);
@@ -170,7 +139,7 @@ export class Reconfiguration {
    * writes.
    */
   private allocate(now: number): void {
-    const { updater, reserved } = this.dependencies;
+    const { updater, reserved } = this.components;
     const items = this.inState('allocating');
     if (items.length === 0 || this.inState('pausing').length > 0) return;
     if (this.allocating) {
@@ -180,12 +149,8 @@ export class Reconfiguration {
       return;
     }
     const ring = updater.record;
-    const epoch =
-      ring &&
-      reserved.take(
-        ring,
-        items.map(({ task }) => task),
-      );
+    const tasks = items.map(({ task }) => task);
+    const epoch = ring && reserved.take(ring, tasks);
     this.isElection = epoch !== null;
     if (ring !== null && epoch !== null) return this.allocated('swapped', epoch, ring, now);
     this.allocating = true;
@@ -210,20 +175,20 @@ export class Reconfiguration {
       } else if (outcome === 'swapped') {
         item.base = current;
         item.state = 'fencing';
-        item.deadline = now + this.scaleTimeout(item, this.dependencies.limits.fenceTimeoutMs);
+        item.deadline = now + this.scaleTimeout(item, this.components.limits.fenceTimeoutMs);
       } else if (outcome === 'void' || this.allocations >= allocationsMax) {
         this.fail(item, 'no epoch could be allocated', now);
       }
     }
     if (outcome === 'swapped') {
       this.epoch = epoch;
-      this.fenceId = this.dependencies.nextRequestId();
+      this.fenceId = this.components.nextRequestId();
     }
     this.tick(now);
   }
 
   private sendFences(now: number): void {
-    const { record } = this.dependencies.updater;
+    const { record } = this.components.updater;
     for (const item of this.inState('fencing')) {
       // The request carries the latest ring version, so that version must still have the fenced configuration.
       if (record?.partitions[item.task.partition]?.epoch !== item.base.epoch)
@@ -233,13 +198,13 @@ export class Reconfiguration {
     if (items.length === 0 || record === null || now - this.fencesSentAt < resendMs) return;
     this.fencesSentAt = now;
     const head = { requestId: this.fenceId, ringVersion: record.version, epoch: this.epoch };
-    this.sendAll(buildFenceRequests(items, head, this.dependencies));
+    this.sendAll(buildFenceRequests(items, head, this.components.workers));
   }
 
   fenced(worker: WorkerId, report: WorkerReportOf<'fenced'>, now: number): void {
     if (report.epoch !== this.epoch || report.requestId !== this.fenceId) return;
     if (report.refused !== '') {
-      this.dependencies.updater.reload(now);
+      this.components.updater.reload(now);
       return;
     }
     const { storeId, bootCount, bootId, peerBoots } = report;
@@ -257,17 +222,16 @@ export class Reconfiguration {
    * responded, voters that are down, degraded or late are not awaited.
    */
   private chooseReady(now: number): void {
+    const { workers } = this.components;
     for (const item of this.inState('fencing')) {
       const counted = eligibleFenceResponses(this.selectionInput(item));
       if (counted.length >= requiredFenceResponseCount(item.base)) item.quorumAt ??= now;
       const missing = item.base.voters.filter((voter) => !item.responded.has(voter.id));
       // A quorum that depends on an evicted voter might select it as the leader again.
-      const canSkip = !counted.some(
-        ({ id }) => item.task.excluded.has(id) && this.dependencies.isDegraded(id),
-      );
+      const canSkip = !counted.some(({ id }) => item.task.excluded.has(id) && isDegraded(workers.get(id)));
       const late = canSkip && this.isLate(item, now);
       const complete = missing.every(
-        (voter) => !this.dependencies.isUp(voter) || (canSkip && this.dependencies.isDegraded(voter.id)),
+        (voter) => !workers.isUp(voter) || (canSkip && isDegraded(workers.get(voter.id))),
       );
       const hasty = !isRuleEnabled('fence-before-selection') && item.responses.size > 0;
       if (late || hasty || (complete && item.quorumAt !== null) || missing.length === 0)
@@ -282,11 +246,12 @@ export class Reconfiguration {
    */
   private isLate(item: PartitionReconfiguration, now: number): boolean {
     const { quorumAt, task, base, responded } = item;
-    if (quorumAt === null || now - quorumAt < this.dependencies.limits.reconfigurationBatchWaitMs)
-      return false;
+    if (quorumAt === null || now - quorumAt < this.components.limits.reconfigurationBatchWaitMs) return false;
     const desired = base.voters.find((voter) => voter.id === task.preferred[0]);
     const planned = task.kind === 'move' || task.kind === 'replace';
-    return !planned || desired === undefined || responded.has(desired.id) || !this.dependencies.isUp(desired);
+    return (
+      !planned || desired === undefined || responded.has(desired.id) || !this.components.workers.isUp(desired)
+    );
   }
 
   private selectionInput({ base, responses, task }: PartitionReconfiguration) {
@@ -297,9 +262,9 @@ export class Reconfiguration {
     const choice = selectLeader(this.selectionInput(item));
     if (choice.type === 'chosen') return this.startSync(item, choice.response, now);
     const lacksOnlyResponses = choice.type === 'noQuorum' && choice.present === item.responses.size;
-    if (lacksOnlyResponses && this.isElection && this.dependencies.reserved.isStoreFailing) {
+    if (lacksOnlyResponses && this.isElection && this.components.reserved.isStoreFailing) {
       // Keep fencing in this epoch, because retries would use up a reservation that cannot be renewed.
-      item.deadline = now + this.dependencies.limits.fenceTimeoutMs;
+      item.deadline = now + this.components.limits.fenceTimeoutMs;
       return;
     }
     item.lostData = choice.type === 'lostCommitted' || choice.lostData;
@@ -322,7 +287,7 @@ export class Reconfiguration {
     if (items.length === 0) return;
     this.leadDue = false;
     this.leadsSentAt = now;
-    if (this.leadId === 0) this.leadId = this.dependencies.nextRequestId();
+    if (this.leadId === 0) this.leadId = this.components.nextRequestId();
     this.sendAll(buildBecomeLeaderRequests(items, { requestId: this.leadId, epoch: this.epoch }));
   }
 
@@ -356,12 +321,12 @@ export class Reconfiguration {
     if (item.synced.length > syncedBefore) this.extendLeaderDeadlines(item, now);
     if (isMajoritySynced(item)) {
       item.state = 'ready';
-      this.commitAt ??= now + this.dependencies.limits.reconfigurationBatchWaitMs;
+      this.commitAt ??= now + this.components.limits.reconfigurationBatchWaitMs;
     }
   }
 
   private extendDeadline(item: PartitionReconfiguration, now: number): void {
-    item.deadline = now + this.scaleTimeout(item, this.dependencies.limits.syncStallTimeoutMs);
+    item.deadline = now + this.scaleTimeout(item, this.components.limits.syncStallTimeoutMs);
   }
 
   /**
@@ -377,7 +342,7 @@ export class Reconfiguration {
   private expireSteps(now: number): void {
     for (const item of this.inState('fencing')) if (now >= item.deadline) this.choose(item, now);
     for (const item of this.inState('syncing')) {
-      const gone = item.chosen !== null && !this.dependencies.isUp(item.chosen);
+      const gone = item.chosen !== null && !this.components.workers.isUp(item.chosen);
       if (now >= item.deadline || gone)
         this.fail(item, 'the selected leader did not sync a majority in time', now);
     }
@@ -390,21 +355,20 @@ export class Reconfiguration {
   private commitReady(now: number): void {
     const ready = this.inState('ready');
     if (ready.length === 0 || this.inState('committing').length > 0) return;
-    const open = this.list().filter((item) => !isReconfigurationFinished(item));
-    this.commitAt ??= now + this.dependencies.limits.reconfigurationBatchWaitMs;
+    const open = this.list().filter((item) => !item.isFinished);
+    this.commitAt ??= now + this.components.limits.reconfigurationBatchWaitMs;
     if (ready.length < open.length && now < this.commitAt) return;
     this.commitAt = null;
     for (const item of ready) item.state = 'committing';
     if (!this.isElection) return this.queueCommit(ready);
-    const { updater } = this.dependencies;
+    const { updater } = this.components;
     updater.elected(electedConfigurations(ready, this.epoch));
     if (updater.record !== null) this.committed('swapped', ready, updater.record, now);
   }
 
   private queueCommit(items: PartitionReconfiguration[]): void {
-    this.dependencies.updater.queue({
-      apply: (record) =>
-        withCommittedConfigurations(record, items, this.epoch, this.dependencies.bootCountOf),
+    this.components.updater.queue({
+      apply: (record) => withCommittedConfigurations(record, items, this.epoch, this.components.workers),
       done: (outcome, record, now) => this.committed(outcome, items, record, now),
     });
   }
@@ -425,7 +389,7 @@ export class Reconfiguration {
       else this.fail(item, 'another controller changed the partition', now);
     }
     if (again.length > 0) this.queueCommit(again);
-    if (outcome !== 'void') this.dependencies.committed(now);
+    if (outcome !== 'void') this.components.requests.publish(now);
     this.tick(now);
   }
 
@@ -438,20 +402,20 @@ export class Reconfiguration {
     const achieved = !missed && (joining === null || includesReplica(voters, joining));
     const tookMs = now - this.startedAt;
     const ending = { reason: '', lostData: false, failedLeader: null, tookMs, epoch: this.epoch };
-    this.dependencies.taskEnded({ task, done: true, achieved, ...ending }, now);
+    this.components.taskEnded({ task, done: true, achieved, ...ending }, now);
   }
 
   private fail(item: PartitionReconfiguration, reason: string, now: number): void {
-    if (isReconfigurationFinished(item) || this.choosesAgain(item, now)) return;
+    if (item.isFinished || this.choosesAgain(item, now)) return;
     const failedLeader = item.state === 'syncing' ? (item.chosen?.id ?? null) : null;
     item.state = 'failed';
     if (item.task.pauseFor !== null) {
       const items = [{ partition: item.task.partition, epoch: item.base.epoch }];
-      this.dependencies.send(item.base.primary.id, { type: 'resumeWrites', items });
+      this.components.requests.send(item.base.primary.id, { type: 'resumeWrites', items });
     }
     const { task, lostData } = item;
     const ending = { reason, lostData, failedLeader, tookMs: now - this.startedAt, epoch: this.epoch };
-    this.dependencies.taskEnded({ task, done: false, achieved: false, ...ending }, now);
+    this.components.taskEnded({ task, done: false, achieved: false, ...ending }, now);
   }
 
   /**
@@ -465,7 +429,7 @@ export class Reconfiguration {
     if (excluded.size > 1) return false;
     item.task = { ...item.task, excluded };
     Object.assign(item, { state: 'fencing', chosen: null, synced: [], progress: 0 });
-    item.deadline = now + this.scaleTimeout(item, this.dependencies.limits.fenceTimeoutMs);
+    item.deadline = now + this.scaleTimeout(item, this.components.limits.fenceTimeoutMs);
     item.responses.clear();
     item.responded.clear();
     item.quorumAt = null;
@@ -473,11 +437,11 @@ export class Reconfiguration {
   }
 
   private scaleTimeout(item: PartitionReconfiguration, durationMs: number): number {
-    return durationMs * this.dependencies.timeoutFactor(item.task.partition);
+    return durationMs * this.components.retries.timeoutFactor(item.task.partition);
   }
 
   private sendAll(requests: readonly AddressedControlRequest[]): void {
-    for (const { worker, request } of requests) this.dependencies.send(worker, request);
+    for (const { worker, request } of requests) this.components.requests.send(worker, request);
   }
 
   private list(): PartitionReconfiguration[] {

@@ -4,14 +4,8 @@
  * still holds.
  */
 import type { LogFields } from '../../log-event.js';
-import { latestDataFormat } from '../../ring/data-format.js';
-import {
-  includesReplica,
-  minRollbackVersion,
-  isSameReplicaIdentity,
-  type RingRecord,
-} from '../../ring/ring-record.js';
-import type { ClusterTopology } from './ring-bootstrap.js';
+import { minReleaseForFormat, latestDataFormat } from '../../ring/data-format.js';
+import { includesReplica, isSameReplicaIdentity, type RingRecord } from '../../ring/ring-record.js';
 import { allWorkersReadLatestFormat } from './data-format-upgrade-gate.js';
 import { withDesiredMembers } from './membership.js';
 import {
@@ -22,52 +16,36 @@ import {
 } from '../planning/unsafe-recovery.js';
 import type { PlannerInput } from '../planning/planner-input.js';
 import type { LearnerChange } from '../reconfiguration-task.js';
-import type { RingUpdater } from './ring-updater.js';
-import type { WorkerDirectory } from '../workers/worker-directory.js';
+import type { RingChange } from './ring-updater.js';
+import type { ControllerComponents } from '../controller-components.js';
 
-interface Dependencies {
-  logEvent(message: string, fields: LogFields): void;
-  isBusy(partition: number): boolean;
-  confirmedLossToken(): string;
-  /** Called after the ring has been changed. */
-  changed(now: number): void;
-}
+/** Identifies an edit. A number stands for a change of that partition's learners. */
+type Edit = 'members' | 'loss' | 'format' | number;
 
 export class RingEditor {
-  private isAcceptingLoss = false;
-  private readonly changingLearners = new Set<number>();
-  private membersChanging = false;
-  private isRaisingFormat = false;
+  private readonly pending = new Set<Edit>();
   private isSavingMetadata = false;
 
   constructor(
-    private readonly topology: Pick<ClusterTopology, 'replicationFactor'>,
-    private readonly updater: RingUpdater,
-    private readonly workers: WorkerDirectory,
-    private readonly dependencies: Dependencies,
+    private readonly components: ControllerComponents,
+    private readonly confirmedLossToken: () => string,
   ) {}
 
   /** Returns whether adding or removing a learner of this partition is pending. */
   isChanging(partition: number): boolean {
-    return this.changingLearners.has(partition);
+    return this.pending.has(partition);
   }
 
+  /** Number of partitions with a pending change of their learners. */
   get count(): number {
-    return this.changingLearners.size;
+    return [...this.pending].filter((edit) => typeof edit === 'number').length;
   }
 
   updateMembers(record: RingRecord): void {
-    const { workers } = this;
-    const { replicationFactor } = this.topology;
-    if (this.membersChanging || withDesiredMembers(record, workers, replicationFactor) === null) return;
-    this.membersChanging = true;
-    this.updater.queue({
-      apply: (current) => withDesiredMembers(current, workers, replicationFactor),
-      done: (outcome, _record, now) => {
-        this.membersChanging = false;
-        if (outcome === 'swapped') this.dependencies.changed(now);
-      },
-    });
+    const { workers, topology } = this.components;
+    const { replicationFactor } = topology;
+    const apply = (current: RingRecord) => withDesiredMembers(current, workers, replicationFactor);
+    if (!this.pending.has('members') && apply(record) !== null) this.queue('members', apply);
   }
 
   /**
@@ -75,62 +53,64 @@ export class RingEditor {
    * nothing unless an administrator has supplied the confirmation token that matches the current data loss.
    */
   acceptLoss(view: PlannerInput): void {
-    const loss =
-      this.isAcceptingLoss || this.updater.unreadable !== '' ? null : findUnconfirmedDataLoss(view);
-    if (loss === null || !matchesDataLossToken(loss, this.dependencies.confirmedLossToken())) return;
-    this.isAcceptingLoss = true;
-    this.updater.assumeLatest();
-    this.updater.queue({
-      apply: (current) => applyConfirmedDataLoss(current, loss),
-      done: (outcome, _record, now) => {
-        this.isAcceptingLoss = false;
-        if (outcome !== 'swapped') return;
-        const { message, fields } = dataLossConfirmedEvent(loss);
-        this.dependencies.logEvent(message, fields);
-        this.dependencies.changed(now);
-      },
-    });
+    const { updater } = this.components;
+    const loss = this.pending.has('loss') || updater.unreadable !== '' ? null : findUnconfirmedDataLoss(view);
+    if (loss === null || !matchesDataLossToken(loss, this.confirmedLossToken())) return;
+    updater.assumeLatest();
+    this.queue('loss', (current) => applyConfirmedDataLoss(current, loss), dataLossConfirmedEvent(loss));
   }
 
   /** Enables the latest data format. Afterwards workers write data that the previous release cannot read. */
   enableLatestFormat(): void {
-    if (this.isRaisingFormat) return;
-    this.isRaisingFormat = true;
-    this.updater.queue({
-      apply: (current) =>
-        current.formatVersion < latestDataFormat() && allWorkersReadLatestFormat(current, this.workers)
-          ? { ...current, formatVersion: latestDataFormat() }
-          : null,
-      done: (outcome, record, now) => {
-        this.isRaisingFormat = false;
-        if (outcome !== 'swapped') return;
-        const fields = { format: latestDataFormat(), minRollbackVersion: minRollbackVersion(record) };
-        this.dependencies.logEvent('data format upgraded', fields);
-        this.dependencies.changed(now);
-      },
-    });
+    if (this.pending.has('format')) return;
+    const format = latestDataFormat();
+    const apply = (current: RingRecord) =>
+      current.formatVersion < format && allWorkersReadLatestFormat(current, this.components.workers)
+        ? { ...current, formatVersion: format }
+        : null;
+    const fields = { format, minRollbackVersion: minReleaseForFormat(format) };
+    this.queue('format', apply, { message: 'data format upgraded', fields });
   }
 
   /** Persists the ring metadata without changing the ring. */
   saveMetadata(): void {
     if (this.isSavingMetadata) return;
     this.isSavingMetadata = true;
-    this.updater.queue({ apply: (current) => current, done: () => (this.isSavingMetadata = false) });
+    this.components.updater.queue({
+      apply: (current) => current,
+      done: () => (this.isSavingMetadata = false),
+    });
   }
 
   changeLearner(record: RingRecord, change: LearnerChange): void {
     const { partition, learner, action, reason } = change;
     const epoch = record.partitions[partition]?.epoch ?? 0;
-    this.changingLearners.add(partition);
-    this.updater.queue({
-      apply: (current) => (this.dependencies.isBusy(partition) ? null : withLearner(current, change, epoch)),
+    const apply = (current: RingRecord) =>
+      this.components.reconfigurations.isReconfiguring(partition)
+        ? null
+        : withLearner(current, change, epoch);
+    const message = action === 'add' ? 'learner added' : 'learner dropped';
+    const event = action === 'add' ? 'learner_added' : 'learner_dropped';
+    this.queue(partition, apply, { message, fields: { event, partition, worker: learner.id, reason } });
+  }
+
+  /** Queues an edit. Once it has been persisted, logs `event` and publishes the new ring. */
+  private queue(
+    edit: Edit,
+    apply: RingChange['apply'],
+    event?: { message: string; fields: LogFields },
+  ): void {
+    const { updater, schedule, requests } = this.components;
+    this.pending.add(edit);
+    updater.queue({
+      apply,
       done: (outcome, _record, now) => {
-        this.changingLearners.delete(partition);
+        this.pending.delete(edit);
         if (outcome !== 'swapped') return;
-        const message = action === 'add' ? 'learner added' : 'learner dropped';
-        const event = action === 'add' ? 'learner_added' : 'learner_dropped';
-        this.dependencies.logEvent(message, { event, partition, worker: learner.id, reason });
-        this.dependencies.changed(now);
+        if (event !== undefined) this.components.logEvent(event.message, event.fields);
+        schedule.planImmediately();
+        requests.publish(now);
+        requests.connect();
       },
     });
   }

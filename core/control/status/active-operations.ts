@@ -6,7 +6,6 @@ import type { ActiveOperationSnapshot } from '../../status-snapshot/cluster-snap
 import type { WorkerId } from '../../ring/ring-record.js';
 import { servingPrimaryReport, type PlannerInput } from '../planning/planner-input.js';
 import type { Reconfiguration } from '../reconfiguration/reconfiguration.js';
-import { isReconfigurationFinished } from '../reconfiguration/partition-reconfiguration.js';
 import { canAcceptReplicaRole } from '../workers/worker-directory.js';
 
 export function listActiveOperations(
@@ -37,7 +36,7 @@ function listReconfigurations(
       kind: batch.kind,
       worker: '',
       partitions: (known?.partitions ?? 0) + items.length,
-      done: (known?.done ?? 0) + items.filter(isReconfigurationFinished).length,
+      done: (known?.done ?? 0) + items.filter((item) => item.isFinished).length,
       elapsedMs: Math.max(known?.elapsedMs ?? 0, elapsedMs),
     });
   }

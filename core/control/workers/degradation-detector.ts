@@ -29,16 +29,16 @@ const startupGraceMs = 3_500;
 /** Time for random packet loss to show on a second connection, which identifies the faulty end of the first. */
 const tieBreakDelayMs = 2_000;
 
-interface History {
+class History {
   /** Multiplier of the rejoin delay. */
-  factor: number;
+  factor = 1;
   /** Total time with a fault since the worker was degraded. */
-  faultMs: number;
+  faultMs = 0;
   /** Time at which the worker's process was last seen to be stopping, stopped or replaced. */
-  stoppedAt: number;
-  bootId: string;
+  stoppedAt = -Infinity;
+  bootId = '';
   /** Latest time at which no slow connection could be attributed to the worker. */
-  unsuspectedAt: number;
+  unsuspectedAt = -Infinity;
 }
 
 interface Dependencies {
@@ -185,13 +185,7 @@ export class DegradationDetector {
   }
 
   private historyOf(worker: WorkerRecord): History {
-    const history = this.histories.get(worker) ?? {
-      factor: 1,
-      faultMs: 0,
-      stoppedAt: -Infinity,
-      bootId: '',
-      unsuspectedAt: -Infinity,
-    };
+    const history = this.histories.get(worker) ?? new History();
     this.histories.set(worker, history);
     return history;
   }

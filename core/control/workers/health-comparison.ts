@@ -23,14 +23,8 @@ export class HealthComparison {
   findDiskFault(worker: WorkerRecord, others: readonly WorkerRecord[]): Fault | null {
     const { medianMs } = this.disk(worker);
     if (medianMs <= this.toleratedMs(worker, 'disk')) return null;
-    if (
-      !this.isOutlier(
-        worker,
-        medianMs,
-        others.flatMap((other) => this.reportOf(other)?.disk ?? []),
-      )
-    )
-      return null;
+    const otherDisks = others.flatMap((other) => this.reportOf(other)?.disk ?? []);
+    if (!this.isOutlier(worker, medianMs, otherDisks)) return null;
     return { suspect: 'disk', severity: this.isStall(medianMs) ? severities.stalled : severities.slow };
   }
 

@@ -27,151 +27,110 @@ export interface Fault {
   severity: number;
 }
 
-export interface WorkerRecord {
-  readonly id: WorkerId;
-  expected: ExpectedWorker | null;
-  /** Whether the direct connection is open. */
-  connected: boolean;
-  /** The worker that relayed the last message, or null if it arrived directly. */
-  via: WorkerId | null;
-  /** ID of the local store, or '' until the worker has reported it. */
-  storeId: string;
-  bootCount: number;
-  bootId: string;
-  /** The capabilities from the worker's latest handshake. */
-  capabilities: readonly string[];
-  lastSeenAt: number;
-  /** The value of `lastSeenAt` when the worker's current process replaced the previous one. */
-  previousBootSeenAt: number;
-  ringVersion: number;
-  ringEpochSum: number;
-  ringSentAt: number;
-  ringRequestedAt: number;
+/** The fields of a `WorkerRecord` that are reset whenever the worker restarts. */
+class BootState {
+  bootId = '';
+  ringVersion = 0;
+  ringEpochSum = 0;
   /** The controllers' claims in the latest heartbeat, or null if there was no heartbeat. */
-  claims: readonly ControllerClaim[] | null;
+  claims: readonly ControllerClaim[] | null = null;
   /** The access policy that the worker last reported, or null if it has not reported one. */
-  access: { version: number; hash: string } | null;
+  access: { version: number; hash: string } | null = null;
   /** Time at which the access policy was last sent to the worker's current process. */
-  accessSentAt: number;
+  accessSentAt = -Infinity;
   /**
    * The kinds of configuration (such as the access policy) that the worker's current process reports as
    * rejected.
    */
-  rejectedConfiguration: readonly ConfigurationKind[];
+  rejectedConfiguration: readonly ConfigurationKind[] = [];
   /** Whether the worker has reported all its replicas since it last started. */
-  complete: boolean;
+  complete = false;
   /**
    * Whether the controller has compared this worker's promised epochs with the persisted ring configuration
    * since the worker started. The comparison detects an outdated ring configuration.
    */
-  compared: boolean;
-  /** Number of complete replica reports received. */
-  completeReports: number;
-  reportRequestedAt: number;
-  replicas: Map<number, ReplicaReport>;
+  compared = false;
+  replicas = new Map<number, ReplicaReport>();
   /** For each other worker that this worker has reported on, whether it is connected to that worker. */
-  peers: Map<WorkerId, boolean>;
-  /** Monotonic time at which the worker last reported its connections to other workers (`peers`). */
-  peersAt: number;
+  peers = new Map<WorkerId, boolean>();
   /** The latest health signal and its arrival time, or null if the worker's current process has sent none. */
-  health: { at: number; disk: Delay; network: Map<WorkerId, Delay>; busyMs: Record<Suspect, number> } | null;
+  health: { at: number; disk: Delay; network: Map<WorkerId, Delay>; busyMs: Record<Suspect, number> } | null =
+    null;
   /**
    * The worker's latest report about its database files, or null if it has sent none. `lastSeenAt` is the
    * time after which the ring must have been read for the files to be verified.
    */
-  store: { report: WorkerReportOf<'store'>; lastSeenAt: number } | null;
+  store: { report: WorkerReportOf<'store'>; lastSeenAt: number } | null = null;
   /**
    * Reason why this worker's disk is not trusted, such as a suspected rollback, or '' if there is none. The
    * replicas on an untrusted disk may not vote.
    */
-  distrustReason: string;
+  distrustReason = '';
   /**
    * Reason why this worker's database files are scheduled for replacement, or '' if they are not. Unlike
    * `distrustReason`, it does not stop the worker's replicas from voting in the meantime.
    */
-  retirement: string;
+  retirement = '';
   /** Whether the store belongs to a clone of this cluster or to an earlier cluster. */
-  isOfAnotherCluster: boolean;
-  leaving: boolean;
-  diskFull: boolean;
+  isOfAnotherCluster = false;
+  leaving = false;
+  diskFull = false;
+}
+
+/** The controller's state for one worker. The fields declared here outlast a restart of the worker. */
+export class WorkerRecord extends BootState {
+  expected: ExpectedWorker | null = null;
+  /** Whether the direct connection is open. */
+  connected = false;
+  /** The worker that relayed the last message, or null if it arrived directly. */
+  via: WorkerId | null = null;
+  /** ID of the local store, or '' until the worker has reported it. */
+  storeId = '';
+  bootCount = 0;
+  /** The capabilities from the worker's latest handshake. */
+  capabilities: readonly string[] = [];
+  lastSeenAt: number;
+  /** The value of `lastSeenAt` when the worker's current process replaced the previous one. */
+  previousBootSeenAt: number;
+  ringSentAt = -Infinity;
+  ringRequestedAt = -Infinity;
+  /** Number of complete replica reports received. */
+  completeReports = 0;
+  reportRequestedAt = -Infinity;
+  /** Monotonic time at which the worker last reported its connections to other workers (`peers`). */
+  peersAt = -Infinity;
   /** Monotonic time at which the disk was reported full. Meaningful only if `diskFull` is true. */
-  diskFullSince: number;
+  diskFullSince = -Infinity;
   /** The fault for which the worker is degraded, or null if it is not. */
-  degraded: Fault | null;
+  degraded: Fault | null = null;
   /** Whether the fault of a degraded worker has been present for a total of the replacement delay. */
-  isPersistentlyDegraded: boolean;
+  isPersistentlyDegraded = false;
   /** Monotonic time before which the worker does not regain its primaries after a fault. */
-  rejoinAt: number;
-  liveness: Liveness;
+  rejoinAt = -Infinity;
+  liveness: Liveness = 'unknown';
   /** Time at which the worker was declared dead, or null if it is not dead. */
-  deadAt: number | null;
+  deadAt: number | null = null;
   /**
    * True if this controller had received messages from the worker before declaring it dead. This
    * distinguishes a failed worker from a worker that has not started yet.
    */
-  missed: boolean;
+  missed = false;
   /** Evidence on which the worker was declared dead: a refused connection, or probe timeouts. */
-  lostBy: 'refusal' | 'silence' | null;
+  lostBy: 'refusal' | 'silence' | null = null;
   /**
    * End of the grace period during which the failover of this worker's partitions may be delayed. It applies
    * if the controller lost contact with all workers at once, which suggests a fault on the controller's side.
    */
-  graceUntil: number;
-}
+  graceUntil = -Infinity;
 
-/**
- * Returns the initial values of the `WorkerRecord` fields that must be reset whenever the worker restarts.
- */
-function initialBootState() {
-  return {
-    bootId: '',
-    ringVersion: 0,
-    ringEpochSum: 0,
-    claims: null,
-    access: null,
-    accessSentAt: -Infinity,
-    rejectedConfiguration: [],
-    complete: false,
-    compared: false,
-    replicas: new Map<number, ReplicaReport>(),
-    peers: new Map<WorkerId, boolean>(),
-    health: null,
-    store: null,
-    distrustReason: '',
-    retirement: '',
-    isOfAnotherCluster: false,
-    leaving: false,
-    diskFull: false,
-  } satisfies Partial<WorkerRecord>;
-}
-
-function createWorkerRecord(id: WorkerId, now: number): WorkerRecord {
-  return {
-    id,
-    expected: null,
-    connected: false,
-    via: null,
-    capabilities: [],
-    storeId: '',
-    bootCount: 0,
-    ...initialBootState(),
-    lastSeenAt: now,
-    previousBootSeenAt: now,
-    ringSentAt: -Infinity,
-    ringRequestedAt: -Infinity,
-    completeReports: 0,
-    reportRequestedAt: -Infinity,
-    peersAt: -Infinity,
-    diskFullSince: -Infinity,
-    degraded: null,
-    isPersistentlyDegraded: false,
-    rejoinAt: -Infinity,
-    liveness: 'unknown',
-    deadAt: null,
-    missed: false,
-    lostBy: null,
-    graceUntil: -Infinity,
-  };
+  constructor(
+    readonly id: WorkerId,
+    now: number,
+  ) {
+    super();
+    this.lastSeenAt = now;
+    this.previousBootSeenAt = now;
+  }
 }
 
 export class WorkerDirectory {
@@ -185,12 +144,17 @@ export class WorkerDirectory {
     return [...this.workers.values()];
   }
 
+  /** Returns whether a replica's worker is believed to be alive with the replica's local store. */
+  isUp(replica: ReplicaIdentity): boolean {
+    return isWorkerUp(this.get(replica.id), replica);
+  }
+
   /** Returns a worker's state, and creates it if necessary. Returns undefined if the directory is full. */
   ensure(id: WorkerId, now: number): WorkerRecord | undefined {
     const known = this.workers.get(id);
     if (known !== undefined) return known;
     if (this.workers.size >= maxTrackedWorkers) return undefined;
-    const worker = createWorkerRecord(id, now);
+    const worker = new WorkerRecord(id, now);
     this.workers.set(id, worker);
     return worker;
   }
@@ -233,7 +197,7 @@ export function isFromCurrentBoot(worker: WorkerRecord, storeId: string, bootCou
  */
 export function recordWorkerIdentity(worker: WorkerRecord, storeId: string, bootCount: number): void {
   if (worker.storeId === storeId && worker.bootCount === bootCount) return;
-  Object.assign(worker, { storeId, bootCount, previousBootSeenAt: worker.lastSeenAt }, initialBootState());
+  Object.assign(worker, { storeId, bootCount, previousBootSeenAt: worker.lastSeenAt }, new BootState());
 }
 
 /** Records that a message has arrived from the worker, directly or through `via`, and marks it alive. */
