@@ -55,11 +55,8 @@ export function diffSnapshots(before: ClusterSnapshot, after: ClusterSnapshot): 
 /** Returns the snapshot that results from applying `change`. `before` is not modified. */
 export function applySnapshotDelta(before: ClusterSnapshot, change: SnapshotDelta): ClusterSnapshot {
   return {
-    at: change.at,
-    head: change.head ?? before.head,
-    workers: change.workers ?? before.workers,
-    ages: change.ages ?? before.ages,
-    works: change.works ?? before.works,
+    ...before,
+    ...change,
     partitions: appliedPartitions(before.partitions, change.partitions),
     latency: appliedLatency(before, change.latency),
     events: appliedEvents(before.events, change.events),

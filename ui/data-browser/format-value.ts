@@ -1,4 +1,5 @@
 /** Formats values for display as text, pretty-printed JSON or a hex dump. Never produces markup. */
+import { tryParseJson } from '../../core/json.js';
 
 export type DisplayFormat = 'text' | 'json' | 'hex';
 
@@ -38,11 +39,7 @@ function isLikelyBinary(text: string): boolean {
  */
 export function prettyPrintJson(text: string): string | null {
   if (!/^\s*[{[]/.test(text) || text.length > jsonLengthMax) return null;
-  try {
-    JSON.parse(text);
-  } catch {
-    return null;
-  }
+  if (tryParseJson(text) === undefined) return null;
   let depth = 0;
   const line = () => `\n${'  '.repeat(depth)}`;
   return text.replace(jsonParts, (part) => {

@@ -5,6 +5,7 @@ import { formatBytes } from '../components/format.js';
 import { prettyPrintJson } from './format-value.js';
 import { Button, ErrorMessage } from '../components/layout.js';
 import type { ValueDraft } from './selected-key.js';
+import { tryParseJson } from '../../core/json.js';
 
 interface ValueFieldsProps {
   /** Initial text, or null if the value cannot be edited as text. */
@@ -45,7 +46,9 @@ export function ValueInputFields({ text: before, lineEnd, type: typeBefore, chan
     if (file.value === pending) file.value = result;
   };
   const isInvalidJson =
-    file.value === null && type.value.startsWith('application/json') && !isJson(text.value);
+    file.value === null &&
+    type.value.startsWith('application/json') &&
+    tryParseJson(text.value ?? '') === undefined;
   const formatted = prettyPrintJson(text.value ?? '');
   const lines = (text.value ?? '').split('\n').length;
   return (
@@ -114,13 +117,4 @@ async function readUpload(file: File): Promise<Upload> {
 
 function encodeText(text: string | null, lineEnd: string): Uint8Array<ArrayBuffer> | null {
   return text === null ? null : new TextEncoder().encode(text.replaceAll('\n', lineEnd));
-}
-
-function isJson(text: string | null): boolean {
-  try {
-    JSON.parse(text ?? '');
-    return true;
-  } catch {
-    return false;
-  }
 }

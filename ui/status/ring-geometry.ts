@@ -72,14 +72,11 @@ export interface IndexRange {
 /** Returns the runs of consecutive indexes for which `holds` is true. */
 export function findMatchingIndexRanges(length: number, holds: (index: number) => boolean): IndexRange[] {
   const runs: IndexRange[] = [];
-  let from = -1;
-  for (let index = 0; index <= length; index += 1) {
-    const inside = index < length && holds(index);
-    if (inside && from < 0) from = index;
-    if (!inside && from >= 0) {
-      runs.push({ from, to: index });
-      from = -1;
-    }
+  for (let index = 0; index < length; index += 1) {
+    if (!holds(index)) continue;
+    const last = runs.at(-1);
+    if (last?.to === index) last.to += 1;
+    else runs.push({ from: index, to: index + 1 });
   }
   return runs;
 }
