@@ -12,6 +12,7 @@ import { volumeClaimSpec } from '../objects/desired-objects.js';
 import { commonLabels } from '../objects/object-names.js';
 import { veleroExcludeLabels } from '../objects/velero.js';
 import { clusterKeyMounts } from '../objects/cluster-key-volume.js';
+import { tryParseJson } from '../../../core/json.js';
 
 export type Job = Json<V1Job>;
 
@@ -135,11 +136,9 @@ export function findTestRestoreReport(pods: readonly Pod[]): TestRestoreReport |
   const latestFirst = [...pods].sort((a, b) => (timeOf(a) < timeOf(b) ? 1 : -1));
   for (const pod of latestFirst) {
     const message = testTermination(pod)?.message;
-    try {
-      return reportSchema.parse(JSON.parse(message ?? ''));
-    } catch {
-      // The pod was killed before it wrote a valid report.
-    }
+    const { data: report } = reportSchema.safeParse(tryParseJson(message ?? ''));
+    // A pod that was killed may not have written a valid report.
+    if (report !== undefined) return report;
   }
   return null;
 }

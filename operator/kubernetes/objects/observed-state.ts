@@ -37,6 +37,7 @@ import {
   workerPvcName,
   type ObjectNames,
 } from './object-names.js';
+import { replicaHostingWorkers } from '../../../core/control/ring/membership.js';
 
 export interface ObservedController {
   status: ClusterStatus;
@@ -266,11 +267,7 @@ export function revisionOf(pod: Pod): string {
  * replica.
  */
 export function replicaHostOrdinals(names: ObjectNames, ring: RingRecord | null): Set<number> {
-  const ids = new Set<WorkerId>();
-  for (const { primary, voters, learners } of ring?.partitions ?? []) {
-    if (primary.id !== '') ids.add(primary.id);
-    for (const { id } of [...voters, ...learners]) ids.add(id);
-  }
+  const ids = ring === null ? [] : replicaHostingWorkers(ring);
   const ordinals = [...ids].map((id) => parsePodOrdinal(names, id));
   return new Set(ordinals.filter((ordinal) => ordinal !== null));
 }

@@ -50,7 +50,7 @@ export function buildPod(cluster: KvorumCluster, definition: PodDefinition): Jso
       ...spec,
       ...omitEmpty({
         serviceAccountName: pod.serviceAccountName,
-        tolerations: [...(spec.tolerations ?? []), ...placement.tolerations],
+        tolerations: [...(spec.tolerations ?? []), ...(placement.tolerations ?? [])],
         nodeSelector: placement.nodeSelector,
         priorityClassName: placement.priorityClassName,
         affinity: { ...spec.affinity, ...placement.affinity },
@@ -96,9 +96,9 @@ function readableVolume(volume: PodMounts['volumes'][number], { securityContext 
   return { ...volume, secret: { ...volume.secret, defaultMode: 0o444 } };
 }
 
-/** Returns `fields` without empty strings, lists and objects. */
-export function omitEmpty<T extends Record<string, string | object>>(fields: T): Partial<T> {
-  const entries = Object.entries(fields).filter(([, value]) => Object.keys(value).length > 0);
+/** Returns `fields` without undefined values and empty strings, lists and objects. */
+export function omitEmpty<T extends Record<string, string | object | undefined>>(fields: T): Partial<T> {
+  const entries = Object.entries(fields).filter(([, value]) => Object.keys(value ?? {}).length > 0);
   return Object.fromEntries(entries) as Partial<T>;
 }
 

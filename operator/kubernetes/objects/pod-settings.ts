@@ -1,6 +1,6 @@
 /** Applies the defaults to the KvorumCluster fields that customize its pods. */
 import type { V1ResourceRequirements } from '@kubernetes/client-node';
-import type { Json, PodSpec } from '../api/api-objects.js';
+import type { Json } from '../api/api-objects.js';
 import type { ClusterSpecFields } from '../schemas/cluster.js';
 
 export type Resources = Json<V1ResourceRequirements>;
@@ -13,14 +13,13 @@ const defaultUserId = 1000;
 
 export function resolvePodSettings(fields: ClusterSpecFields) {
   const { pod = {}, backup = {} } = fields;
-  const workers = resolvePlacement(pod);
   // Rules about other pods are meant for the workers, and could leave no node for a backup pod.
-  const { nodeAffinity } = workers.affinity;
-  const inherited = { ...pod, affinity: nodeAffinity === undefined ? {} : { nodeAffinity } };
+  const { nodeAffinity } = pod.affinity ?? {};
+  const inherited: PodFields = { ...pod, affinity: nodeAffinity === undefined ? {} : { nodeAffinity } };
   return {
-    workers,
+    workers: pod,
     /** The placement of the backup PVC servers and of the test restore Job. */
-    backups: resolvePlacement({ ...inherited, ...backup.pod }),
+    backups: { ...inherited, ...backup.pod },
     topologySpreadConstraints: pod.topologySpreadConstraints ?? [],
     /** The ServiceAccount of the pods; '' for the namespace's default. */
     serviceAccountName: pod.serviceAccountName ?? '',
@@ -38,17 +37,6 @@ export function resolvePodSettings(fields: ClusterSpecFields) {
     volumeMounts: fields.extraVolumeMounts ?? [],
     pvcServerResources: (backup.resources ?? {}) as Resources,
     testRestoreResources: (backup.testRestoreResources ?? {}) as Resources,
-  };
-}
-
-function resolvePlacement(pod: PodFields) {
-  return {
-    annotations: pod.annotations ?? {},
-    labels: pod.labels ?? {},
-    nodeSelector: pod.nodeSelector ?? {},
-    priorityClassName: pod.priorityClassName ?? '',
-    tolerations: (pod.tolerations ?? []) as NonNullable<PodSpec['tolerations']>,
-    affinity: (pod.affinity ?? {}) as NonNullable<PodSpec['affinity']>,
   };
 }
 

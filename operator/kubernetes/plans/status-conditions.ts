@@ -8,31 +8,21 @@ import { describeDegradedWorkers } from '../../../core/status-snapshot/degraded-
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import {
   reportedPartitionCounts,
-  type ObservedCluster,
   type ObservedState,
   type ObservedWorker,
 } from '../objects/observed-state.js';
 import type { ClusterPlan } from './plan-cluster.js';
 import type { RolloutPlan } from './plan-rollout.js';
-import type { ScalePlan } from './plan-scale.js';
 import { parseAccessStatus } from '../access/access-status.js';
 import { pendingExpansions, volumeWarnings } from './plan-volume-expansion.js';
 import { backupDependencyFailures, joinCauses, workerFailures } from './status-causes.js';
 
-export interface StatusSummaryInput extends Pick<
-  ClusterPlan,
-  'replacement' | 'disruptions' | 'isHibernating'
-> {
+export interface StatusSummaryInput extends ClusterPlan {
   observation: ObservedState;
-  view: ObservedCluster;
-  scale: ScalePlan;
-  rollout: RolloutPlan;
   /**
    * Messages about changes that could not be applied, such as rejected objects and failed volume expansions.
    */
   rejections: readonly string[];
-  /** Kinds and names of the objects that do not reflect the spec yet. */
-  unapplied: readonly string[];
 }
 
 export interface StatusSummary {
