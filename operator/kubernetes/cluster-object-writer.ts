@@ -4,7 +4,6 @@
  * is conditional on the resource version or UID that it checked.
  */
 import { replicaHostingWorkers } from '../../core/control/ring/membership.js';
-import type { RingLoadOutcome } from '../ports.js';
 import {
   apiListItems,
   isTerminating,
@@ -25,7 +24,7 @@ import {
   type ApiRequest,
   type ClusterContext,
 } from './api/api-transport.js';
-import { parseKvorumCluster } from './objects/cluster-spec.js';
+import { type KvorumCluster, parseKvorumCluster } from './objects/cluster-spec.js';
 import type { DesiredObject } from './objects/desired-objects.js';
 import {
   clusterObjectNames,
@@ -43,6 +42,7 @@ import type { Replacement } from './plans/plan-replacement.js';
 import type { PodNotReadyUpdate } from './plans/plan-pod-readiness.js';
 import { collectionPath, nodePath, objectPath, type Resource } from './api/resource-paths.js';
 import { getObject } from './object-requests.js';
+import type { RingRecord } from '../../core/ring/ring-record.js';
 
 /**
  * The result of an action.
@@ -54,29 +54,30 @@ import { getObject } from './object-requests.js';
 export interface ApiWriteOutcome {
   type: 'done' | 'retry' | 'refused' | 'unneeded';
   reason: string;
+  /** The stored object, after it was created or updated successfully. */
+  applied?: ApiObject;
 }
 
 const done: ApiWriteOutcome = { type: 'done', reason: '' };
 const retry = (reason: string): ApiWriteOutcome => ({ type: 'retry', reason });
 
 export interface ClusterObjectWriterOptions extends ClusterContext {
-  loadRing: (done: (result: RingLoadOutcome) => void) => void;
+  /** Reads the persisted ring. Returns null if it is missing or cannot be read. */
+  loadRing: (cluster: KvorumCluster) => Promise<RingRecord | null>;
 }
 
 export class ClusterObjectWriter {
   constructor(private readonly options: ClusterObjectWriterOptions) {}
 
-  /** Creates or updates an object. `applied` is the stored object, or null if the request failed. */
-  async apply({
-    resource,
-    name,
-    body,
-  }: DesiredObject): Promise<{ outcome: ApiWriteOutcome; applied: ApiObject | null }> {
-    const response = await this.send(serverSideApplyRequest(this.path(resource, name), body));
-    const applied = response.type === 'done' ? (response.body as ApiObject) : null;
+  /** Creates or updates an object. If `resourceVersion` is given, the stored object must have that version. */
+  async apply({ resource, name, body }: DesiredObject, resourceVersion?: string): Promise<ApiWriteOutcome> {
+    const metadata = { ...body.metadata, resourceVersion };
+    const path = this.path(resource, name);
+    const response = await this.send(serverSideApplyRequest(path, { ...body, metadata }));
+    if (response.type === 'done') return { ...done, applied: response.body as ApiObject };
     // The status 500 reports a misspelled field or an unreachable admission webhook, both of which last.
     const outcome = toApiWriteOutcome(response);
-    return { outcome: hasErrorStatus(response, 500) ? { ...outcome, type: 'refused' } : outcome, applied };
+    return hasErrorStatus(response, 500) ? { ...outcome, type: 'refused' } : outcome;
   }
 
   /**
@@ -87,26 +88,23 @@ export class ClusterObjectWriter {
     desired: DesiredObject,
     observation: ObservedState,
     scale: ScalePlan,
-  ): Promise<{ outcome: ApiWriteOutcome; applied: StatefulSet | null }> {
+  ): Promise<ApiWriteOutcome> {
     const read = getObject(this.options, 'statefulsets', desired.name);
     const [current, problem] = await Promise.all([read, this.recheckCluster(observation)]);
-    const notApplied = (outcome: ApiWriteOutcome) => ({ outcome, applied: null });
-    if (problem !== '') return notApplied(retry(problem));
+    if (problem !== '') return retry(problem);
     const absent = isNotFound(current, desired.name);
-    if (!absent && current.type !== 'done') return notApplied(retry(describeApiFailure(current)));
+    if (!absent && current.type !== 'done') return retry(describeApiFailure(current));
     const actual = current.type === 'done' ? (current.body as StatefulSet) : null;
     const observed = observation.statefulSet;
     if ((actual?.metadata?.uid ?? '') !== (observed?.metadata?.uid ?? ''))
-      return notApplied(retry('the StatefulSet was created or deleted concurrently'));
+      return retry('the StatefulSet was created or deleted concurrently');
     if ((actual?.spec?.replicas ?? 0) !== (observed?.spec?.replicas ?? 0))
-      return notApplied(retry('the StatefulSet was scaled concurrently'));
+      return retry('the StatefulSet was scaled concurrently');
     if (scale.shrinks) {
-      const remaining = await this.recheckDrained(scale.replicas);
-      if (remaining !== '') return notApplied(retry(remaining));
+      const remaining = await this.recheckDrained(observation, scale.replicas);
+      if (remaining !== '') return retry(remaining);
     }
-    const { resourceVersion } = actual?.metadata ?? {};
-    const body = { ...desired.body, metadata: { ...desired.body.metadata, resourceVersion } };
-    return this.apply({ ...desired, body });
+    return this.apply(desired, actual?.metadata?.resourceVersion);
   }
 
   /**
@@ -143,7 +141,7 @@ export class ClusterObjectWriter {
     const { claim, uid, resourceVersion } = unused;
     const problem =
       (await this.recheckCluster(observation)) ||
-      (unused.type === 'drained' ? await this.recheckDrained(unused.ordinal) : '');
+      (unused.type === 'drained' ? await this.recheckDrained(observation, unused.ordinal) : '');
     if (problem !== '') return retry(problem);
     const outcome = await this.deleteIf('persistentvolumeclaims', claim, { uid, resourceVersion });
     const pod = unused.type === 'unbound' ? unused.pod : null;
@@ -164,15 +162,13 @@ export class ClusterObjectWriter {
     return this.deleteIf('pods', id, { uid, resourceVersion });
   }
 
-  async expandVolume({ claim, to }: VolumeExpansion): Promise<ApiWriteOutcome> {
-    const path = this.path('persistentvolumeclaims', claim);
-    const body = { spec: { resources: { requests: { storage: to } } } };
-    return this.write(mergePatchRequest(path, body));
+  expandVolume({ claim, to }: VolumeExpansion): Promise<ApiWriteOutcome> {
+    const resources = { requests: { storage: to } };
+    return this.patch('persistentvolumeclaims', claim, { spec: { resources } });
   }
 
-  async patchPvcMetadata({ claim, metadata }: PvcMetadataPatch): Promise<ApiWriteOutcome> {
-    const path = this.path('persistentvolumeclaims', claim);
-    return this.write(mergePatchRequest(path, { metadata }));
+  patchPvcMetadata({ claim, metadata }: PvcMetadataPatch): Promise<ApiWriteOutcome> {
+    return this.patch('persistentvolumeclaims', claim, { metadata });
   }
 
   /**
@@ -188,7 +184,7 @@ export class ClusterObjectWriter {
     if (outdated !== '') return retry(outdated);
     if (!keepsVolume && claim !== null) {
       const problem = await (lostNode === undefined
-        ? this.recheckVacated(worker)
+        ? this.recheckVacated(observation, worker)
         : this.recheckNodeDeleted(lostNode));
       if (problem !== '') return retry(problem);
       const preconditions = { uid: uidOf(claim), resourceVersion: claim.metadata?.resourceVersion ?? '' };
@@ -200,7 +196,7 @@ export class ClusterObjectWriter {
 
   labelPod(name: string, isLeaving: boolean): Promise<ApiWriteOutcome> {
     const labels = { [leavingLabel]: isLeaving ? 'true' : null };
-    return this.write(mergePatchRequest(this.path('pods', name), { metadata: { labels } }));
+    return this.patch('pods', name, { metadata: { labels } });
   }
 
   /**
@@ -211,13 +207,11 @@ export class ClusterObjectWriter {
     const path = collectionPath('pods', cluster.namespace);
     const query = { labelSelector: formatLabelSelector(workerSelector(cluster.name)) };
     const response = await this.send({ method: 'GET', path, query, metadataOnly: true });
-    if (response.type !== 'done') return { outcome: toApiWriteOutcome(response), applied: null };
+    if (response.type !== 'done') return toApiWriteOutcome(response);
     const running = (all: readonly ApiObject[]) => all.filter((pod) => !isTerminating(pod)).map(uidOf);
     const actual = new Set(running(apiListItems(response.body as ApiList)));
-    if (!running(pods).every((uid) => actual.has(uid)))
-      return { outcome: retry('a worker pod was deleted concurrently'), applied: null };
-    const metadata = { ...budget.body.metadata, resourceVersion: budgets?.[0]?.metadata?.resourceVersion };
-    return this.apply({ ...budget, body: { ...budget.body, metadata } });
+    if (!running(pods).every((uid) => actual.has(uid))) return retry('a worker pod was deleted concurrently');
+    return this.apply(budget, budgets?.[0]?.metadata?.resourceVersion);
   }
 
   deleteBudget(budget: ApiObject): Promise<ApiWriteOutcome> {
@@ -236,14 +230,14 @@ export class ClusterObjectWriter {
     return hasErrorStatus(response, 403) ? { type: 'unneeded', reason: '' } : toApiWriteOutcome(response);
   }
 
-  private deleteIf(
+  private async deleteIf(
     resource: Resource,
     name: string,
     preconditions: { uid: string; resourceVersion?: string },
     options: { propagationPolicy?: 'Orphan' } = {},
   ): Promise<ApiWriteOutcome> {
     const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions, ...options };
-    return this.write({ method: 'DELETE', path: this.path(resource, name), body });
+    return toApiWriteOutcome(await this.send({ method: 'DELETE', path: this.path(resource, name), body }));
   }
 
   private async recheckNodeDeleted(node: string): Promise<string> {
@@ -255,8 +249,7 @@ export class ClusterObjectWriter {
   annotateStatefulSet({ statefulSet }: ObservedState, key: string, value: string | null) {
     const { name = '', resourceVersion = '' } = statefulSet?.metadata ?? {};
     const annotations = { [key]: value };
-    const path = this.path('statefulsets', name);
-    return this.write(mergePatchRequest(path, { metadata: { resourceVersion, annotations } }));
+    return this.patch('statefulsets', name, { metadata: { resourceVersion, annotations } });
   }
 
   /**
@@ -285,20 +278,19 @@ export class ClusterObjectWriter {
     return now === observed ? '' : 'another pod was selected for the restart';
   }
 
-  private async recheckDrained(replicas: number): Promise<string> {
-    const result = await new Promise<RingLoadOutcome>((resolve) => this.options.loadRing(resolve));
-    if (result.status !== 'loaded') return 'the ring cannot be read';
+  private async recheckDrained({ cluster }: ObservedState, replicas: number): Promise<string> {
+    const ring = await this.options.loadRing(cluster);
+    if (ring === null) return 'the ring cannot be read';
     const names = clusterObjectNames(this.options.cluster);
-    const remaining = [...replicaHostOrdinals(names, result.record)].filter((ordinal) => ordinal >= replicas);
+    const remaining = [...replicaHostOrdinals(names, ring)].filter((ordinal) => ordinal >= replicas);
     return remaining.length === 0 ? '' : `${names.workers}-${Math.max(...remaining)} still has replicas`;
   }
 
   /** Returns '' if the persisted ring confirms that a worker stores no replicas and will receive none. */
-  private async recheckVacated({ id }: Replacement['worker']): Promise<string> {
-    const result = await new Promise<RingLoadOutcome>((resolve) => this.options.loadRing(resolve));
-    if (result.status !== 'loaded') return 'the ring cannot be read';
-    const isInUse =
-      result.record.members[id]?.state === 'active' || replicaHostingWorkers(result.record).has(id);
+  private async recheckVacated({ cluster }: ObservedState, { id }: Replacement['worker']): Promise<string> {
+    const ring = await this.options.loadRing(cluster);
+    if (ring === null) return 'the ring cannot be read';
+    const isInUse = ring.members[id]?.state === 'active' || replicaHostingWorkers(ring).has(id);
     return isInUse ? `${id} is still in use` : '';
   }
 
@@ -306,8 +298,8 @@ export class ClusterObjectWriter {
     return objectPath(resource, this.options.namespace, name);
   }
 
-  private async write(request: ApiRequest): Promise<ApiWriteOutcome> {
-    return toApiWriteOutcome(await this.send(request));
+  private async patch(resource: Resource, name: string, body: object): Promise<ApiWriteOutcome> {
+    return toApiWriteOutcome(await this.send(mergePatchRequest(this.path(resource, name), body)));
   }
 
   private send(request: ApiRequest): Promise<ApiResponse> {

@@ -33,8 +33,8 @@ import { validateRestoreField } from './objects/restore-source.js';
 import { planCluster, type ClusterPlan } from './plans/plan-cluster.js';
 import { planStatus, isSameStatus, plannedStatusFields } from './plans/plan-status.js';
 import { reconcileErrorFields } from './reconcile-loop.js';
-import type { RingLoadOutcome } from '../ports.js';
 import type { ClusterContext } from './api/api-transport.js';
+import { ReconcileScheduler } from './reconcile-scheduler.js';
 
 export interface ClusterReconcilerOptions extends ClusterContext {
   defaultImage: string | null;
@@ -55,14 +55,10 @@ const backoffMinMs = 100;
 const backoffMaxMs = 5_000;
 
 export class ClusterReconciler {
-  private isRunning = false;
+  private readonly scheduler: ReconcileScheduler;
   /** Whether this operator holds the Lease. */
   private active = false;
-  private isReconciling = false;
-  private hasChanges = false;
   private backoffMs = backoffMinMs;
-  private cancelTimer: (() => void) | null = null;
-  private dueAt = Infinity;
   private readonly executor: PlanExecutor;
   private readonly inspector: WorkloadInspector;
   private readonly volumeCache: VolumeCache;
@@ -71,13 +67,11 @@ export class ClusterReconciler {
   private wasSuspended = false;
 
   constructor(private readonly options: ClusterReconcilerOptions) {
+    this.scheduler = new ReconcileScheduler(options.timers, () => this.reconcileOnce());
     this.deploymentId = new DeploymentIdResolver(options);
     const actions = new ClusterObjectWriter({
       ...options,
-      loadRing: (done) => {
-        if (this.observed === null) done({ status: 'failed', reason: 'there is no KvorumCluster' });
-        else options.host.loadRing(this.observed, done);
-      },
+      loadRing: (cluster) => options.host.loadRing(cluster),
     });
     this.executor = new PlanExecutor({ ...options, isActive: () => this.active }, actions);
     this.inspector = new WorkloadInspector(options);
@@ -85,8 +79,7 @@ export class ClusterReconciler {
   }
 
   start(): void {
-    this.isRunning = true;
-    this.wake(0);
+    this.scheduler.start();
   }
 
   setLease(isHeld: boolean): void {
@@ -95,43 +88,24 @@ export class ClusterReconciler {
     if (!isHeld) return this.inspector.update([]);
     this.executor.reset();
     this.options.source.reset();
-    this.hasChanges = true;
     this.backoffMs = backoffMinMs;
-    this.wake(0);
+    this.scheduler.wake(0);
   }
 
   stop(): void {
-    this.isRunning = false;
+    this.scheduler.stop();
     this.active = false;
-    this.cancelTimer?.();
-    this.cancelTimer = null;
-    this.dueAt = Infinity;
     this.inspector.update([]);
     this.options.host.stop();
   }
 
   /** Schedules a reconciliation because a watched object has changed. */
   changed(): void {
-    if (this.isReconciling) this.hasChanges = true;
-    else this.wake(debounceMs);
+    this.scheduler.wake(debounceMs);
   }
 
-  private wake(delayMs: number): void {
-    const { timers } = this.options;
-    const at = timers.now() + delayMs;
-    if (!this.isRunning || at >= this.dueAt) return;
-    this.cancelTimer?.();
-    this.dueAt = at;
-    this.cancelTimer = timers.after(delayMs, () => {
-      this.dueAt = Infinity;
-      void this.reconcileOnce();
-    });
-  }
-
-  private async reconcileOnce(): Promise<void> {
-    if (this.isReconciling || !this.isRunning) return;
-    this.isReconciling = true;
-    this.hasChanges = false;
+  /** Runs one reconciliation, and returns the delay until the next one, in milliseconds. */
+  private async reconcileOnce(): Promise<number> {
     const { timers, stats } = this.options;
     const startedAt = timers.now();
     const result = await this.reconcile().then(
@@ -145,12 +119,9 @@ export class ClusterReconciler {
     );
     if (this.active) stats.recordReconcile(result, timers.now() - startedAt);
     this.backoffMs = result === 'success' ? backoffMinMs : Math.min(2 * this.backoffMs, backoffMaxMs);
-    this.isReconciling = false;
-    this.wake(result === 'success' || this.wasSuspended ? this.pauseMs() : this.backoffMs);
-  }
-
-  private pauseMs(): number {
-    return this.hasChanges ? debounceMs : idleMs;
+    if (result === 'success' || this.wasSuspended) return idleMs;
+    this.scheduler.discardRequests();
+    return this.backoffMs;
   }
 
   private observe(deploymentId: string, resource: ClusterResource): ObservedState {
@@ -188,7 +159,7 @@ export class ClusterReconciler {
   /** Runs one reconciliation. Returns whether all of its steps succeeded. */
   private async reconcile(): Promise<boolean> {
     const { active } = this;
-    const isSuperseded = () => !this.isRunning || this.active !== active;
+    const isSuperseded = () => !this.scheduler.isStarted || this.active !== active;
     await this.options.source.refresh(active);
     const deploymentId = await this.deploymentId.read();
     if (deploymentId === null) return false;
@@ -248,8 +219,8 @@ export class ClusterReconciler {
     const { host } = this.options;
     if (cluster.problems.length === 0) return cluster;
     if (host.controller !== undefined) return null;
-    const ring = await new Promise<RingLoadOutcome>((resolve) => host.loadRing(cluster, resolve));
-    return ring.status === 'loaded' ? { ...cluster, spec: fallbackSpec(cluster.spec, ring.record) } : null;
+    const ring = await host.loadRing(cluster);
+    return ring && { ...cluster, spec: fallbackSpec(cluster.spec, ring) };
   }
 
   /** Stops the controller while the workers shut down, so that it does not treat them as failed. */

@@ -13,13 +13,7 @@ import { packageVersion } from '../../platform/metrics/process-collector.js';
 import { randomId } from '../../platform/random.js';
 import type { OperatorStats } from '../metrics/operator-stats.js';
 import { Controller, idleTickIntervalFactor, type ControllerLogEvent } from '../controller.js';
-import type {
-  ControllerInbox,
-  ExpectedWorker,
-  WorkerConnections,
-  RingLoadOutcome,
-  Timers,
-} from '../ports.js';
+import type { ControllerInbox, ExpectedWorker, WorkerConnections, Timers } from '../ports.js';
 import type { ClusterKeys } from '../../platform/stream/cluster-keys.js';
 import type { ApiTransport } from './api/api-transport.js';
 import { clusterIdOf, limitsOfCluster, ownerReference, type KvorumCluster } from './objects/cluster-spec.js';
@@ -27,6 +21,7 @@ import { ConfigMapRingStore } from './ring-store/config-map-ring-store.js';
 import { clusterObjectNames } from './objects/object-names.js';
 import type { ObservedController } from './objects/observed-state.js';
 import { operatorLabels } from './objects/velero.js';
+import type { RingRecord } from '../../core/ring/ring-record.js';
 
 export interface ClosableWorkerConnections extends WorkerConnections {
   close(): void;
@@ -199,9 +194,10 @@ export class ControllerHost {
     return this.running?.controller;
   }
 
-  /** Loads the persisted ring configuration directly from the API server. */
-  loadRing(cluster: KvorumCluster, done: (result: RingLoadOutcome) => void): void {
-    this.ringStore(cluster, limitsOfCluster(cluster.spec, this.options.limits)).load(done);
+  /** Loads the persisted ring directly from the API server. Returns null if it is missing or unreadable. */
+  async loadRing(cluster: KvorumCluster): Promise<RingRecord | null> {
+    const outcome = await this.ringStore(cluster, limitsOfCluster(cluster.spec, this.options.limits)).read();
+    return outcome.status === 'loaded' ? outcome.record : null;
   }
 
   private start(cluster: KvorumCluster, limits: Limits, key: string): RunningController {

@@ -13,6 +13,7 @@ import {
 import { ListWatch } from './api/list-watch.js';
 import { crdPath, crdCollectionPath } from './api/resource-paths.js';
 import { applyCrd, crdDropsSpecFields, crdRevision } from './custom-resource-definition.js';
+import { ReconcileScheduler } from './reconcile-scheduler.js';
 
 export interface CrdGuardOptions extends ClusterContext {
   /** The CRD that this operator was built for. */
@@ -39,10 +40,7 @@ const propagationMs = 2_000;
 export class CrdGuard {
   private readonly name: string;
   private readonly watch: ListWatch<ApiObject>;
-  private isStopped = true;
-  private isChecking = false;
-  private isStale = false;
-  private cancelTimer: () => void = () => undefined;
+  private readonly scheduler: ReconcileScheduler;
   /** The generation of the installed CRD; 0 if it cannot be read, and null before the first response. */
   private generation: number | null = null;
   private isOutdated = false;
@@ -54,12 +52,13 @@ export class CrdGuard {
   private lastWarning = '';
 
   constructor(private readonly options: CrdGuardOptions) {
+    this.scheduler = new ReconcileScheduler(options.timers, () => this.reconcile());
     const { transport, timers, definition } = options;
     this.name = nameOf(definition);
     this.watch = new ListWatch({
       ...{ transport, timers, path: crdCollectionPath },
       query: { fieldSelector: `metadata.name=${this.name}` },
-      changed: () => void this.check(),
+      changed: () => this.scheduler.wake(0),
       failed: (reason) => this.warnOnce('cannot watch the CRD; polling it instead', reason),
     });
   }
@@ -76,7 +75,7 @@ export class CrdGuard {
    */
   schemaVersion(listedAt: number): number | null {
     if (this.checkedAt < listedAt) {
-      if (this.requestedFor !== listedAt) void this.check();
+      if (this.requestedFor !== listedAt) this.scheduler.wake(0);
       this.requestedFor = listedAt;
       return null;
     }
@@ -84,29 +83,12 @@ export class CrdGuard {
   }
 
   start(): void {
-    this.isStopped = false;
-    void this.check();
+    this.scheduler.start();
   }
 
   stop(): void {
-    this.isStopped = true;
-    this.cancelTimer();
+    this.scheduler.stop();
     this.watch.stop();
-  }
-
-  private async check(): Promise<void> {
-    this.isStale = this.isChecking;
-    if (this.isChecking || this.isStopped) return;
-    this.isChecking = true;
-    this.cancelTimer();
-    const delayMs = await this.reconcile();
-    this.isChecking = false;
-    this.schedule(delayMs);
-  }
-
-  private schedule(delayMs: number): void {
-    if (this.isStopped) return;
-    this.cancelTimer = this.options.timers.after(this.isStale ? 0 : delayMs, () => void this.check());
   }
 
   /**
@@ -117,7 +99,7 @@ export class CrdGuard {
     const { transport, timers, isManaged } = this.options;
     const sentAt = timers.now();
     const response = await transport.request({ method: 'GET', path: crdPath(this.name) });
-    if (this.isStopped) return pollMs;
+    if (!this.scheduler.isStarted) return pollMs;
     if (response.type !== 'done' && !isPermanentFailure(response)) return retryMs;
     this.checkedAt = sentAt;
     this.options.checked();

@@ -6,12 +6,12 @@
 import type { EventsV1Event } from '@kubernetes/client-node';
 import type { EventType, ClusterEventSink } from '../events/event-batcher.js';
 import type { StoredEvent } from '../events/event-log.js';
-import { apiListItems, type ApiList, type Json } from './api/api-objects.js';
+import type { Json } from './api/api-objects.js';
 import type { KvorumCluster } from './objects/cluster-spec.js';
 import { commonLabels, formatLabelSelector } from './objects/object-names.js';
-import { collectionPath, kvorumGroup, kvorumApiVersion } from './api/resource-paths.js';
+import { kvorumGroup, kvorumApiVersion } from './api/resource-paths.js';
 import type { ClusterContext } from './api/api-transport.js';
-import { saveObject } from './object-requests.js';
+import { listObjects, saveObject } from './object-requests.js';
 import { formatMicroTime } from '../timestamps.js';
 
 export interface EventRecorderOptions extends ClusterContext {
@@ -69,13 +69,10 @@ export class EventRecorder {
    * default. Returns an empty list if they cannot be read.
    */
   async listPreviousEvents(): Promise<StoredEvent[]> {
-    const { transport, namespace, cluster, identity } = this.options;
-    const path = collectionPath('events', namespace);
+    const { cluster, identity } = this.options;
     const labelSelector = formatLabelSelector(commonLabels(cluster, 'operator'));
     const query = { labelSelector, limit: String(maxListed) };
-    const response = await transport.request({ method: 'GET', path, query });
-    if (response.type !== 'done') return [];
-    const events = apiListItems(response.body as ApiList) as Json<EventsV1Event>[];
+    const events: Json<EventsV1Event>[] = (await listObjects(this.options, 'events', query)) ?? [];
     return events.flatMap(({ eventTime, type, reason, note, reportingInstance }): StoredEvent[] => {
       const at = Date.parse(eventTime ?? '');
       if (Number.isNaN(at) || reportingInstance === identity.slice(0, maxInstanceLength)) return [];

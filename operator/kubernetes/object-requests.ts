@@ -1,7 +1,8 @@
-/** Requests that read or write one Kubernetes object in the operator's namespace. */
+/** Requests that read or write Kubernetes objects in the operator's namespace. */
 import { fieldManager, mergePatchRequest, type ApiContext, type ApiResponse } from './api/api-transport.js';
-import type { Metadata } from './api/api-objects.js';
+import { apiListItems, type ApiList, type ApiObject, type Metadata } from './api/api-objects.js';
 import { collectionPath, objectPath, type Resource } from './api/resource-paths.js';
+import type { StatusUpdate } from './schemas/parse-fields.js';
 
 type NamespaceAccess = Pick<ApiContext, 'transport' | 'namespace'>;
 
@@ -45,4 +46,31 @@ export function patchStatus(
 ): Promise<ApiResponse> {
   const path = `${objectPath(resource, namespace, name)}/status`;
   return transport.request(mergePatchRequest(path, body, query));
+}
+
+/**
+ * Patches the status of an object, unless it already has the values in `status`. Null removes a field.
+ * Returns false if the write failed.
+ */
+export async function updateStatus<Status extends object>(
+  access: NamespaceAccess,
+  resource: Resource,
+  object: { name: string; status: Status },
+  status: Partial<StatusUpdate<Status>>,
+): Promise<boolean> {
+  const isCurrent = ([name, value]: [string, unknown]) =>
+    JSON.stringify(value ?? null) === JSON.stringify(object.status[name as keyof Status] ?? null);
+  if (Object.entries(status).every(isCurrent)) return true;
+  return (await patchStatus(access, resource, object.name, { status })).type === 'done';
+}
+
+/** Lists the objects that `query` selects, bypassing the watch cache. Returns null if the request failed. */
+export async function listObjects(
+  { transport, namespace }: NamespaceAccess,
+  resource: Resource,
+  query: Record<string, string>,
+): Promise<ApiObject[] | null> {
+  const path = collectionPath(resource, namespace);
+  const response = await transport.request({ method: 'GET', path, query });
+  return response.type === 'done' ? apiListItems(response.body as ApiList) : null;
 }

@@ -96,10 +96,10 @@ export class PlanExecutor {
     if (budget === 'absent')
       return current === undefined || this.check(await this.actions.deleteBudget(current), subject);
     if (budget === null || this.isApplied(budget, observation)) return true;
-    const { outcome, applied } = await (isGranting
+    const outcome = await (isGranting
       ? this.actions.grantEvictions(budget, observation)
       : this.actions.apply(budget));
-    if (applied !== null) this.recordApplied(budget, applied);
+    this.recordApplied(budget, outcome);
     return this.check(outcome, subject);
   }
 
@@ -123,8 +123,8 @@ export class PlanExecutor {
     let succeeded = true;
     for (const object of plan.supportingObjects) {
       if (this.isApplied(object, observation)) continue;
-      const { outcome, applied } = await this.actions.apply(object);
-      if (applied !== null) this.recordApplied(object, applied);
+      const outcome = await this.actions.apply(object);
+      this.recordApplied(object, outcome);
       if (outcome.type === 'retry') return false;
       succeeded = this.check(outcome, `${object.body.kind ?? ''} ${object.name}`) && succeeded;
     }
@@ -146,17 +146,9 @@ export class PlanExecutor {
       return this.check(outcome, subject);
     }
     if (before !== null && this.isApplied(desired, observation)) return true;
-    const { outcome, applied } = await this.actions.applyStatefulSet(desired, observation, scale);
-    if (applied !== null) {
-      this.recordApplied(desired, applied);
-      reportStatefulSetApplied(
-        events,
-        before,
-        applied,
-        scale.replicas,
-        observation.controller?.ring?.partitionCount,
-      );
-    }
+    const outcome = await this.actions.applyStatefulSet(desired, observation, scale);
+    this.recordApplied(desired, outcome);
+    if (outcome.applied) reportStatefulSetApplied(events, observation, outcome.applied, scale.replicas);
     return this.check(outcome, subject);
   }
 
@@ -222,7 +214,8 @@ export class PlanExecutor {
     return this.options.timers.now() - known.at < (isIntact ? reapplyMs : revertMs);
   }
 
-  private recordApplied({ resource, name, body }: DesiredObject, applied: ApiObject): void {
+  private recordApplied({ resource, name, body }: DesiredObject, { applied }: ApiWriteOutcome): void {
+    if (applied === undefined) return;
     const record = { digest: digestOf(body), version: versionOf(applied), at: this.options.timers.now() };
     this.applied.set(`${resource}/${name}`, record);
   }

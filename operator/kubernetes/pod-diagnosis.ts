@@ -1,14 +1,6 @@
 /** Asks the API server why a pod does not start, in the cases that the pod's status does not explain. */
 import type { EventsV1Event, V1PodTemplateSpec } from '@kubernetes/client-node';
-import {
-  apiListItems,
-  uidOf,
-  type ApiList,
-  type ApiObject,
-  type Json,
-  type Pod,
-  type VolumeClaim,
-} from './api/api-objects.js';
+import { uidOf, type ApiObject, type Json, type Pod, type VolumeClaim } from './api/api-objects.js';
 import {
   describeApiFailure,
   hasErrorStatus,
@@ -16,7 +8,7 @@ import {
   type ApiResponse,
 } from './api/api-transport.js';
 import { collectionPath, type Resource } from './api/resource-paths.js';
-import { getObject } from './object-requests.js';
+import { listObjects, getObject } from './object-requests.js';
 import { toStatusLine } from './objects/pod-failure-reason.js';
 
 type KubernetesEvent = Json<EventsV1Event>;
@@ -58,18 +50,16 @@ async function explainUnboundClaim(context: ApiContext, name: string): Promise<s
 
 /** Returns the text of the object's latest Event that has one of `reasons` or, failing that, `fallback`. */
 async function latestEvent(
-  { transport, namespace }: ApiContext,
+  context: ApiContext,
   object: ApiObject,
   reasons: readonly string[],
   fallback = '',
 ): Promise<string> {
-  const path = collectionPath('events', namespace);
   const query = { fieldSelector: `regarding.uid=${uidOf(object)}` };
-  const response = await transport.request({ method: 'GET', path, query });
-  if (response.type !== 'done') return '';
+  const listed: KubernetesEvent[] = (await listObjects(context, 'events', query)) ?? [];
   const timeOf = ({ series, deprecatedLastTimestamp, eventTime }: KubernetesEvent) =>
     Date.parse(series?.lastObservedTime ?? deprecatedLastTimestamp ?? eventTime ?? '');
-  const events = (apiListItems(response.body as ApiList) as KubernetesEvent[])
+  const events = listed
     .filter(({ note = '' }) => !cacheLagPattern.test(note))
     .sort((a, b) => timeOf(b) - timeOf(a));
   const event =

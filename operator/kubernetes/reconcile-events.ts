@@ -4,6 +4,7 @@ import type { EventRecorder } from './event-recorder.js';
 import type { StatefulSet } from './api/api-objects.js';
 import type { Replacement } from './plans/plan-replacement.js';
 import type { RolloutStep } from './plans/plan-rollout.js';
+import type { ObservedState } from './objects/observed-state.js';
 
 /**
  * Emits a Kubernetes Event after the workers' StatefulSet has been created or updated.
@@ -14,10 +15,9 @@ import type { RolloutStep } from './plans/plan-rollout.js';
  */
 export function reportStatefulSetApplied(
   events: EventRecorder,
-  before: StatefulSet | null,
+  { statefulSet: before, controller }: ObservedState,
   applied: StatefulSet,
   to: number,
-  partitionCount: number | undefined,
 ): void {
   const from = before?.spec?.replicas ?? 0;
   if (before === null) events.emit('Normal', 'Created', `Starting ${to} workers`);
@@ -27,7 +27,7 @@ export function reportStatefulSetApplied(
     const message = 'The pod template changed; workers will be restarted one at a time';
     events.emit('Normal', 'SettingsChanged', message);
   }
-  const warning = describeTooFewPartitions(partitionCount ?? Infinity, to);
+  const warning = describeTooFewPartitions(controller?.ring?.partitionCount ?? Infinity, to);
   if (to > from && warning !== null) events.emit('Warning', 'TooFewPartitions', `Scaling up, but ${warning}`);
 }
 

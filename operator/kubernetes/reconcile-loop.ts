@@ -8,6 +8,7 @@ import type { ApiObject } from './api/api-objects.js';
 import { ListWatch } from './api/list-watch.js';
 import { collectionPath, type Resource } from './api/resource-paths.js';
 import type { ClusterContext } from './api/api-transport.js';
+import { ReconcileScheduler } from './reconcile-scheduler.js';
 
 export interface ReconcileLoopOptions extends ClusterContext {
   /**
@@ -20,39 +21,38 @@ export interface ReconcileLoopOptions extends ClusterContext {
 
 const pauseMs = 2_000;
 
-export class ReconcileLoop<Kind extends Resource> {
+export abstract class ReconcileLoop<Kind extends Resource> {
   private readonly watches: ReadonlyMap<Kind, ListWatch<ApiObject>>;
-  private isActive = false;
-  private isReconciling = false;
-  private cancel: () => void = () => undefined;
+  private readonly scheduler: ReconcileScheduler;
 
   constructor(
-    private readonly options: ReconcileLoopOptions,
+    private readonly context: ReconcileLoopOptions,
     kinds: readonly Kind[],
-    private readonly reconcile: () => Promise<void>,
   ) {
+    this.scheduler = new ReconcileScheduler(context.timers, () => this.runOnce());
     const watch = (resource: Kind) => {
       const failed = (reason: string) =>
-        options.warn('cannot list objects, so they are not reconciled', { resource, reason });
-      const path = collectionPath(resource, options.namespace);
-      return new ListWatch({ ...options, path, changed: () => undefined, failed });
+        context.warn('cannot list objects, so they are not reconciled', { resource, reason });
+      const path = collectionPath(resource, context.namespace);
+      return new ListWatch({ ...context, path, changed: () => undefined, failed });
     };
     this.watches = new Map(kinds.map((kind) => [kind, watch(kind)]));
   }
 
-  all(kind: Kind): ApiObject[] {
+  /** Reconciles all objects once. */
+  protected abstract reconcile(): Promise<void>;
+
+  protected all(kind: Kind): ApiObject[] {
     return this.watches.get(kind)?.all() ?? [];
   }
 
   start(): void {
-    this.isActive = true;
     for (const watch of this.watches.values()) watch.start();
-    this.schedule();
+    this.scheduler.start(pauseMs);
   }
 
   stop(): void {
-    this.isActive = false;
-    this.cancel();
+    this.scheduler.stop();
     for (const watch of this.watches.values()) {
       watch.stop();
       // In a later term, this cache would make retention delete backups and make finished restores run again.
@@ -60,30 +60,17 @@ export class ReconcileLoop<Kind extends Resource> {
     }
   }
 
-  private schedule(): void {
-    this.cancel();
-    this.cancel = this.options.timers.after(pauseMs, () => {
-      void this.runOnce().finally(() => {
-        if (this.isActive) this.schedule();
-      });
-    });
-  }
-
-  private async runOnce(): Promise<void> {
-    const { schemaVersion = () => 0, warn } = this.options;
+  private async runOnce(): Promise<number> {
+    const { schemaVersion = () => 0, warn } = this.context;
     const isReady = [...this.watches]
       .map(([kind, watch]) => watch.isListedUnder((listedAt) => schemaVersion(kind, listedAt)))
       .every(Boolean);
-    // A reconciliation that started before `stop` may still be in progress.
-    if (!isReady || this.isReconciling) return;
-    this.isReconciling = true;
     try {
-      await this.reconcile();
+      if (isReady) await this.reconcile();
     } catch (error) {
       warn('reconciliation failed', reconcileErrorFields([...this.watches.keys()].join(), error));
-    } finally {
-      this.isReconciling = false;
     }
+    return pauseMs;
   }
 }
 

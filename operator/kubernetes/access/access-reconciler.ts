@@ -47,6 +47,7 @@ import {
 import { IssuerKeyFetcher, type IssuerKeyFetcherOptions } from './issuer-keys.js';
 import { reconcileErrorFields } from '../reconcile-loop.js';
 import { asObject } from '../objects/untrusted-fields.js';
+import { ReconcileScheduler } from '../reconcile-scheduler.js';
 
 export interface AccessReconcilerOptions extends ClusterContext {
   fetchPublic: IssuerKeyFetcherOptions['fetchPublic'];
@@ -72,10 +73,7 @@ const debounceMs = 5;
 const retryMs = 100;
 
 export class AccessReconciler {
-  private isActive = false;
-  private isReconciling = false;
-  private isChanged = false;
-  private cancelTimer: (() => void) | null = null;
+  private readonly scheduler: ReconcileScheduler;
   private readonly keys: IssuerKeyFetcher;
   private readonly versions = new PolicyVersionTracker();
   /**
@@ -85,53 +83,35 @@ export class AccessReconciler {
   private written: Version = { uid: '', version: 0, hash: '' };
 
   constructor(private readonly options: AccessReconcilerOptions) {
+    this.scheduler = new ReconcileScheduler(options.timers, () => this.reconcileOnce());
     this.keys = new IssuerKeyFetcher({ ...options, changed: () => this.changed() });
   }
 
   start(): void {
-    this.isActive = true;
     // Cached keys and objects can predate a revocation that another operator has published.
     const { accesses } = this.options.watches;
     this.keys.reset();
     accesses.invalidate();
     accesses.relist();
-    this.wake(0);
+    this.scheduler.start();
   }
 
   stop(): void {
-    this.isActive = false;
-    this.cancelTimer?.();
+    this.scheduler.stop();
   }
 
   changed(): void {
-    this.isChanged = true;
-    if (!this.isReconciling) this.wake(debounceMs);
+    this.scheduler.wake(debounceMs);
   }
 
-  private wake(delayMs: number): void {
-    this.cancelTimer?.();
-    if (this.isActive) this.cancelTimer = this.options.timers.after(delayMs, () => void this.reconcileOnce());
-  }
-
-  private async reconcileOnce(): Promise<void> {
-    if (this.isReconciling || !this.isActive) return;
-    this.isReconciling = true;
-    this.isChanged = false;
-    let isDone = false;
+  /** Runs one reconciliation, and returns the delay until the next one, in milliseconds. */
+  private async reconcileOnce(): Promise<number> {
     try {
-      isDone = await this.publishPolicy();
+      return (await this.publishPolicy()) ? idleMs : retryMs;
     } catch (error) {
       this.options.warn('reconciliation failed', reconcileErrorFields('kvorumaccesses', error));
-      // Retry at the idle interval.
-      isDone = true;
-    } finally {
-      this.isReconciling = false;
-      this.wake(this.hasChanged() ? debounceMs : isDone ? idleMs : retryMs);
+      return idleMs;
     }
-  }
-
-  private hasChanged(): boolean {
-    return this.isChanged;
   }
 
   /**
@@ -168,14 +148,10 @@ export class AccessReconciler {
         .join('; ');
     }
     const document = await this.assignVersion(cluster, mode, Buffer.from(body), known);
-    if (document === null || !this.isStillActive()) return false;
+    if (document === null || !this.scheduler.isStarted) return false;
     host.publishAccess(document);
     const isUpdated = await this.updateClusterStatus(cluster, mode, document, problem, known);
     return (await this.updateObjectStatuses(objects, mode, accessObjects, document.version)) && isUpdated;
-  }
-
-  private isStillActive(): boolean {
-    return this.isActive;
   }
 
   /**
@@ -255,7 +231,7 @@ export class AccessReconciler {
       const problem = rejected.get(nameOf(object)) ?? '';
       const status = buildAccessStatus(object, { mode, problem, enforced, wallMs: timers.wall() });
       if (isSameStatus(status, asObject(object).status)) continue;
-      if (!this.isStillActive()) return false;
+      if (!this.scheduler.isStarted) return false;
       const response = await patchStatus(this.options, 'kvorumaccesses', nameOf(object), { status });
       isDone = this.isWritten(response, 'kvorumaccesses', nameOf(object)) && isDone;
     }

@@ -11,7 +11,7 @@ import type { BackupStats } from '../../metrics/backup-stats.js';
 import { objectPath, kvorumApiVersion } from '../api/resource-paths.js';
 import { ReconcileLoop, type ReconcileLoopOptions } from '../reconcile-loop.js';
 import { restoredByVeleroMessage, veleroExcludeLabels } from '../objects/velero.js';
-import { patchStatus, saveObject } from '../object-requests.js';
+import { updateStatus, saveObject } from '../object-requests.js';
 import type { StatusUpdate } from '../schemas/parse-fields.js';
 import {
   isBackupFinished,
@@ -55,8 +55,7 @@ const noTarget = 'The KvorumCluster has no backup target: set spec.backup.target
 const neverDue = 'schedule: the expression matches no future date';
 const interrupted = 'The backup was interrupted by an operator restart or failover.';
 
-export class BackupReconciler {
-  private readonly loop: ReconcileLoop<'kvorumbackups' | 'kvorumbackupschedules'>;
+export class BackupReconciler extends ReconcileLoop<'kvorumbackups' | 'kvorumbackupschedules'> {
   /**
    * The backup target and the UID of the latest successful backup, as JSON, as of the last run of the
    * retention policy. The policy runs again when either value changes. After a failed run this is '', which
@@ -74,24 +73,19 @@ export class BackupReconciler {
   private readonly notified = new Set<string>();
 
   constructor(private readonly options: BackupReconcilerOptions) {
-    const kinds = ['kvorumbackups', 'kvorumbackupschedules'] as const;
-    this.loop = new ReconcileLoop(options, kinds, () => this.reconcileOnce());
+    super(options, ['kvorumbackups', 'kvorumbackupschedules']);
   }
 
-  start(): void {
+  override start(): void {
     this.listedState = '';
-    this.loop.start();
+    super.start();
   }
 
-  stop(): void {
-    this.loop.stop();
-  }
-
-  private async reconcileOnce(): Promise<void> {
+  protected async reconcile(): Promise<void> {
     const { backups, cluster } = this.options;
     const runner = backups();
     if (runner === null) return;
-    const found = this.loop.all('kvorumbackups').map(parseBackup);
+    const found = this.all('kvorumbackups').map(parseBackup);
     const own = found.filter((backup) => backup.cluster === cluster);
     for (const uid of this.notified) if (!own.some((backup) => backup.uid === uid)) this.notified.delete(uid);
     for (const backup of own) await this.updateProgress(backup, runner);
@@ -101,7 +95,7 @@ export class BackupReconciler {
       const isQueued = backup.status.phase === undefined && backup !== pending;
       if (isQueued) await this.writeStatus(backup, { phase: 'Pending', message: queued });
     }
-    const all = this.loop.all('kvorumbackupschedules').map(parseSchedule);
+    const all = this.all('kvorumbackupschedules').map(parseSchedule);
     const schedules = all.filter((schedule) => schedule.cluster === cluster);
     for (const schedule of schedules) await this.reconcileSchedule(schedule, own);
     const { stats, target } = this.options;
@@ -188,11 +182,8 @@ export class BackupReconciler {
   ): Promise<void> {
     const lastScheduleTime = lastMs === undefined ? status.lastScheduleTime : new Date(lastMs).toISOString();
     const nextScheduleTime = nextMs === null ? null : new Date(nextMs).toISOString();
-    const hasSameTimes =
-      (status.nextScheduleTime ?? null) === nextScheduleTime && status.lastScheduleTime === lastScheduleTime;
-    if (hasSameTimes && status.message === message) return;
     const update = { lastScheduleTime, nextScheduleTime, message };
-    await patchStatus(this.options, 'kvorumbackupschedules', name, { status: update });
+    await updateStatus(this.options, 'kvorumbackupschedules', { name, status }, update);
   }
 
   /**
@@ -230,14 +221,7 @@ export class BackupReconciler {
   }
 
   /** Writes the status if it has changed. Returns false if the write failed. */
-  private async writeStatus(backup: KvorumBackup, status: StatusUpdate<BackupStatus>): Promise<boolean> {
-    if (JSON.stringify(sortedEntries(status)) === JSON.stringify(sortedEntries(backup.status))) return true;
-    return (await patchStatus(this.options, 'kvorumbackups', backup.name, { status })).type === 'done';
+  private writeStatus(backup: KvorumBackup, status: StatusUpdate<BackupStatus>): Promise<boolean> {
+    return updateStatus(this.options, 'kvorumbackups', backup, status);
   }
-}
-
-/** Returns the entries sorted by name, for comparison. Omits null values, as the API server does. */
-function sortedEntries(status: object): [string, unknown][] {
-  const defined = Object.entries(status).filter(([, value]) => value !== null && value !== undefined);
-  return defined.sort(([a], [b]) => (a < b ? -1 : 1)) as [string, unknown][];
 }

@@ -5,23 +5,15 @@
  */
 import type { ClusterEventSink } from '../../events/event-batcher.js';
 import type { BackupStats } from '../../metrics/backup-stats.js';
-import {
-  apiListItems,
-  isTerminating,
-  nameOf,
-  uidOf,
-  type ApiList,
-  type Condition,
-  type Pod,
-} from '../api/api-objects.js';
+import { isTerminating, nameOf, uidOf, type Condition, type Pod } from '../api/api-objects.js';
 import {
   describeApiFailure,
   hasErrorStatus,
   type ApiContext,
   type LogFunction,
 } from '../api/api-transport.js';
-import { collectionPath, objectPath, type Resource } from '../api/resource-paths.js';
-import { patchStatus, getObject, saveObject } from '../object-requests.js';
+import { objectPath, type Resource } from '../api/resource-paths.js';
+import { listObjects, patchStatus, getObject, saveObject } from '../object-requests.js';
 import type { KvorumCluster } from '../objects/cluster-spec.js';
 import { digestOf, withDigest } from '../objects/object-digest.js';
 import { podFailureReason, toStatusLine } from '../objects/pod-failure-reason.js';
@@ -115,7 +107,8 @@ export class TestRestoreReconciler {
       const isDue = desired !== null && this.isDue(schedule, everyMs, digestOf(desired));
       return isDue ? this.startJob(desired, latest?.name ?? '') : '';
     }
-    const pods = await this.listPods(job);
+    const query = { labelSelector: `job-name=${nameOf(job)}` };
+    const pods: Pod[] | null = await listObjects(this.options, 'pods', query);
     if (pods === null) return '';
     if (isJobFinished(job) || pods.some(isBlockedBySidecar))
       await this.recordResult(schedule, backups, job, pods);
@@ -191,14 +184,6 @@ export class TestRestoreReconciler {
     const reason = toStatusLine(describeApiFailure(response));
     warn('cannot create the test restore Job', { reason });
     return `its Job cannot be created: ${reason}`;
-  }
-
-  /** Returns the pods of a Job, or null if they cannot be listed. */
-  private async listPods(job: Job): Promise<Pod[] | null> {
-    const { transport, namespace } = this.options;
-    const query = { labelSelector: `job-name=${nameOf(job)}` };
-    const found = await transport.request({ method: 'GET', path: collectionPath('pods', namespace), query });
-    return found.type === 'done' ? apiListItems(found.body as ApiList) : null;
   }
 
   private async deleteJob(job: Job): Promise<void> {

@@ -7,7 +7,7 @@ import type { KeyRestoreRunner } from '../../backup/key-restore-runner.js';
 import type { ClusterEventSink } from '../../events/event-batcher.js';
 import { ReconcileLoop, type ReconcileLoopOptions } from '../reconcile-loop.js';
 import { restoredByVeleroMessage } from '../objects/velero.js';
-import { patchStatus } from '../object-requests.js';
+import { updateStatus } from '../object-requests.js';
 import type { StatusUpdate } from '../schemas/parse-fields.js';
 import {
   restoreEventMessage,
@@ -32,8 +32,7 @@ export interface RestoreReconcilerOptions extends ReconcileLoopOptions {
 const queued = 'Waiting for another restore to finish.';
 const noTarget = 'The KvorumCluster has no backup target: set spec.backup.target.';
 
-export class RestoreReconciler {
-  private readonly loop: ReconcileLoop<'kvorumrestores'>;
+export class RestoreReconciler extends ReconcileLoop<'kvorumrestores'> {
   /**
    * UIDs of the KvorumRestore objects whose final status this operator has written. The Kubernetes watch
    * cache may still show their old status, so this set keeps them from being run again.
@@ -41,22 +40,14 @@ export class RestoreReconciler {
   private readonly written = new Set<string>();
 
   constructor(private readonly options: RestoreReconcilerOptions) {
-    this.loop = new ReconcileLoop(options, ['kvorumrestores'], () => this.reconcileOnce());
+    super(options, ['kvorumrestores']);
   }
 
-  start(): void {
-    this.loop.start();
-  }
-
-  stop(): void {
-    this.loop.stop();
-  }
-
-  private async reconcileOnce(): Promise<void> {
+  protected async reconcile(): Promise<void> {
     const { restores, cluster } = this.options;
     const runner = restores();
     if (runner === null) return;
-    const all = this.loop.all('kvorumrestores').map(parseRestore);
+    const all = this.all('kvorumrestores').map(parseRestore);
     for (const uid of this.written) if (!all.some((restore) => restore.uid === uid)) this.written.delete(uid);
     const own = all.filter((restore) => restore.cluster === cluster && !this.written.has(restore.uid));
     const { currentId } = runner;
@@ -105,12 +96,7 @@ export class RestoreReconciler {
   }
 
   /** Writes the status if it has changed. Returns false if the write failed. */
-  private async write(restore: KvorumRestore, status: StatusUpdate<RestoreStatus>): Promise<boolean> {
-    const known = restore.status as Record<string, unknown>;
-    const isEqual = ([name, value]: [string, unknown]) =>
-      JSON.stringify(value ?? null) === JSON.stringify(known[name] ?? null);
-    if (Object.entries(status).every(isEqual)) return true;
-    const response = await patchStatus(this.options, 'kvorumrestores', restore.name, { status });
-    return response.type === 'done';
+  private write(restore: KvorumRestore, status: StatusUpdate<RestoreStatus>): Promise<boolean> {
+    return updateStatus(this.options, 'kvorumrestores', restore, status);
   }
 }

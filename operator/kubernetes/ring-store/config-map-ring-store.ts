@@ -57,7 +57,7 @@ export class ConfigMapRingStore implements RingStore {
     });
   }
 
-  private async read(): Promise<RingLoadOutcome> {
+  async read(): Promise<RingLoadOutcome> {
     const { timeoutMs, name } = this.options;
     const response = await getObject(this.options, 'configmaps', name, timeoutMs);
     if (isNotFound(response, name)) return { status: 'absent' };

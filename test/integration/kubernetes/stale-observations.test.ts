@@ -23,7 +23,7 @@ async function observe() {
     ...{ namespace, cluster: 'kv', info: ignore, warn: ignore },
     transport: new MemoryTransport(api, time, {}),
     timers: { now: () => 0, wall: () => 0, after: () => ignore },
-    loadRing: (done) => done({ status: 'loaded', record, notes: null, revision: '' }),
+    loadRing: () => Promise.resolve(record),
   });
   const observation = {
     ...buildObservedState({ workers: [{ holds: false }, {}, {}, {}] }),
@@ -49,7 +49,7 @@ it.each([
       api.update(budget, (copy) => (copy.status = { disruptionsAllowed: 0 }));
     const result = writer.grantEvictions(desiredPodDisruptionBudget(observation.cluster, [], 0), observation);
     await time.run(100);
-    expect((await result).outcome.type).toBe(expected);
+    expect((await result).type).toBe(expected);
   },
   60_000,
 );
