@@ -23,7 +23,7 @@ export function monitorFreeSpace(
 ): void {
   const reserve = new DiskReserve(directory);
   const poll = async () => {
-    store.checkFiles();
+    await store.checkFiles();
     // Ignore errors: if the directory is inaccessible, the store's own writes will report it.
     const space = await readSpace(directory).catch(() => null);
     // Read `isIdle` before reporting, because the report itself counts as activity.

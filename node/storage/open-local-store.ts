@@ -2,7 +2,7 @@
  * Opens a worker's local store: locks the data directory, recovers the log and table files, and starts their
  * threads. This is the worker's only entry point to the store.
  */
-import { accessSync, realpathSync } from 'node:fs';
+import { access, realpath } from 'node:fs/promises';
 import path from 'node:path';
 import type { RecoveredLocalStore } from '../../core/protocol/messages/log-writer-command.js';
 import type { DatabaseFileUsage } from '../../core/replication/state/disk-pressure.js';
@@ -72,7 +72,7 @@ export interface LocalStore {
   /** Returns the disk space that is needed to checkpoint the WALs of both files, in bytes. */
   checkpointBytes: () => number;
   /** Calls `onFailure` if a file was deleted. Writes to it would still succeed, but not survive a restart. */
-  checkFiles: () => void;
+  checkFiles: () => Promise<void>;
   /**
    * Writes all submitted data, records a clean shutdown and unlocks the directory. Repeated calls return the
    * same promise.
@@ -152,9 +152,9 @@ async function openOnce(
     const close = () => (closing ??= closeStore(storeDirectory, opened.log, table));
     const space = () => ({ ...fileUsage(opened.log, table), isWalOversized: isWalOversized(paths.table) });
     const checkpointBytes = () => pendingGrowth(paths, opened.log, table);
-    const checkFiles = () => {
+    const checkFiles = async () => {
       try {
-        for (const file of [paths.log, paths.table]) accessSync(`${realpathSync.native(file)}-wal`);
+        for (const file of [paths.log, paths.table]) await access(`${await realpath(file)}-wal`);
       } catch (error) {
         if (closing === null && (error as NodeJS.ErrnoException).code === 'ENOENT') onFailure(error as Error);
       }
