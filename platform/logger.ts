@@ -4,11 +4,10 @@
  */
 import { pino } from 'pino';
 import type { LogEventName } from '../core/log-event.js';
+import { standardOutput } from './standard-output.js';
 
+/** Size of the unwritten output above which entries are dropped. */
 const maxBacklogBytes = 1024 * 1024;
-/** Maximum size of one write. On Linux, pipe writes up to this size (PIPE_BUF) are not interleaved with others. */
-const maxWriteBytes = 4_096;
-const retryMs = 1_000;
 
 export type LogFields = Record<string, unknown> & { event?: LogEventName };
 
@@ -43,7 +42,7 @@ export interface LoggerOptions {
 }
 
 export function createLogger(options: LoggerOptions): Logger {
-  const write = options.write ?? standardOutput();
+  const write = options.write ?? writeEntry;
   const pretty = options.format === 'pretty' || (options.format === 'auto' && process.stdout.isTTY);
   const destination = { write: pretty ? prettyWriter(write) : write };
   const settings = {
@@ -66,34 +65,11 @@ export function createLogger(options: LoggerOptions): Logger {
   };
 }
 
-/**
- * Returns a writer for standard output. It is synchronous, so that the last entry before an exit is not lost,
- * but does not wait for a full pipe. Entries that exceed the backlog limit are dropped.
- */
-function standardOutput(): (line: string) => void {
-  const destination = openStandardOutput({
-    sync: true,
-    maxLength: maxBacklogBytes,
-    retryEAGAIN: () => false,
-  });
-  return (line) => void destination.write(line);
-}
-
-/** Opens standard output. After an error such as a full disk, the destination keeps its backlog and retries. */
-export function openStandardOutput(options: {
-  sync: boolean;
-  maxLength?: number;
-  retryEAGAIN?: () => boolean;
-}) {
-  // The first access to this property makes a pipe or socket non-blocking.
-  void process.stdout;
-  const destination = pino.destination({ ...options, fd: 1, maxWrite: maxWriteBytes });
-  let retry: NodeJS.Timeout | undefined;
-  destination.on('error', () => {
-    clearTimeout(retry);
-    retry = setTimeout(() => destination.write(''), retryMs).unref();
-  });
-  return destination;
+/** Writes an entry immediately if possible, so that it is not lost if the process is killed. */
+function writeEntry(line: string): void {
+  const output = standardOutput();
+  if (output.backlogBytes <= maxBacklogBytes) output.write(line);
+  output.flush();
 }
 
 /** Reformats JSON lines as `21:03:44.120 info  worker-1 ring adopted version=12 epoch=40`. */

@@ -5,8 +5,7 @@
  * dropped and counted. The records of write requests are never dropped. Instead, the worker rejects new write
  * requests until the backlog shrinks.
  */
-import { Buffer } from 'node:buffer';
-import { openStandardOutput } from '../logger.js';
+import { standardOutput } from '../standard-output.js';
 import type { AuditLevel } from './auth-mode.js';
 
 export interface AuditRecord {
@@ -80,18 +79,4 @@ export class AuditLog {
     this.output.write(`${JSON.stringify({ time, ...line, ...before })}\n`);
     this.dropped = 0;
   }
-}
-
-function standardOutput(): AuditOutput {
-  const destination = openStandardOutput({ sync: false });
-  const output = {
-    backlogBytes: 0,
-    write(line: string) {
-      output.backlogBytes += Buffer.byteLength(line);
-      destination.write(line);
-    },
-  };
-  destination.on('write', (bytes: number) => (output.backlogBytes -= bytes));
-  destination.on('drain', () => (output.backlogBytes = 0));
-  return output;
 }

@@ -1,5 +1,6 @@
 /** Tests that a process keeps running if its output is not read, or if it cannot start a child process. */
 import { spawn, type ChildProcess } from 'node:child_process';
+import { text } from 'node:stream/consumers';
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { until } from '../../support/until.js';
 
@@ -14,6 +15,7 @@ afterEach(() => void child.kill('SIGKILL'));
 function run(script: string): Promise<unknown> {
   const source = `
     import { createLogger } from '${root}platform/logger.js';
+    import { AuditLog } from '${root}platform/access/audit-log.js';
     import { createChildProcessStarter } from '${root}node/backup/child-process-starter.js';
     const startChild = (onExit) => createChildProcessStarter('backup')(() => {}, onExit);
     process.on('disconnect', () => process.exit());
@@ -38,6 +40,26 @@ it('keeps running while its log is not read, and resumes with complete lines', a
   await until(() => output.includes('resumed'));
   const lines = output.split('\n').slice(0, -1);
   expect(lines.map((line): unknown => JSON.parse(line)).length).toBeLessThan(4_000);
+});
+
+/** Writes more than a pipe holds, in log entries and audit records that need several writes each. */
+const fillOutput = `
+  const logger = createLogger({ level: 'info', format: 'json', fields: {} });
+  const audit = new AuditLog('writes');
+  for (let line = 0; line < 5; line += 1) {
+    audit.append({ audit: 'allowed', verb: 'write', key: 'k'.repeat(90_000) });
+    logger.info('x'.repeat(90_000));
+  }`;
+
+it('exits while its output is not read', async () => {
+  expect(await run(`${fillOutput} process.exit(3);`)).toBe(3);
+});
+
+it('writes its whole backlog before it exits', async () => {
+  // The stopped clock keeps the time limit from expiring on a slow host.
+  await run(`${fillOutput} performance.now = () => 0; process.send('exiting', () => process.exit(3));`);
+  const lines = child.stdout === null ? [] : (await text(child.stdout)).trimEnd().split('\n');
+  expect(lines.map((line): unknown => JSON.parse(line))).toHaveLength(10);
 });
 
 it('reports a child process that cannot be started', async () => {
