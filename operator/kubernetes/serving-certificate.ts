@@ -51,7 +51,7 @@ export interface ServingCertificateOptions extends ClusterContext {
 }
 
 const recheckMs = 10_000;
-/** Time after which a check continues in the background, for example while an admission webhook hangs. */
+/** Time after which applying a Certificate continues in the background, because cert-manager's webhook may hang. */
 const maxWaitMs = 1_000;
 const fields = { cert: 'tls.crt', key: 'tls.key', ca: caBundleField } as const;
 /** Annotation on the serving certificate's Secret that stores `ServingState.publishedAt`. */
@@ -78,7 +78,8 @@ interface StoredObject {
 export class ServingCertificate {
   /** Why there is no usable certificate; '' if there is one or none is needed. */
   problem = '';
-  private isChecking = false;
+  /** The cert-manager Certificate that was last applied, and the last failure to apply it, or ''. */
+  private readonly request = { isPending: false, applied: '', failure: '' };
   private checkedAt = -Infinity;
   private checkedInputs = '';
   private loggedSerial = '';
@@ -92,19 +93,6 @@ export class ServingCertificate {
 
   /** Creates or renews the serving certificate as needed, and updates `problem`. Returns false after a conflict. */
   async reconcile(cluster: KvorumCluster): Promise<boolean> {
-    if (this.isChecking) return true;
-    this.isChecking = true;
-    return new Promise((resolve, reject) => {
-      const cancel = this.options.timers.after(maxWaitMs, () => resolve(true));
-      const finish = () => {
-        cancel();
-        this.isChecking = false;
-      };
-      this.check(cluster).finally(finish).then(resolve, reject);
-    });
-  }
-
-  private async check(cluster: KvorumCluster): Promise<boolean> {
     const { timers } = this.options;
     const { uid, spec } = cluster;
     const isNeeded = cluster.spec.tls !== 'none';
@@ -252,11 +240,14 @@ export class ServingCertificate {
   /** Applies the cert-manager Certificate and returns the issued certificate as PEM. */
   private async issueWithCertManager(cluster: KvorumCluster): Promise<string> {
     const { tls } = clusterObjectNames(cluster.name);
-    const path = objectPath('certificates', cluster.namespace, tls);
-    const request = serverSideApplyRequest(path, certificateRequest(cluster));
-    requireSuccess(await this.options.transport.request(request), `Certificate ${tls}`);
+    if (!this.request.isPending) {
+      await new Promise<void>((resolve, reject) => {
+        const cancel = this.options.timers.after(maxWaitMs, resolve);
+        this.applyCertificate(cluster, tls).finally(cancel).then(resolve, reject);
+      });
+    }
+    if (this.request.failure !== '') throw new PermanentError(this.request.failure);
     const stored = await this.read('secrets', tls);
-
     const cert = secretField(stored, fields.cert);
     if (cert === '') throw new PermanentError(`Waiting for cert-manager to issue Secret ${tls}`);
     const problem = servingCertificateProblem(parseKeyPair(stored), this.options.timers.wall());
@@ -266,6 +257,19 @@ export class ServingCertificate {
     const bundle = secretField(stored, fields.ca);
     await (bundle === '' ? this.checkPublishedCa(cluster, cert) : this.publish(cluster, bundle));
     return cert;
+  }
+
+  /** Records the outcome in `request`. A transient failure to apply an unchanged Certificate is harmless. */
+  private async applyCertificate(cluster: KvorumCluster, name: string): Promise<void> {
+    const { request, options } = this;
+    const body = certificateRequest(cluster);
+    const apply = serverSideApplyRequest(objectPath('certificates', cluster.namespace, name), body);
+    request.isPending = true;
+    const response = await options.transport.request(apply).finally(() => (request.isPending = false));
+    request.failure = '';
+    if (response.type === 'done') request.applied = JSON.stringify(body);
+    else if (isPermanentFailure(response) || request.applied !== JSON.stringify(body))
+      request.failure = `Certificate ${name}: ${describeApiFailure(response)}`;
   }
 
   /** Warns if the CA bundle that clients still mount cannot verify `cert`, whose Secret contains no CA. */

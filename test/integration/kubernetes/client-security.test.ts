@@ -147,7 +147,15 @@ describe('a certificate from cert-manager', () => {
     const data = { 'tls.crt': btoa(cert), 'tls.key': btoa(key) };
     create(cluster, 'api/v1/secrets', { metadata: { name: 'kv-tls' }, data });
     cluster.createCluster({ clients: { issuerRef: { name: 'company-ca' } } });
-    return { cluster, transport: cluster.startOperator().transport };
+    const { transport } = cluster.startOperator();
+    const send = transport.request.bind(transport);
+    const hangWebhook = () =>
+      jest.spyOn(transport, 'request').mockImplementation(async (request) => {
+        if (!request.path.includes('/certificates/')) return send(request);
+        await new Promise<void>((resolve) => cluster.after(10_000, resolve));
+        return { type: 'unanswered', reason: 'timeout' };
+      });
+    return { cluster, hangWebhook };
   }
 
   it('is reported if it has expired', async () => {
@@ -157,14 +165,20 @@ describe('a certificate from cert-manager', () => {
     expect(cluster.condition('Ready')).toBe('False');
   });
 
+  it('is reported if it expires while its requests time out', async () => {
+    const { validTo } = new X509Certificate(issueCertificate(createCa('company', 0), ['kv'], 0).cert);
+    const { cluster, hangWebhook } = start(Date.parse(validTo) - 60_000);
+    await cluster.time.run(15_000);
+    hangWebhook();
+    await cluster.time.run(35_000);
+    expect(secured(cluster)?.reason).not.toBe('NoCertificate');
+    await cluster.time.run(35_000);
+    expect(secured(cluster)?.message).toContain('it has expired');
+  });
+
   it('blocks neither the status nor a rollout while its requests time out', async () => {
-    const { cluster, transport } = start(0);
-    const send = transport.request.bind(transport);
-    const spy = jest.spyOn(transport, 'request').mockImplementation(async (request) => {
-      if (!request.path.includes('/certificates/')) return send(request);
-      await new Promise<void>((resolve) => cluster.after(10_000, resolve));
-      return { type: 'unanswered', reason: 'timeout' };
-    });
+    const { cluster, hangWebhook } = start(0);
+    const spy = hangWebhook();
     await cluster.time.run(20_000);
     expect(secured(cluster)?.message).toBe('Certificate kv-tls: timeout');
     cluster.patchSpec({ image: 'kvorum:2' });
