@@ -20,6 +20,7 @@ import { TcpControllerConnections } from './cluster/peers/tcp-controller-connect
 import { TcpListener } from './cluster/peers/tcp-listener.js';
 import { createGatewayTransport, TcpPeerConnections } from './cluster/peers/tcp-peers.js';
 import { releaseDiskReserve } from './storage/disk-reserve.js';
+import { waitForLostFile } from './storage/file-monitor.js';
 import { monitorFreeSpace } from './storage/free-space-monitor.js';
 import { PolicyFile } from './storage/policy-file.js';
 import { quarantineLocalStore, openLocalStore, type LocalStore } from './storage/open-local-store.js';
@@ -406,6 +407,13 @@ function installShutdown(
     handOver = false;
     if (!shutdown.isStopping) stop(reason);
   };
+  // Closing the store saves the contents of a deleted WAL, which an immediate exit would lose.
+  void waitForLostFile([store.paths.log, store.paths.table]).then((reason) => {
+    if (shutdown.isStopping || store.isClosed()) return;
+    logger.error('the worker must restart', { reason });
+    handOver = false;
+    void shutdown.stop(reason, failureExitCode);
+  });
   stopOnSignals((reason, launcherGone) => (launcherGone ? stopAll(reason) : stop(reason)));
   process.on('message', (message) => {
     if (message === 'close-api') void closeApi().then(() => process.send?.('api-closed', () => undefined));

@@ -19,11 +19,10 @@ const idlePollIntervalMs = 1_000;
 export function monitorFreeSpace(
   directory: string,
   worker: Pick<Worker, 'isIdle' | 'diskMeasured'>,
-  store: Pick<LocalStore, 'space' | 'checkpointBytes' | 'checkFiles'>,
+  store: Pick<LocalStore, 'space' | 'checkpointBytes'>,
 ): void {
   const reserve = new DiskReserve(directory);
   const poll = async () => {
-    await store.checkFiles();
     // Ignore errors: if the directory is inaccessible, the store's own writes will report it.
     const space = await readSpace(directory).catch(() => null);
     // Read `isIdle` before reporting, because the report itself counts as activity.

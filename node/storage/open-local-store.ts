@@ -2,7 +2,6 @@
  * Opens a worker's local store: locks the data directory, recovers the log and table files, and starts their
  * threads. This is the worker's only entry point to the store.
  */
-import { access, realpath } from 'node:fs/promises';
 import path from 'node:path';
 import type { RecoveredLocalStore } from '../../core/protocol/messages/log-writer-command.js';
 import type { DatabaseFileUsage } from '../../core/replication/state/disk-pressure.js';
@@ -71,8 +70,8 @@ export interface LocalStore {
   space: () => DatabaseFileUsage;
   /** Returns the disk space that is needed to checkpoint the WALs of both files, in bytes. */
   checkpointBytes: () => number;
-  /** Calls `onFailure` if a file was deleted. Writes to it would still succeed, but not survive a restart. */
-  checkFiles: () => Promise<void>;
+  /** Returns whether `close` has been called. */
+  isClosed: () => boolean;
   /**
    * Writes all submitted data, records a clean shutdown and unlocks the directory. Repeated calls return the
    * same promise.
@@ -152,15 +151,8 @@ async function openOnce(
     const close = () => (closing ??= closeStore(storeDirectory, opened.log, table));
     const space = () => ({ ...fileUsage(opened.log, table), isWalOversized: isWalOversized(paths.table) });
     const checkpointBytes = () => pendingGrowth(paths, opened.log, table);
-    const checkFiles = async () => {
-      try {
-        for (const file of [paths.log, paths.table]) await access(`${await realpath(file)}-wal`);
-      } catch (error) {
-        if (closing === null && (error as NodeJS.ErrnoException).code === 'ENOENT') onFailure(error as Error);
-      }
-    };
-    const { recovered } = opened;
-    return { recovered, log, table, stats, paths, space, checkpointBytes, checkFiles, close };
+    const isClosed = () => closing !== null;
+    return { recovered: opened.recovered, log, table, stats, paths, space, checkpointBytes, isClosed, close };
   } catch (error) {
     failed = true;
     await log?.close(false);

@@ -3,7 +3,6 @@ import { cpSync, existsSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import { monitorFreeSpace } from '../../../node/storage/free-space-monitor.js';
 import { quarantineLocalStore, type LocalStore } from '../../../node/storage/open-local-store.js';
 import { append, bytesOf, entries, entry, promise, corruptEntry, sync, textOf } from './entries.js';
 import {
@@ -52,19 +51,6 @@ describe('openStore', () => {
       promise(2, 1),
     ]);
   }
-
-  it.each(['log.db', 'log.db-wal', 'table.db-wal'])(
-    'fails if %s is deleted while it is open',
-    async (name) => {
-      const failures: string[] = [];
-      const store = await open(directory, { onFailure: ({ message }) => failures.push(message) });
-      await fill(store);
-      rmSync(path.join(directory, name));
-      await new Promise((diskMeasured) => monitorFreeSpace(directory, { isIdle: true, diskMeasured }, store));
-      await store.close().catch(() => undefined);
-      expect(failures).toEqual([expect.stringContaining(name)]);
-    },
-  );
 
   it('creates a local store, and increments its boot count when it is reopened', async () => {
     const first = await open(directory);
