@@ -160,8 +160,10 @@ export class LogArchiver {
     const { number, wallMs, content } = command;
     const name = `${logArchiveDirectory(directory)}/${restorePointFileName(number, new Date(wallMs).toISOString(), attempt)}`;
     try {
-      if (!(await this.checkDependencies(command)))
-        return this.report({ type: 'previousPointMissing', run, number });
+      if (!(await this.checkDependencies(command))) {
+        this.report({ type: 'previousPointMissing', run, number });
+        return;
+      }
       await uploadAndVerifyFile(target, name, content);
       this.lastRestorePoint = name;
       await writeLatestPointer(target, directory, 'mark', path.posix.basename(name));
@@ -202,7 +204,10 @@ export class LogArchiver {
     };
     try {
       const file = (await listRestorePoints(target, location.directory)).at(-1);
-      if (file === undefined) return this.report(report);
+      if (file === undefined) {
+        this.report(report);
+        return;
+      }
       report.number = file.number;
       const { partitions, ...point } = await readRestorePoint(target, file);
       report.newest = { ...point, partitions: partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq })) };

@@ -57,7 +57,7 @@ export function groupErrorsByStatus(responses: Record<string, object>): Record<s
     const all = codes.filter((code) => errorKinds[code].status === status);
     const description = all.map((code) => `${errorKinds[code].title} (\`${code}\`)`).join('; ');
     const headers = { ...ownHeaders(status), ...(status >= 500 ? { 'X-Request-Id': requestIdSent } : {}) };
-    grouped[status] ??= { description, headers, content: problemContent };
+    grouped[String(status)] ??= { description, headers, content: problemContent };
   }
   return grouped;
 }
