@@ -36,11 +36,6 @@ const dataDir = '/data';
  */
 const gracePeriodSeconds = 40;
 const shutdownDelaySeconds = 5;
-/**
- * Seconds after which Kubernetes evicts a worker pod from a node that is unreachable or not ready
- * (`tolerationSeconds`). The Kubernetes default is 300.
- */
-const nodeLossSeconds = 30;
 /** Annotations for pod discovery by a Prometheus that runs without the Prometheus Operator. */
 const scrapeAnnotations = {
   'prometheus.io/scrape': 'true',
@@ -114,12 +109,9 @@ function placement(name: string, { pod }: ClusterSpec): Json<V1PodSpec> {
       preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm: notWithinZone }],
     },
   };
-  const toleration = { operator: 'Exists', effect: 'NoExecute', tolerationSeconds: nodeLossSeconds };
-  const nodeLossTaints = ['node.kubernetes.io/unreachable', 'node.kubernetes.io/not-ready'];
   return {
     topologySpreadConstraints:
       given.length === 0 ? [overNodes] : given.map((one) => ({ ...required, ...one })),
-    tolerations: nodeLossTaints.map((key) => ({ key, ...toleration })),
     affinity: overZones,
   };
 }

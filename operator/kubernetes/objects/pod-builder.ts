@@ -17,7 +17,7 @@ export interface PodDefinition {
   defaults?: { labels?: Record<string, string>; annotations?: Record<string, string> };
   /** Labels that the spec cannot override. */
   labels?: Record<string, string>;
-  /** Pod fields. The tolerations and the affinity in the spec are added to these. */
+  /** Pod fields. The affinity in the spec is added to these. */
   spec?: PodSpec;
   /** The only container, without its image, security context and mounts. */
   container: Json<V1Container>;
@@ -50,7 +50,7 @@ export function buildPod(cluster: KvorumCluster, definition: PodDefinition): Jso
       ...spec,
       ...omitEmpty({
         serviceAccountName: pod.serviceAccountName,
-        tolerations: [...(spec.tolerations ?? []), ...(placement.tolerations ?? [])],
+        tolerations: placement.tolerations,
         nodeSelector: placement.nodeSelector,
         priorityClassName: placement.priorityClassName,
         affinity: { ...spec.affinity, ...placement.affinity },

@@ -50,7 +50,8 @@ describe.each(kinds)('the %s pod', (kind) => {
     })[kind];
     expect(pod).toMatchObject({ metadata, spec: { ...fields, imagePullSecrets: [{ name: 'registry' }] } });
     expect(pod.spec?.automountServiceAccountToken).toBe(false);
-    expect(pod.spec?.tolerations).toContainEqual({ key: 'storage' });
+    // A short toleration of unreachable nodes would evict healthy workers after an API server outage.
+    expect(pod.spec?.tolerations).toEqual([{ key: 'storage' }]);
     expect(pod.spec?.volumes).toContainEqual(volume);
     expect(containerOf(pod)).toMatchObject({
       env: expect.arrayContaining([variable, { name: 'KVORUM_LOG_LEVEL', value: 'debug' }]),
