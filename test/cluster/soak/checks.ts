@@ -2,7 +2,7 @@
 import type { Interval } from '../../support/workloads/history.js';
 
 /** Requests may fail for this many milliseconds before the status must report a problem. */
-const unreportedMsMax = 10_000;
+export const unreportedMsMax = 10_000;
 
 export interface StatusSample {
   at: number;

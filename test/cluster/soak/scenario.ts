@@ -15,7 +15,7 @@ import { separateTrial, uninstall } from '../scenarios/crd-downgrade.js';
 import { jsonValue, removeCluster } from '../scenarios/disaster-recovery.js';
 import { recordScenario } from '../scenarios/installation.js';
 import type { Row, Trial } from '../trial.js';
-import { findUnreportedOutage, levelsOff, peaksByThird } from './checks.js';
+import { findUnreportedOutage, levelsOff, peaksByThird, unreportedMsMax } from './checks.js';
 import { FaultSchedule } from './faults.js';
 import { Observer } from './observer.js';
 import type { RoundPlan, RoundResult } from './round.js';
@@ -102,9 +102,9 @@ async function runRounds(trial: Trial, row: Row): Promise<void> {
         await pause(10_000);
       } while (now() < roundEndsAt);
       const result = await pod.call<RoundResult>('finish', {}, roundMs);
-      const outageMs = Math.round(Math.max(0, ...result.outages.map(({ start, end }) => end - start)));
-      log(`  round ${round}: longest outage ${outageMs} ms, ${JSON.stringify(result.activity)}`);
-      row.unavailableMs = Math.max(row.unavailableMs ?? 0, outageMs);
+      const long = result.outages.filter(({ start, end }) => end - start > unreportedMsMax);
+      const outages = `${result.outages.length} outages of a probe key (${long.length} long)`;
+      log(`  round ${round}: ${outages}, ${JSON.stringify(result.activity)}`);
       row.problems.push(...problemsOf(result, observer));
     }
   } finally {
