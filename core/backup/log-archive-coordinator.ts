@@ -25,7 +25,12 @@ import type {
   LatestRestorePoint,
 } from './log-archive-message.js';
 import type { ConsistentCut } from './consistent-cut.js';
-import { avoidImpaired, canRunBackup, type BackupSourceSelectionInput } from './select-source-workers.js';
+import {
+  avoidImpaired,
+  canRunBackup,
+  receivesCommands,
+  type BackupSourceSelectionInput,
+} from './select-source-workers.js';
 
 export interface LogArchiveOptions {
   /** Unique ID of this archiving session. */
@@ -331,8 +336,7 @@ export class LogArchiveCoordinator {
     if (now < step.resendAt) return;
     const staying = avoidImpaired(workers.all().filter(canRunBackup));
     // When the whole cluster shuts down, a worker that is leaving has to write the final restore point.
-    const able =
-      staying.length > 0 ? staying : workers.all().filter((one) => canRunBackup({ ...one, leaving: false }));
+    const able = staying.length > 0 ? staying : workers.all().filter(receivesCommands);
     const writer = able.find(({ id }) => this.involved.has(id)) ?? able[0];
     if (writer === undefined) return;
     const worker = writer.id;

@@ -69,8 +69,13 @@ export function hasBetterSource(
 }
 
 /** Returns whether the worker can accept backup commands. */
-export function canRunBackup({ connected, leaving, bootId }: WorkerRecord): boolean {
-  return connected && !leaving && bootId !== '';
+export function canRunBackup(worker: WorkerRecord): boolean {
+  return receivesCommands(worker) && !worker.leaving;
+}
+
+/** Returns whether commands reach the worker, even if it is shutting down. */
+export function receivesCommands({ connected, bootId }: WorkerRecord): boolean {
+  return connected && bootId !== '';
 }
 
 function canArchive(worker: WorkerRecord | undefined, voter: ReplicaIdentity, partition: number): boolean {
