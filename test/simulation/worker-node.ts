@@ -59,6 +59,15 @@ export class WorkerNode {
     public disk: SimulatedDisk,
   ) {}
 
+  /**
+   * Returns the partitions whose replica needs a repair. Once the worker has found a corrupt row, it waits for a
+   * snapshot even if that row has been overwritten since.
+   */
+  unrepairedPartitions(): number[] {
+    const detected = this.run?.worker.inspect().filter(({ corrupt }) => corrupt) ?? [];
+    return [...this.disk.engine.corruptPartitions(), ...detected.map(({ partition }) => partition)];
+  }
+
   start(): void {
     if (this.run !== null || this.staysDown) return;
     this.machineUp = true;

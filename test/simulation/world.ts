@@ -270,14 +270,15 @@ export class World {
    * survivor.
    */
   get hasCorruptTable(): boolean {
-    return this.nodes.some(({ disk }) => disk.engine.corruptPartitions().length > 0);
+    return this.nodes.some((node) => node.unrepairedPartitions().length > 0);
   }
 
   /** Returns whether a replica in a configuration has lost its local store or its data for the partition. */
   isLost(id: string, storeId: string, partition: number): boolean {
-    const engine = this.node(id)?.disk.engine;
-    if (this.lostStores.has(storeId) || engine?.storeId !== storeId) return true;
-    return engine.logView(partition)?.lostLog === true || engine.corruptPartitions().includes(partition);
+    const node = this.node(id);
+    if (this.lostStores.has(storeId) || node?.disk.engine.storeId !== storeId) return true;
+    const hasLostLog = node.disk.engine.logView(partition)?.lostLog === true;
+    return hasLostLog || node.unrepairedPartitions().includes(partition);
   }
 
   /** Ends all faults and restarts the processes that are down. */
