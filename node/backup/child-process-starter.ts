@@ -19,7 +19,7 @@ export interface BackupChildProcess<ToChild> {
  * Starts a child process with typed messages.
  *
  * @param onMessage - Receives the child's messages.
- * @param onExit - Called once, with the reason, if the child fails to start or exits unexpectedly.
+ * @param onExit - Called once, with the reason, if the child fails to start, exits unexpectedly or hangs.
  */
 export type ChildProcessStarter<ToChild, FromChild> = (
   onMessage: (message: FromChild) => void,
@@ -32,17 +32,33 @@ interface RoleSettings {
   execArgv: string[];
   isLowPriority: boolean;
   stopSignal: NodeJS.Signals;
+  /** Whether the child is killed if it ignores pings. A restore can block its event loop for a long time. */
+  isPinged: boolean;
 }
+
+const pingIntervalMs = 10_000;
+/** Pings are counted instead of time, so that a pause of the whole pod kills no child. */
+const unansweredPingsMax = 12;
 
 const smallHeap = ['--max-semi-space-size=4', '--max-old-space-size=128'];
 
 const roleSettings: Record<ChildProcessRole, RoleSettings> = {
-  backup: { execArgv: smallHeap, isLowPriority: true, stopSignal: 'SIGKILL' },
+  backup: { execArgv: smallHeap, isLowPriority: true, stopSignal: 'SIGKILL', isPinged: true },
   // Restore points wait for this process, so it must not starve on a busy host.
-  'log-archive': { execArgv: smallHeap, isLowPriority: false, stopSignal: 'SIGKILL' },
+  'log-archive': { execArgv: smallHeap, isLowPriority: false, stopSignal: 'SIGKILL', isPinged: true },
   // SIGTERM lets it delete its decrypted files.
-  'key-reader': { execArgv: ['--max-semi-space-size=4'], isLowPriority: true, stopSignal: 'SIGTERM' },
-  loader: { execArgv: ['--enable-source-maps'], isLowPriority: false, stopSignal: 'SIGKILL' },
+  'key-reader': {
+    execArgv: ['--max-semi-space-size=4'],
+    isLowPriority: true,
+    stopSignal: 'SIGTERM',
+    isPinged: false,
+  },
+  loader: {
+    execArgv: ['--enable-source-maps'],
+    isLowPriority: false,
+    stopSignal: 'SIGKILL',
+    isPinged: false,
+  },
 };
 
 /**
@@ -52,7 +68,7 @@ const roleSettings: Record<ChildProcessRole, RoleSettings> = {
 export function createChildProcessStarter<FromChild>(
   role: ChildProcessRole,
 ): ChildProcessStarter<object, FromChild> {
-  const { execArgv, isLowPriority, stopSignal } = roleSettings[role];
+  const { execArgv, isLowPriority, stopSignal, isPinged } = roleSettings[role];
   return (onMessage, onExit) => {
     let isActive = true;
     const reportExit = (reason: string) => {
@@ -75,8 +91,9 @@ export function createChildProcessStarter<FromChild>(
     }
     child.stderr?.pipe(process.stderr);
     if (isLowPriority) lowerProcessPriority(child.pid);
+    if (isPinged) killWhenUnresponsive(child, reportExit);
     child.on('message', (message) => {
-      if (isActive) onMessage(message as FromChild);
+      if (isActive && message !== 'pong') onMessage(message as FromChild);
     });
     child.on('error', (error) => reportExit(error.message));
     child.on('exit', (code, signal) => reportExit(signal ?? `code ${code ?? 0}`));
@@ -90,6 +107,20 @@ export function createChildProcessStarter<FromChild>(
       },
     };
   };
+}
+
+/** Kills a child that hangs. It would block later backups, and its read transaction would make the WAL grow. */
+function killWhenUnresponsive(child: ChildProcess, onKilled: (reason: string) => void): void {
+  let unanswered = 0;
+  const timer = setInterval(() => {
+    if (!child.connected) return clearInterval(timer);
+    unanswered += 1;
+    if (unanswered <= unansweredPingsMax) return void child.send('ping', () => undefined);
+    child.kill('SIGKILL');
+    // A process that is blocked in the kernel may never exit.
+    onKilled(`no response for ${(unansweredPingsMax * pingIntervalMs) / 1_000} s`);
+  }, pingIntervalMs).unref();
+  child.on('message', () => (unanswered = 0));
 }
 
 /**

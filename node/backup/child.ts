@@ -22,6 +22,7 @@ const handler = roleModules[role as ChildProcessRole]().then((module) => module.
 
 // Messages that arrive while the module is loading are handled afterwards, in order.
 process.on('message', (message) => {
+  if (message === 'ping') return void process.send?.('pong');
   handler
     .then((handle) => handle(message as never))
     .catch((error: unknown) => send({ type: 'failed', reason: (error as Error).message }));

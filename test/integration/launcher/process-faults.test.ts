@@ -69,3 +69,24 @@ it('reports a child process that cannot be started', async () => {
     startChild((reason) => process.send(reason)).send({});`);
   expect(outcome).toContain('E2BIG');
 });
+
+it.each(['backup', 'log-archive'])('kills a %s process only once it stops responding', async (role) => {
+  const outcome = await run(`
+    import { subscribe } from 'node:diagnostics_channel';
+    import { once } from 'node:events';
+    let child, ping;
+    const events = [];
+    subscribe('child_process', (started) => (child = started.process));
+    globalThis.setInterval = (callback) => ((ping = callback), { unref() {} });
+    createChildProcessStarter('${role}')((message) => events.push(message), (reason) => events.push(reason));
+    for (let count = 0; count < 30; count += 1) {
+      ping();
+      await once(child, 'message');
+    }
+    events.push('stopped');
+    child.kill('SIGSTOP');
+    for (let count = 0; count < 13; count += 1) ping();
+    const [, signal] = await once(child, 'exit');
+    process.send([...events, signal]);`);
+  expect(outcome).toEqual(['stopped', 'no response for 120 s', 'SIGKILL']);
+});
