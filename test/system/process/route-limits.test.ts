@@ -3,18 +3,32 @@
  * concurrently under a memory limit.
  */
 import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo, type Server } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
+import { createBackupFileServer } from '../../../backup/targets/backup-file-server.js';
+import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { dataRoutes } from '../../../node/rest/data-routes.js';
 import { createOpsApp, createOpsServer } from '../../../node/rest/ops-server.js';
 import { createStatusApp, type StatusAppOptions } from '../../../node/rest/routes/status-routes.js';
 import { createControllerApp, type StatusServerOptions } from '../../../operator/status-server.js';
 import { RequestErrorBoundary } from '../../../platform/http/request-error-boundary.js';
+import { listenOnAddress } from '../../../platform/listen.js';
 import { createLogger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
-import { behaviors, isDefect, send, storeFixtures } from '../../../tools/bench/abuse/behaviors.js';
-import { routeCases, type RouteCase } from '../../../tools/bench/abuse/route-cases.js';
+import { dial } from '../../../platform/stream/transport.js';
+import {
+  behaviors,
+  isDefect,
+  send,
+  storeFixtures,
+  type Outcome,
+} from '../../../tools/bench/abuse/behaviors.js';
+import { backupServerCases, routeCases, type RouteCase } from '../../../tools/bench/abuse/route-cases.js';
 import { pathOf, routesWithoutEntry } from '../../integration/authorization/express-routes.js';
+import { testKeys } from '../../support/cluster-keys.js';
 import { until } from '../../support/until.js';
 import { longTimeouts, ProcessCluster } from './cluster.js';
 
@@ -48,6 +62,15 @@ describe('tools/bench/abuse/route-cases.ts has a case for', () => {
     ]).toEqual([]);
   });
 });
+
+function unexpectedResponses(behavior: string, outcomes: Outcome[]): string[] {
+  return outcomes.flatMap((outcome) => {
+    const { request, status, text } = outcome;
+    // A server may disconnect a client that pipelines too much.
+    const isExpected = request.statuses.includes(status) || (behavior === 'pipelining' && status === 0);
+    return isExpected && !isDefect(outcome) ? [] : `${request.name}: ${text}`;
+  });
+}
 
 describe('a cluster', () => {
   let cluster: ProcessCluster;
@@ -83,13 +106,7 @@ describe('a cluster', () => {
     it.each(Object.entries(behaviors))('%s', async (name, behave) => {
       const url = urls[route.listener];
       const outcomes = await behave({ url, stall: () => expectOthersToBeServed(url) }, route);
-      for (const outcome of outcomes) {
-        const { request, status, text } = outcome;
-        // A server may disconnect a client that pipelines too much.
-        const isExpected = request.statuses.includes(status) || (name === 'pipelining' && status === 0);
-        if (!isExpected || isDefect(outcome))
-          throw new Error(`${request.name}: unexpected response: ${text}`);
-      }
+      expect(unexpectedResponses(name, outcomes)).toEqual([]);
       await expectOthersToBeServed(url);
       // Work that the client has left behind must end, and release its memory.
       await until(async (observe) => {
@@ -98,6 +115,55 @@ describe('a cluster', () => {
           .match(/^kvorum_memory_pool_utilization_ratio.*/gm)
           ?.every((line) => observe(line).endsWith(' 0'));
       });
+    });
+  });
+});
+
+describe('the backup server', () => {
+  const host = '127.0.0.1';
+  let directory: string;
+  let servers: Server[];
+  let url: URL;
+
+  beforeAll(async () => {
+    directory = mkdtempSync(join(tmpdir(), 'kvorum-routes-'));
+    writeFileSync(join(directory, 'large'), Buffer.alloc(32 * 2 ** 20));
+    const server = createBackupFileServer(new DirectoryTarget(directory), testKeys, () => undefined);
+    const port = await listenOnAddress(server, host, 0);
+    // Adds TLS with the cluster key, and passes backpressure on.
+    const tunnel = createServer((plain) => {
+      const secure = dial({ host, port }, testKeys.forAttempt(0));
+      plain.on('error', () => undefined).on('close', () => secure.destroy());
+      secure.on('close', () => plain.end().resume());
+      plain.pipe(secure).pipe(plain);
+    });
+    servers = [server, tunnel];
+    url = new URL(`http://${host}:${await listenOnAddress(tunnel, host, 0)}`);
+  });
+  afterAll(() => {
+    for (const server of servers) server.close();
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  async function expectOthersToBeServed(): Promise<void> {
+    const upload = {
+      name: 'upload',
+      method: 'PUT',
+      target: '/normal',
+      body: Buffer.from('v'),
+      statuses: [204],
+    };
+    expect(await send({ url }, upload)).toMatchObject({ status: 204 });
+  }
+
+  describe.each(backupServerCases())('$largestResponse.method $largestResponse.target', (route) => {
+    it.each(Object.entries(behaviors))('%s', async (name, behave) => {
+      const outcomes = await behave({ url, stall: expectOthersToBeServed }, route);
+      // The server closes such a connection at once, so its error may not arrive.
+      const isCutOff = ({ request, status }: Outcome) => request.name === 'oversized head' && status === 0;
+      const answered = outcomes.filter((outcome) => !isCutOff(outcome));
+      expect(unexpectedResponses(name, answered)).toEqual([]);
+      await expectOthersToBeServed();
     });
   });
 });

@@ -259,6 +259,18 @@ function statusRoutes(): RouteCase[] {
   ];
 }
 
+/** Returns the cases of the backup server, which only holders of the cluster key can reach. `/large` must exist. */
+export function backupServerCases(): RouteCase[] {
+  const statuses = [204];
+  const oversized = { name: 'oversized file', body: Buffer.alloc(129 * mebibyte), statuses: [403] };
+  return [
+    route('GET /large'),
+    route('GET /?prefix='),
+    route('PUT /written', { body: largeValue, statuses }, [oversized]),
+    route('DELETE /deleted', { statuses }),
+  ];
+}
+
 /** Builds the cases. Their bodies occupy about 150 MiB. */
 export function routeCases(): RouteCase[] {
   return [...keyRoutes(), ...jsonRoutes(), ...rangeRoutes(), ...terraformRoutes(), ...statusRoutes()];
