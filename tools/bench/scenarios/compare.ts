@@ -33,8 +33,8 @@ const options = {
   },
   rounds: integer('number of rounds', 5),
   duration: duration('duration of each measurement', '3s'),
-  // A write costs twice as much in the first 10 seconds as later, until the JIT compiler and caches are warm.
-  warmUp: duration('warm-up of each system, or 0s to also skip the lead-ins', '20s'),
+  // A request costs up to twice as much until the JIT compiler and caches are warm. All workloads share this time.
+  warmUp: duration('warm-up of each system, or 0s to also skip the lead-ins', '60s'),
   isolationDuration: duration('duration of each phase of the watchers and abusive benchmarks', '20s'),
   keys: integer('number of keys in each small key set', 20_000, 2_000),
   largeKeys: integer('number of keys in the large key set, which YCSB uses', 1_000_000, 2_000),

@@ -1,19 +1,21 @@
 /**
  * Applies one workload and breaks down worker CPU time per operation: by thread from kernel accounting, and by
- * module and function from the V8 profiler. With `--clients 0`, profiles an idle cluster and reports per second.
+ * module and function from the V8 profiler. With `--row idle`, profiles an idle cluster and reports per second.
  */
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import type { Profiler, Runtime } from 'node:inspector';
 import path from 'node:path';
-import { measure } from '../harness/closed-loop.js';
+import type { Workload } from '../comparison/workload.js';
+import { workloadBenchmarks } from '../comparison/workloads.js';
 import { sleep } from '../harness/timing.js';
-import { Keyspace } from '../harness/keyspace.js';
 import { increase, scrape } from '../harness/metrics.js';
 import { readProcFile, threadIds } from '../harness/procfs.js';
-import { defineScenario, duration, flag, integer, text } from '../harness/scenario.js';
+import { defineScenario, duration, integer, text } from '../harness/scenario.js';
 import { sum } from '../harness/statistics.js';
 import type { Row } from '../report/table.js';
-import { anyWorker, Cluster } from '../systems/kvorum.js';
+import { ClientProcess } from '../systems/client-process.js';
+import { kvorumApi } from '../systems/kvorum-api.js';
+import { Cluster } from '../systems/kvorum.js';
 
 /** CPU time in microseconds, by thread, module or function. */
 type CpuTimes = Map<string, number>;
@@ -23,17 +25,30 @@ const otherThreads = 'other';
 /** Time allowed for the profilers to start or to write their profiles. */
 const profilerSeconds = 3;
 
+/** Counts each second as one operation. */
+const idle: Workload = {
+  writes: false,
+  run: (_subject, { seconds }) => sleep(seconds).then(() => ({ value: 1, failed: 0, firstError: null })),
+};
+const rows = [{ id: 'idle', workload: idle }, ...workloadBenchmarks.filter(({ unit }) => unit === 'ops/s')];
+const rowNames = rows.map(({ id }) => id).join(', ');
+
+function parseRow(name: string): Workload {
+  const row = rows.find(({ id }) => id === name);
+  if (row === undefined) throw new Error(`Unknown benchmark ${name}. Expected ${rowNames}.`);
+  return row.workload;
+}
+
 export const profile = defineScenario({
   name: 'profile',
   summary: 'worker CPU time per operation, by thread, module and function',
   options: {
-    reads: flag('profile GET instead of PUT'),
-    idempotencyKeys: flag('send an idempotency key with each write'),
-    clients: integer('number of clients, or 0 to profile an idle cluster', 64, 0),
+    row: { help: `benchmark to profile: ${rowNames}`, defaultText: 'put-64', parse: parseRow },
+    workers: integer('number of workers', 3, 3),
     duration: duration('duration of each measurement', '5s'),
     warmUp: duration('warm-up with the same load', '10s'),
-    keys: integer('number of keys', 100_000),
-    valueBytes: integer('size of each value', 256, 8),
+    keys: integer('number of keys in each small key set', 20_000, 2_000),
+    largeKeys: integer('number of keys in the large key set, which YCSB uses', 1_000_000, 2_000),
     top: integer('maximum number of rows per table', 16),
     profileDir: text('keep the V8 profiles in this directory, for Chrome DevTools'),
   },
@@ -42,21 +57,21 @@ export const profile = defineScenario({
     mkdirSync(directory, { recursive: true });
     const hook = new URL('../programs/profiler-hook.js', import.meta.url);
     const env = { NODE_OPTIONS: `--import=${hook.href}`, PROFILE_DIRECTORY: directory };
-    const { processes, workers, controllerPid, urls } = await Cluster.start(harness, { env });
-    const isIdle = options.clients === 0;
+    const cluster = await Cluster.start(harness, { env, args: ['--workers', String(options.workers)] });
+    const { workers, controllerPid, urls } = cluster;
+    const { row: workload, keys, largeKeys } = options;
+    const isIdle = workload === idle;
     const pids = [...workers.map(({ pid }) => pid), ...(isIdle ? [controllerPid] : [])];
-    const endpoint = anyWorker(urls, { idempotencyKeys: options.idempotencyKeys });
-    const keyspace = new Keyspace(options.keys, options.valueBytes);
-    const load = keyspace.load(endpoint, options.clients, options.reads ? 1 : 0);
-    /** Applies the load and returns the number of operations, or of seconds for an idle cluster. */
+    const subject = { api: kvorumApi(cluster), library: new ClientProcess('kvorum', urls), keys, largeKeys };
+    /** Applies the load and returns the number of operations. */
     const applyLoad = async (seconds: number) =>
-      isIdle ? sleep(seconds).then(() => seconds) : (await measure(processes, load, seconds, 0)).operations;
+      (await workload.run(subject, { seconds, leadInSeconds: 0 })).value * seconds;
     const toggleProfilers = async () => {
       for (const pid of pids) process.kill(pid, 'SIGUSR2');
       await sleep(profilerSeconds);
     };
 
-    if (options.reads) await keyspace.preload(endpoint, { clients: 64 });
+    await workload.preload?.(subject);
     await applyLoad(options.warmUp);
     // Measure thread times before starting the profilers, which add overhead.
     const [metricsBefore, threadsBefore] = [await scrape(urls), threadTimes(directory, pids)];
@@ -67,6 +82,7 @@ export const profile = defineScenario({
     await toggleProfilers();
     const profiledOperations = await applyLoad(options.duration);
     await toggleProfilers();
+    subject.library.close();
 
     const unit = isIdle ? 'second' : 'operation';
     const table = (title: string, column: string, times: CpuTimes, count: number) => ({
