@@ -32,7 +32,8 @@ const options = {
     parse: parseRows,
   },
   rounds: integer('number of rounds', 5),
-  duration: duration('duration of each measurement', '3s'),
+  // The workers apply their logs in turns. A part of that 4 s cycle would usually miss one of them.
+  duration: duration('duration of each measurement', '4s'),
   // A request costs up to twice as much until the JIT compiler and caches are warm. All workloads share this time.
   warmUp: duration('warm-up of each system, or 0s to also skip the lead-ins', '60s'),
   isolationDuration: duration('duration of each phase of the watchers and abusive benchmarks', '20s'),
