@@ -1,5 +1,6 @@
 /** The settings of `kvorum restore-cluster`. */
 import { replicationFactorSetting } from '../../platform/configuration/shared-settings.js';
+import { maxWorkerCount } from '../../core/ring/worker-count.js';
 import { parseTarget } from '../../core/backup/target-spec.js';
 import {
   backupDecryptionKeySetting,
@@ -38,7 +39,11 @@ export const restoreSettings = {
     default: '',
     placeholder: 'ID',
   }),
-  workers: integerSetting({ description: 'number of workers', default: 4, range: { min: 1, max: 64 } }),
+  workers: integerSetting({
+    description: 'number of workers',
+    default: 4,
+    range: { min: 1, max: maxWorkerCount },
+  }),
   replicationFactor: replicationFactorSetting,
   ...backupDecryptionKeySetting,
   ...limitSettings,
