@@ -30,6 +30,8 @@ class Cluster {
   now = 1_000;
   /** Number of rows that all workers have read from their tables. */
   rowsRead = 0;
+  /** Duration of each table read, in milliseconds. */
+  readMs = 0;
   readonly gateways = new Map<WorkerId, Gateway>();
   readonly refusing = new Set<WorkerId>();
   /** Decides whether a partition rejects one read of its primary. */
@@ -103,6 +105,7 @@ class Cluster {
       logTime: () => null,
       read: () => undefined,
       readRange: (requested, read, done) => {
+        this.now += this.readMs;
         const numbers = requested.map(({ partition }) => partition);
         const stored = numbers.map(
           (partition) => this.partitions.get(partition) ?? new Map<string, ModelRow>(),
@@ -248,6 +251,20 @@ describe('a listing across all partitions', () => {
     expect(within(2_000)).toMatchObject({ type: 'notApplied', reason: 'overloaded' });
   });
 
+  it('ends a page of many directories before the deadline if reads are slow', () => {
+    const directories = Array.from({ length: 400 }, (_, index) => `{tag}${index}/`).sort();
+    const cluster = new Cluster(
+      directories.flatMap((path) => Array.from({ length: 6 }, (_, at) => `${path}${at}`)),
+    );
+    const query = { text: '{tag}', delimiter: bytes('/') };
+    expect(namesOf(cluster.request(query))).toEqual(directories);
+    cluster.readMs = defaultLimits.requestDeadlineMs / 100;
+    const page = cluster.request(query);
+    const names = namesOf(page);
+    expect(names).toEqual(directories.slice(0, names.length));
+    expect(page).toMatchObject({ after: bytes(names.at(-1) ?? '') });
+  });
+
   it('counts keys without returning them', () => {
     const keys = Array.from({ length: 300 }, (_, index) => `${index % 2}/${index}`);
     expect(new Cluster(keys).request({ text: '1/', wanted: 'count' })).toMatchObject({
@@ -267,6 +284,15 @@ describe('a listing with an unavailable worker', () => {
     cluster.refusing.clear();
     cluster.silent.add('c');
     expect(cluster.request()).toMatchObject({ type: 'notApplied', reason: 'unavailable' });
+  });
+
+  it('stays on the local replica for all rounds of an eventual listing', () => {
+    setThresholds({ listingResponseBytes: 1 });
+    const tags = keys.map((key) => `{${key}}`);
+    const text = tags.find((tag) => partitionOf(bytes(tag), partitionCount) === 0) ?? '';
+    const cluster = new Cluster(keys.map((key) => text + key));
+    cluster.silent.add('b').add('c');
+    expect(namesOf(cluster.request({ text, wanted: 'values', consistency: 'eventual' }))).toHaveLength(40);
   });
 
   it('is retried and succeeds when the worker recovers', () => {

@@ -32,6 +32,8 @@ const countedKeysMax = 20_000;
 const skippedKeysMax = 1_000;
 /** Number of extra rows per table read while a delimiter groups most keys. */
 const spareRows = 3;
+/** Maximum number of table reads for the rows of one group. Each can need a quorum round, and the requester times out. */
+const readsMax = 64;
 
 const noRows: RangeChunk = { packed: new Uint8Array(0), count: 0, next: null };
 
@@ -68,12 +70,12 @@ export class LocalRangePageReader {
     this.readRows(group, new RangeMerge({ ...query, range }), query.limit);
   }
 
-  private readRows(group: PartitionEpoch[], merge: RangeMerge, rows: number): void {
+  private readRows(group: PartitionEpoch[], merge: RangeMerge, rows: number, reads = 0): void {
     const { budget } = this;
     const { missing, count: before } = merge;
-    if (missing === null) return this.finishGroup(merge.page);
-    if (budget.isSpent) return budget.wait(() => this.readRows(group, merge, rows));
-    const isCount = missing.wanted === 'count';
+    const isCount = merge.query.wanted === 'count';
+    if (missing === null || (reads === readsMax && !isCount)) return this.finishGroup(merge.page);
+    if (budget.isSpent) return budget.wait(() => this.readRows(group, merge, rows, reads));
     budget.spend(stepCost + partitionCost * group.length + (isCount ? 0 : rowCosts[missing.wanted] * rows));
     this.local.readRange(group, { ...missing, limit: isCount ? countedKeysMax : rows }, (outcome) => {
       if (outcome.type === 'notApplied') return this.reject(group, outcome);
@@ -81,7 +83,8 @@ export class LocalRangePageReader {
       if (before === 0 && isCompletePage(outcome, missing)) return this.finishGroup(outcome);
       const added = merge.add([outcome]).count - before;
       const wanted = added < outcome.count ? 2 * added + spareRows : 2 * rows;
-      this.readRows(group, merge, Math.min(wanted, added === 0 ? skippedKeysMax : missing.limit - added));
+      const rowsMax = added === 0 ? skippedKeysMax : missing.limit - added;
+      this.readRows(group, merge, Math.min(wanted, rowsMax), reads + 1);
     });
   }
 

@@ -59,6 +59,8 @@ class RangeScan {
   private backoffMs = 0;
   private retryAt = Infinity;
   private isFinished = false;
+  /** Time after which a page that has rows starts no further round, because that could miss the deadline. */
+  private readonly lastRoundAt: number;
 
   constructor(
     private readonly options: RangeScanOptions,
@@ -69,6 +71,7 @@ class RangeScan {
     private readonly done: (result: RangeResult) => void,
   ) {
     this.merge = new RangeMerge(query);
+    this.lastRoundAt = (options.clock.now() + deadline) / 2;
   }
 
   tick(now: number): void {
@@ -138,7 +141,7 @@ class RangeScan {
 
   private requestFrom(worker: WorkerId, partitions: Partitions, share: number): void {
     const { id, local, budget, rpc, clock } = this.options;
-    // The responses of a round total about two pages at most, regardless of the number of workers.
+    // The responses of a round total about two pages at most, but each worker returns at least one row.
     const byteShare = Math.ceil(2 * share * this.merge.query.bytesMax);
     const bytesMax = Math.min(thresholds.listingResponseBytes, this.query.bytesMax, byteShare);
     const request = { partitions, query: { ...this.query, limit: this.rowsWanted(share), bytesMax } };
@@ -196,8 +199,11 @@ class RangeScan {
   }
 
   private endRound(): void {
-    const { missing } = this.merge.add(this.responses);
-    if (missing === null) return this.finish(this.merge.page);
+    const { missing, bytes } = this.merge.add(this.responses);
+    if (missing === null || (bytes > 0 && this.options.clock.now() > this.lastRoundAt))
+      return this.finish(this.merge.page);
+    // Only a failed attempt selects other replicas and extends the timeout.
+    this.attempts -= 1;
     this.query = missing;
     this.backoffMs = 0;
     this.beginRound();
