@@ -70,6 +70,8 @@ class WaitList implements WatchSink {
    * attempt is made when a running one finishes, so that the job is not missed.
    */
   private hasUnclaimedJobs = false;
+  /** Number of attempts that the running call of `wake` has yet to start, or null if none is running. */
+  private wakeups: number | null = null;
   private sweepAt = minSweepLength;
 
   constructor(
@@ -130,18 +132,22 @@ class WaitList implements WatchSink {
    * have an attempt in progress are skipped.
    */
   private wake(count: number): void {
-    let left = count;
+    // An attempt that is rejected at once wakes the next request. Recursion would overflow the stack.
+    const isRunning = this.wakeups !== null;
+    this.wakeups = (this.wakeups ?? 0) + count;
+    if (isRunning) return;
     for (const waiter of [...this.waiters]) {
-      if (left === 0) return;
+      if (this.wakeups === 0) break;
       if (waiter.isAttempting) continue;
       if (waiter.caller.isGone) {
         this.finish(waiter);
         continue;
       }
       this.attempt(waiter);
-      left -= 1;
+      this.wakeups -= 1;
     }
-    if (left > 0) this.hasUnclaimedJobs = true;
+    if (this.wakeups > 0) this.hasUnclaimedJobs = true;
+    this.wakeups = null;
   }
 
   private attempt(waiter: Waiter): void {
@@ -172,6 +178,7 @@ class WaitList implements WatchSink {
    * reported no new job, because that does not prove that the queue is empty.
    */
   private attemptLast(waiter: Waiter): void {
+    if (!this.waiters.includes(waiter)) return;
     waiter.isFinalAttempt = true;
     if (!waiter.isAttempting && !waiter.caller.isGone) this.attempt(waiter);
     else this.stop(waiter);
