@@ -25,8 +25,8 @@ export interface OperationDefinition<Type extends OperationType> {
   isValidAcrossPartitions?(operation: OperationOf<Type>): boolean;
   /** Returns a smaller result to store for retries. Default: the whole result is stored. */
   toStoredResult?(result: ResultOf<Type>): ResultOf<Type>;
-  /** Determines how full a disk may be to accept the operation. Default: `put`. */
-  writeClass?: WriteClass;
+  /** Determines how full a disk may be to accept the operation; `read` if it changes nothing. Default: `put`. */
+  writeClass?: WriteClass | 'read';
   /** True if a rejection can return the key's value, so that memory must be reserved for it. */
   rejectsWithValue?: true;
 }

@@ -159,7 +159,7 @@ export const queueStats: OperationDefinition<'queueStats'> = {
   readSet: () => [],
   indexRead: 'summary',
   locks: ({ key }) => scanQueues(toKeyString(key), deadLetterQueueOf(toKeyString(key))),
-  writeClass: 'delete',
+  writeClass: 'read',
 
   evaluate({ type, key }, { partition, logTime }) {
     const queue = toKeyString(key);

@@ -9,7 +9,7 @@ import { remainingTtlMs } from '../protocol/model/row-metadata.js';
 export const readTtl: OperationDefinition<'readTtl'> = {
   readSet: readMetadataOf,
   locks: ({ key }) => ({ shared: [key] }),
-  writeClass: 'delete',
+  writeClass: 'read',
   evaluate: ({ type, key }, view) => ({
     changes: [],
     result: { type, expiresInMs: remainingTtlMs(view.get(key)?.metadata, view.logTime) },

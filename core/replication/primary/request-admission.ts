@@ -66,6 +66,13 @@ export function checkWriteAdmission(
   return null;
 }
 
+/** Returns whether a single-partition operation never appends to the log, so that it needs no admission. */
+export function isReadOnly({ transaction, recordsNoOp = false }: WriteOperation): boolean {
+  return (
+    !recordsNoOp && transaction?.operations.every((each) => definitionOf(each).writeClass === 'read') === true
+  );
+}
+
 function writeClassOf({ type, transaction, ttlMs, precondition, value }: WriteOperation): WriteClass {
   if (type === 'delete') return 'delete';
   if (transaction === undefined) {

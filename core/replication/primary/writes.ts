@@ -46,7 +46,7 @@ import { LatestState, type LoadedReadSet } from './latest-state.js';
 import { nextLogTime } from '../state/partition-clock.js';
 import type { Replica } from '../state/replica.js';
 import type { LogEntryApplier } from '../table/log-entry-applier.js';
-import { checkWriteAdmission } from './request-admission.js';
+import { checkWriteAdmission, isReadOnly } from './request-admission.js';
 import { noOpToResult, resultToNoOp, type IdempotencyLookup, type NoOpOutcome } from './idempotency.js';
 import { isServingPrimary } from './read-lease.js';
 import { operationKeyString, type ReadHandler } from './reads.js';
@@ -103,7 +103,7 @@ export class WriteHandler {
     // A retry needs no space. If it were rejected until its record has expired, it would be applied again.
     const before = isRuleEnabled('idempotency-before-precondition');
     if (before && this.answerRetry(replica, leader, operation, stored.idempotency, done)) return;
-    const refuse = checkWriteAdmission(this.context, this.applier, leader, operation);
+    const refuse = isReadOnly(operation) ? null : this.checkAdmission(leader, operation);
     if (refuse !== null) return this.context.respond(() => done(refuse));
 
     const request = { operation, stored, done };

@@ -112,6 +112,24 @@ it('key expiration and TTL renewal still work on a full disk', () => {
   }
 });
 
+it.each([
+  ['a read-only transaction', [], false],
+  ['a read of a TTL', [op('readTtl', '{q}/')], false],
+  ['a job count', [op('queueStats', '{q}/')], false],
+  ['a read with a delete', [op('readTtl', '{q}/'), op('delete', '{q}/a')], true],
+])('a disk without any free space rejects only writes: %s', (_, operations, isRejected) => {
+  const a = new ScriptedWorker();
+  a.serve(2);
+  a.diskMeasured({ freeBytes: 0, totalBytes: 100 * 1024 ** 3 });
+  const value = encodeTransaction({ conditions: [], operations, reads: [Buffer.from('{q}/')] });
+  const reasons: string[] = [];
+  a.worker.write(0, 2, { ...put('{q}/'), type: 'transaction', value }, (outcome) => {
+    if (outcome.type === 'notApplied') reasons.push(outcome.reason);
+  });
+  a.settle();
+  expect(reasons).toEqual(isRejected ? ['full'] : []);
+});
+
 it.each(['log', 'table'])(
   'a primary limits concurrent transactions that read a large value from the %s',
   (source) => {
