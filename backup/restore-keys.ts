@@ -21,6 +21,8 @@ export interface RestoredRow {
   contentType?: string;
   /** Remaining TTL in seconds. */
   ttl?: number;
+  /** The expiry time in RFC 3339 format, so that the time until the row is written does not extend the TTL. */
+  expiresAt?: string;
   /** The time at which a delayed job becomes available, in RFC 3339 format. */
   notBefore?: string;
 }
@@ -63,7 +65,10 @@ export interface KeyRestoreTotals {
 }
 
 /** The result of writing one batch, as `/v1/import` reports it. */
-interface KeyBatchResult extends Record<'created' | 'replaced' | 'unchanged' | 'skipped', number> {
+interface KeyBatchResult extends Record<
+  'created' | 'replaced' | 'unchanged' | 'skipped' | 'expired',
+  number
+> {
   sampleKeys: KeySamples;
 }
 
@@ -101,8 +106,8 @@ export async function restoreKeys(
 }
 
 function addBatch(totals: KeyRestoreTotals, batch: KeyBatchResult): KeyRestoreTotals {
-  const { created, replaced, unchanged: equal, skipped: kept, sampleKeys } = batch;
-  const counts = addKeyRestoreCounts(totals.counts, { created, replaced, equal, kept, ended: 0 });
+  const { created, replaced, unchanged: equal, skipped: kept, expired: ended, sampleKeys } = batch;
+  const counts = addKeyRestoreCounts(totals.counts, { created, replaced, equal, kept, ended });
   const samples = { ...totals.samples };
   for (const outcome of ['created', 'replaced', 'skipped'] as const)
     samples[outcome] = [...samples[outcome], ...sampleKeys[outcome]].slice(0, maxReportedSampleKeys);

@@ -137,7 +137,6 @@ export class BackupKeyBatchReader {
       const source = await this.reader.partition(partition);
       const selection = {
         prefix: Buffer.from(this.task.prefix),
-        // Measured per partition, so that the duration of a restore does not extend TTLs.
         elapsedMs: Math.max(0, this.wall() - this.reader.instantMs),
         wallMs: this.wall(),
         onExpired: () => void (expired += 1),

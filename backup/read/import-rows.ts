@@ -41,7 +41,8 @@ export function* toImportRows(
     const restored = formatRow(row);
     if (delayMs > 0) restored.notBefore = new Date(wallMs + delayMs).toISOString();
     if (ttlMs === null || !isRuleEnabled('expired-keys-not-restored')) yield restored;
-    else if (ttlMs > 0) yield { ...restored, ttl: ttlMs / 1_000 };
+    else if (ttlMs > 0)
+      yield { ...restored, ttl: ttlMs / 1_000, expiresAt: new Date(wallMs + ttlMs).toISOString() };
     else onExpired();
   }
 }

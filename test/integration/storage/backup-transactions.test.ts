@@ -83,7 +83,7 @@ const before = {
 const after = {
   [from]: { value: '89' },
   [to]: { value: '110' },
-  [`${to}/receipt`]: { value: 'paid', ttl: expect.closeTo(3_600, 0) },
+  [`${to}/receipt`]: { value: 'paid', ttl: expect.closeTo(3_600, 0), expiresAt: expect.any(String) },
   [`${to}/jobs/0000000000000001`]: { value: 'notify', notBefore: expect.any(String) },
   [fee]: { value: '1' },
 };
@@ -284,7 +284,11 @@ it('a restore applies the latest renewal of each key, unless the key was written
   const large = 'x'.repeat(20_000);
   const change = (kind: Change['kind'], key: string, ttl: number, value = '') =>
     write(3, { ...put(tag + key, value), kind, metadata: createMetadata(ttl && logStartMs + ttl * 1_000) });
-  const expiring = (value: string, ttl: number) => ({ value, ttl: expect.closeTo(ttl, 0) });
+  const expiring = (value: string, ttl: number) => ({
+    value,
+    ttl: expect.closeTo(ttl, 0),
+    expiresAt: expect.any(String),
+  });
   archive.follow(...partitions);
   for (const key of ['a', 'b', 'c', 'd', 'e', 'f']) change('put', key, 10, large);
   change('renew', 'a', 20);

@@ -83,7 +83,7 @@ describe('keys restored from a backup into a running cluster', () => {
       .ending('session', { at: logTime + 30_000 })
       .ending('lock', { at: logTime + 5_000 });
     expect(returned(partition, '', 10_000)).toEqual({
-      rows: [{ key: 'session', value: 'x', ttl: 20 }],
+      rows: [{ key: 'session', value: 'x', ttl: 20, expiresAt: '1970-01-01T00:00:20.000Z' }],
       ended: 1,
     });
   });
