@@ -305,7 +305,10 @@ export class BackupStateMachine {
   private publish(wallMs: number, cluster: BackupSourceSelectionInput): void {
     const { run, target, directory, id } = this.options;
     const involved = [...this.involved].flatMap((worker) => cluster.workers.get(worker) ?? []);
-    const publisher = avoidImpaired(involved.filter(({ connected }) => connected))[0]?.id;
+    const able = avoidImpaired(involved.filter(({ connected }) => connected)).map((worker) => worker.id);
+    // A worker that has completed a partition is known to reach the target.
+    const publisher =
+      able.find((each) => this.partitionStates.some(({ worker }) => worker === each)) ?? able[0];
     if (publisher === undefined) return;
     this.phase = 'Verifying';
     this.publisher = publisher;

@@ -9,6 +9,8 @@ import {
 
 interface PartitionState {
   worker: WorkerId | null;
+  /** The worker that was asked to take over, until it responds. */
+  offeredTo: WorkerId | null;
   /**
    * Workers that failed to archive the partition's log. They are chosen again only if there is no other
    * candidate.
@@ -32,7 +34,7 @@ export class LogArchiveAssignment {
 
   constructor(readonly partitionCount: number) {
     this.partitionStates = Array.from({ length: partitionCount }, () => {
-      return { worker: null, failed: new Set(), retryAt: -Infinity };
+      return { worker: null, offeredTo: null, failed: new Set(), retryAt: -Infinity };
     });
   }
 
@@ -64,20 +66,42 @@ export class LogArchiveAssignment {
     });
   }
 
-  /** Records that a worker has started to archive the partition. */
-  confirm(partition: number): void {
-    this.partitionStates[partition]?.failed.clear();
+  /** Records that a worker has started to archive the partition. Returns true if it has accepted an offer. */
+  confirm(partition: number, worker: WorkerId): boolean {
+    const part = this.partitionStates[partition];
+    part?.failed.clear();
+    if (part?.offeredTo !== worker) return false;
+    Object.assign(part, { worker, offeredTo: null });
+    return true;
   }
 
   /**
-   * Unassigns the partition from `worker`, if that worker is archiving it. The partition is not reassigned
-   * before `retryAt`.
+   * Offers a partition to the first of `candidates` that has not failed to archive it, and returns that worker.
+   * The current worker keeps the partition until the offer is accepted, because it may have the only copy of the
+   * unarchived entries.
+   */
+  offer(partition: number, candidates: readonly WorkerId[]): WorkerId | null {
+    const part = this.partitionStates[partition];
+    if (part === undefined || part.worker === null || part.offeredTo !== null) return null;
+    part.offeredTo = candidates.find((id) => !part.failed.has(id)) ?? null;
+    return part.offeredTo;
+  }
+
+  /** Makes all workers candidates again, because the archive has caught up. */
+  forgetFailures(): void {
+    for (const { failed } of this.partitionStates) failed.clear();
+  }
+
+  /**
+   * Unassigns the partition from `worker`, if that worker is archiving it or was offered it. The partition is not
+   * reassigned before `retryAt`.
    */
   release(partition: number, worker: WorkerId, retryAt: number): void {
     const part = this.partitionStates[partition];
-    if (part?.worker !== worker) return;
+    if (part === undefined || (part.worker !== worker && part.offeredTo !== worker)) return;
     part.failed.add(worker);
-    Object.assign(part, { worker: null, retryAt });
+    part.offeredTo = null;
+    if (part.worker === worker) Object.assign(part, { worker: null, retryAt });
   }
 
   releaseAll(worker: WorkerId, now: number): void {

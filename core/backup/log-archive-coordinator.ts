@@ -28,7 +28,9 @@ import type { ConsistentCut } from './consistent-cut.js';
 import {
   avoidImpaired,
   canRunBackup,
+  listBackupSourceWorkers,
   receivesCommands,
+  TargetFailures,
   type BackupSourceSelectionInput,
 } from './select-source-workers.js';
 
@@ -92,6 +94,8 @@ interface Reaching {
   /** The workers that were instructed to close and upload their current log archive file. */
   requested: Set<WorkerId>;
   since: number;
+  /** Time at which the partitions that are still not archived are offered to other workers. */
+  offerAt: number;
 }
 
 type Step = TakingOver | { type: 'resting' } | { type: 'taking' } | Reaching | Writing;
@@ -102,6 +106,8 @@ const retryMs = 5_000;
  * archiving worker's replica is lagging, the partition is reassigned to an in-sync replica.
  */
 const laggingMs = 5_000;
+/** Time after which such a partition is offered to another replica in any case, in milliseconds. */
+const stalledMs = 20_000;
 const responseTimeoutMs = 120_000;
 /**
  * Time limit for collecting the files that workers archived for the previous controller, in milliseconds. If
@@ -125,6 +131,7 @@ export class LogArchiveCoordinator {
   private nextCutAt = -Infinity;
   private commands: AddressedLogArchiveCommand[] = [];
   private readonly involved = new Set<WorkerId>();
+  private readonly failures = new TargetFailures();
   /** Message that describes the latest problem, or '' if there is none. */
   reason = '';
   /**
@@ -207,7 +214,7 @@ export class LogArchiveCoordinator {
 
   private lookUpLatest(now: number, cluster: BackupSourceSelectionInput): void {
     if (now < this.lookupAt) return;
-    const worker = avoidImpaired(cluster.workers.all().filter(canRunBackup))[0]?.id;
+    const worker = this.failures.select(avoidImpaired(cluster.workers.all().filter(canRunBackup)), now);
     if (worker === undefined) return;
     this.lookupWorker = worker;
     this.lookupAt = now + responseTimeoutMs;
@@ -265,7 +272,13 @@ export class LogArchiveCoordinator {
   private take(found: ReturnType<ConsistentCutProvider['tick']>, now: number): void {
     if (found === 'waiting') return;
     if ('positions' in found) {
-      this.step = { type: 'reaching', cut: found, requested: new Set(), since: now };
+      this.step = {
+        type: 'reaching',
+        cut: found,
+        requested: new Set(),
+        since: now,
+        offerAt: now + stalledMs,
+      };
       this.refusedSince = null;
       return;
     }
@@ -293,11 +306,38 @@ export class LogArchiveCoordinator {
         // That worker needs a new request, because the previous one also waits for this partition.
         if (released !== null) step.requested.delete(released);
       }
+      if (now >= step.offerAt) this.offerStalled(positions, step, now, cluster);
       return this.sealLaggingWorkers(positions, step);
     }
+    this.assignment.forgetFailures();
     const draft = positions.draft(cut);
     const written = this.buildRestorePoint(cut, draft, cluster.record);
     this.step = { type: 'writing', restorePoint: written, draft, worker: null, resendAt: now };
+  }
+
+  /** Offers the late partitions to workers that are not late themselves, as all would be in an outage of the target. */
+  private offerStalled(
+    positions: ArchivedPositionTracker,
+    step: Reaching,
+    now: number,
+    cluster: BackupSourceSelectionInput,
+  ): void {
+    const { assignment, failures } = this;
+    const late = step.cut.positions.filter((at) => positions.isBehind(at));
+    for (const { partition } of late) {
+      const worker = assignment.workerOf(partition);
+      if (worker !== null) failures.record(worker, now);
+    }
+    for (const { partition } of late) {
+      const sources = listBackupSourceWorkers(cluster, partition, false).flat();
+      const worker = assignment.offer(
+        partition,
+        sources.filter((id) => failures.lastAt(id) < step.since),
+      );
+      const items = [{ partition, seq: positions.resumePosition(partition), takesGap: false }];
+      if (worker !== null) this.send(worker, { type: 'follow', ...this.location, items });
+    }
+    step.offerAt = now + stalledMs;
   }
 
   private sealLaggingWorkers(positions: ArchivedPositionTracker, { cut, requested }: Reaching): void {
@@ -337,9 +377,8 @@ export class LogArchiveCoordinator {
     const staying = avoidImpaired(workers.all().filter(canRunBackup));
     // When the whole cluster shuts down, a worker that is leaving has to write the final restore point.
     const able = staying.length > 0 ? staying : workers.all().filter(receivesCommands);
-    const writer = able.find(({ id }) => this.involved.has(id)) ?? able[0];
-    if (writer === undefined) return;
-    const worker = writer.id;
+    const worker = this.failures.select([...able.filter(({ id }) => this.involved.has(id)), ...able], now);
+    if (worker === undefined) return;
     step.worker = worker;
     step.resendAt = now + responseTimeoutMs;
     const { number, first, wallMs } = step.restorePoint;
@@ -362,17 +401,14 @@ export class LogArchiveCoordinator {
     if (report.run !== this.options.run) return;
     switch (report.type) {
       case 'latest':
+        if (report.reason === '') this.failures.clear(worker);
         return this.handleLookup(worker, report, now, cluster);
       case 'following':
-        for (const { partition, seq } of report.items) {
-          this.positions?.recordStart(partition, seq);
-          this.assignment.confirm(partition);
-        }
-        return;
+        return this.handleFollowing(worker, report);
       case 'entriesCompacted':
         return report.partitions.forEach((partition) => this.assignment.release(partition, worker, now));
       case 'stored':
-        return this.positions?.recordFile(report);
+        return this.handleStored(worker, report);
       case 'delayed':
         this.reason = report.reason;
         return;
@@ -381,6 +417,7 @@ export class LogArchiveCoordinator {
         for (const partition of report.partitions) this.assignment.release(partition, worker, now + retryMs);
         return;
       case 'restorePointResult':
+        if (report.reason === '') this.failures.clear(worker);
         return this.restorePointResult(report, now);
       case 'previousPointMissing':
         return this.previousPointMissing(report, now);
@@ -390,6 +427,30 @@ export class LogArchiveCoordinator {
         if (this.step.type === 'takingOver') this.step.completed.add(worker);
         return;
     }
+  }
+
+  private handleFollowing(worker: WorkerId, { items }: LogArchiveReportOf<'following'>): void {
+    const { assignment, step } = this;
+    for (const { partition, seq } of items) {
+      if (assignment.confirm(partition, worker) && step.type === 'reaching') step.requested.delete(worker);
+      if (!this.isReplaced(partition, worker)) this.positions?.recordStart(partition, seq);
+    }
+  }
+
+  private handleStored(worker: WorkerId, report: LogArchiveReportOf<'stored'>): void {
+    const { positions } = this;
+    if (positions === null) return;
+    this.failures.clear(worker);
+    const ranges = report.ranges.filter(
+      ({ partition, afterSeq }) =>
+        !this.isReplaced(partition, worker) || afterSeq <= positions.resumePosition(partition),
+    );
+    positions.recordFile({ ...report, ranges });
+  }
+
+  /** Returns whether another worker archives the partition, so that the entries that `worker` skips are no gap. */
+  private isReplaced(partition: number, worker: WorkerId): boolean {
+    return (this.assignment.workerOf(partition) ?? worker) !== worker;
   }
 
   private handleLookup(
@@ -472,6 +533,7 @@ export class LogArchiveCoordinator {
   /** Handles a closed connection. Entries that the worker had not yet stored must be archived again. */
   disconnected(worker: WorkerId, now: number): void {
     this.assignment.releaseAll(worker, now);
+    this.failures.clear(worker);
     if ('requested' in this.step) this.step.requested.delete(worker);
     if (this.lookupWorker === worker) this.lookupAt = now;
     if (this.step.type === 'writing' && this.step.worker === worker) this.step.resendAt = now;

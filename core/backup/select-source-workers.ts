@@ -58,6 +58,31 @@ export function avoidImpaired(workers: WorkerRecord[]): WorkerRecord[] {
   return healthy.length > 0 ? healthy : workers;
 }
 
+/** Remembers when workers last failed to use the backup target, which can be unreachable for only some of them. */
+export class TargetFailures {
+  private readonly times = new Map<WorkerId, number>();
+
+  record(worker: WorkerId, now: number): void {
+    this.times.set(worker, now);
+  }
+
+  /** Returns the time of the worker's last failure, or a negative number if there was none. */
+  lastAt(worker: WorkerId): number {
+    return this.times.get(worker) ?? -1;
+  }
+
+  /** Returns the first of the workers whose last failure is the oldest, and counts it as failed until `clear`. */
+  select(workers: readonly { id: WorkerId }[], now: number): WorkerId | undefined {
+    const [worker] = workers.map(({ id }) => id).sort((a, b) => this.lastAt(a) - this.lastAt(b));
+    if (worker !== undefined) this.record(worker, now);
+    return worker;
+  }
+
+  clear(worker: WorkerId): void {
+    this.times.delete(worker);
+  }
+}
+
 /** Returns whether `worker` is no longer a suitable source for the partition, and another worker is. */
 export function hasBetterSource(
   cluster: BackupSourceSelectionInput,

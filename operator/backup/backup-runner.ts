@@ -14,7 +14,11 @@ import {
 import type { ConsistentCut } from '../../core/backup/consistent-cut.js';
 import { formatBackupId, timelineDirectory } from '../../core/backup/target-layout.js';
 import type { RetentionPolicy } from '../../core/backup/retention.js';
-import { avoidImpaired, type BackupSourceSelectionInput } from '../../core/backup/select-source-workers.js';
+import {
+  avoidImpaired,
+  TargetFailures,
+  type BackupSourceSelectionInput,
+} from '../../core/backup/select-source-workers.js';
 import { formatTarget, type TargetSpec } from '../../core/backup/target-spec.js';
 import type { ControllerStatusInput } from '../../core/control/status/controller-status-input.js';
 import type { WorkerId } from '../../core/ring/ring-record.js';
@@ -75,6 +79,7 @@ export class BackupRunner {
   /** The backup target of the running backup, serialized as a string. */
   private target = '';
   private listings: PendingListing[] = [];
+  private readonly failures = new TargetFailures();
   private tickedAt = -Infinity;
   /** Recently finished backups, latest first. */
   readonly recent: BackupProgress[] = [];
@@ -160,7 +165,7 @@ export class BackupRunner {
    */
   list(target: TargetSpec, keep: RetentionPolicy | null, done: (listing: BackupListing) => void): void {
     const { clock, view, send } = this.options;
-    const worker = availableWorkers(view())[0]?.id;
+    const worker = this.failures.select(availableWorkers(view()), clock.now());
     const run = randomId();
     this.listedAt = clock.now();
     if (worker === undefined) return done(failedListing(run, 'no worker is available'));
@@ -211,6 +216,7 @@ export class BackupRunner {
     if (pending === undefined) return;
     this.listings = this.listings.filter((other) => other !== pending);
     this.options.send(pending.worker, { type: 'end', run: pending.run });
+    if (listing.reason === '') this.failures.clear(pending.worker);
     const { stats } = this.options;
     if (this.affectsHealth(pending.location)) {
       if (listing.reason === '') stats.recordListing(listing.backups, pending.startedAtMs);

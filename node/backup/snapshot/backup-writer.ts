@@ -16,7 +16,7 @@ import { writeDataFile } from '../../../backup/format/data-files.js';
 import { CorruptPartitionError, dumpPartition } from './partition-dump.js';
 import { publishManifest } from '../../../backup/format/publish-manifest.js';
 import { LogTailFileBuilder } from '../log-tail-file.js';
-import type { BackupTarget } from '../../../backup/targets/target.js';
+import { TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { pruneBackups } from '../../../backup/retention/prune-backups.js';
 import { openSerializedTarget } from '../../../backup/targets/open-target.js';
 import { randomId } from '../../../platform/random.js';
@@ -166,6 +166,9 @@ export class BackupWriter {
       if (!isCurrent()) return;
       this.reads.delete(partition);
       this.reportLost([partition], reason, readId);
+      // Each waiting partition would exhaust the same retries, while another worker may reach the target.
+      if (error instanceof TargetError && this.queue.length > 0)
+        this.reportLost(this.queue.splice(0), reason);
     }
   }
 

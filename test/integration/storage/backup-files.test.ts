@@ -194,6 +194,19 @@ it('idempotency keys count toward the size limit of a backup file that holds log
   tail.discard();
 });
 
+it('a worker gives up its waiting partitions after a failed upload', async () => {
+  const put = () => Promise.reject(new TargetError('refused', 'no access'));
+  const source = new BackupHarness(1_000, [], { put } as Partial<BackupTarget> as BackupTarget);
+  opened.push(source);
+  const partitions = [0, 1, 2];
+  for (const partition of partitions) {
+    source.write(partition, {});
+    source.apply(partition);
+  }
+  source.run.handleCommand({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions });
+  expect(await source.report('lost', 2)).toMatchObject([{ partitions: [0] }, { partitions: [1, 2] }]);
+});
+
 it('a backup does not block a WAL checkpoint of the table while it uploads files', async () => {
   const checkpoints: unknown[] = [];
   const target = {

@@ -143,6 +143,14 @@ describe('backup source selection', () => {
     expect(scenario.target.fault(partitionCount)).toBe('');
   });
 
+  it.each(ids)('completes without %s if only it cannot reach the target', (id) => {
+    const scenario = new Scenario();
+    const worker = scenario.workers.get(id);
+    Object.assign(worker ?? {}, { work: () => worker?.fail() });
+    expect(scenario.toItsEnd()).toBe('Completed');
+    expect(scenario.target.fault(partitionCount)).toBe('');
+  });
+
   it('falls back to the primary, and never uses a lagging follower', () => {
     const input = buildSelectionInput(record, ids);
     const report = input.workers.get('a')?.replicas.get(0);

@@ -58,3 +58,14 @@ it('the controller lists the backup target periodically if log archiving is disa
   backups.tick();
   expect(sent.filter(({ type }) => type === 'pruneAndList')).toHaveLength(2);
 });
+
+it('the controller lists the backups through another worker after a failure', () => {
+  const { backups, sent } = start(1_000);
+  const workers = ['no route', '', ''].map((reason) => {
+    backups.list(target, null, () => undefined);
+    const { worker = '', run = '' } = sent.at(-1) ?? {};
+    backups.handleReport(worker, { type: 'listed', run, reason, backups: [], expired: [] });
+    return worker;
+  });
+  expect(workers).toEqual(['a', 'b', 'b']);
+});

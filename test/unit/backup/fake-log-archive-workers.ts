@@ -84,6 +84,8 @@ function missingIn(ranges: Ranges, afterSeq: number, throughSeq: number): number
 const takenInMax = 50;
 
 export class FakeLogArchiveWorker {
+  /** Whether this worker alone cannot reach the target. */
+  isCutOff = false;
   private run = '';
   /** Whether the archiver process is still retrying the upload of a file. */
   private isStoring = false;
@@ -164,7 +166,7 @@ export class FakeLogArchiveWorker {
   private seal(): LogArchiveReport[] {
     const { ranges } = this;
     if (ranges.length === 0) return [];
-    this.isStoring = this.logs.isUnreachable;
+    this.isStoring = this.logs.isUnreachable || this.isCutOff;
     if (this.isStoring) return [{ type: 'delayed', run: this.run, reason: 'no answer' }];
     this.ranges = [];
     const name = `file-${this.logs.files.length}`;
@@ -182,11 +184,13 @@ export class FakeLogArchiveWorker {
   }
 
   private write({ run, number, content }: LogArchiveCommandOf<'writeRestorePoint'>): LogArchiveReport {
+    if (this.isCutOff) return { type: 'restorePointResult', run, number, reason: 'no route' };
     this.logs.restorePoints.push(parseRestorePoint(Buffer.from(content).toString()));
     return { type: 'restorePointResult', run, number, reason: '' };
   }
 
   private poll(run: string): LogArchiveReport {
+    if (this.isCutOff) return { type: 'latest', run, reason: 'no route', number: 0, newest: null };
     const restorePoint = this.logs.restorePoints.at(-1);
     if (restorePoint === undefined) return { type: 'latest', run, reason: '', number: 0, newest: null };
     const partitions = restorePoint.partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq }));

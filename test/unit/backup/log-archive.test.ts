@@ -122,6 +122,51 @@ describe('the log archive', () => {
     expect(scenario.logs.fault()).toBe('');
   });
 
+  it.each(ids.flatMap((id) => [0, 20, 22, 24].map((steps) => [id, steps] as const)))(
+    'continues without a gap while %s cannot reach the target after %i steps',
+    (id, steps) => {
+      const scenario = new Scenario();
+      scenario.goOn(steps);
+      Object.assign(scenario.workers.get(id) ?? {}, { isCutOff: true });
+      const before = scenario.logs.restorePoints.length;
+      scenario.goOn(240);
+      expect(scenario.logs.restorePoints.length).toBeGreaterThan(before + 10);
+      expect([scenario.logs.fault(), scenario.archive.lossCount]).toEqual(['', 0]);
+    },
+  );
+
+  it('replaces a worker that does not recover from an outage of the target, and ignores its gaps', () => {
+    const scenario = new Scenario();
+    const { logs, workers, archive, input } = scenario;
+    scenario.goOn(20);
+    logs.isUnreachable = true;
+    scenario.goOn(300);
+    const before = logs.restorePoints.length;
+    logs.isUnreachable = false;
+    Object.assign(workers.get('a') ?? {}, { isCutOff: true });
+    scenario.goOn(400);
+    expect(logs.restorePoints.length).toBeGreaterThan(before + 10);
+    const items = record.partitions.map((_, partition) => ({ partition, seq: logs.of(partition).lastSeq }));
+    archive.handleReport('a', { type: 'following', run: 'run-1', items }, scenario.now, input);
+    expect([logs.fault(), archive.lossCount]).toEqual(['', 0]);
+  });
+
+  it('waits for a worker that cannot reach the target if only it has the unarchived entries', () => {
+    const scenario = new Scenario();
+    const { logs, workers } = scenario;
+    scenario.goOn(20);
+    Object.assign(workers.get('a') ?? {}, { isCutOff: true });
+    scenario.goOn(30);
+    for (let partition = 0; partition < partitionCount; partition += 1) logs.trim(partition, 0);
+    const before = logs.restorePoints.length;
+    scenario.goOn(400);
+    expect(logs.restorePoints).toHaveLength(before);
+    Object.assign(workers.get('a') ?? {}, { isCutOff: false });
+    scenario.goOn(40);
+    expect(logs.restorePoints.length).toBeGreaterThan(before);
+    expect([logs.fault(), scenario.archive.lossCount]).toEqual(['', 0]);
+  });
+
   it('never has a restore point with missing entries, despite worker failures and compaction', () => {
     expect(faultIn(150)).toBe('');
   });
