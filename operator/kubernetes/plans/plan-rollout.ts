@@ -20,6 +20,10 @@ import {
   type PodRestartTarget,
   type ObservedWorker,
 } from '../objects/observed-state.js';
+import { unreadyMs } from '../objects/pod-failure-reason.js';
+
+/** Time for a container restart or a node reboot, in milliseconds. */
+const recoveryMs = 300_000;
 
 /**
  * One Kubernetes API write in a rolling restart of the workers. `select` records the next pod to restart in
@@ -54,11 +58,17 @@ export function planRollout(
   const target = parseRestartAnnotation(observation.statefulSet);
   const members = view.workers.slice(0, view.currentReplicas);
   const outdated = members.filter((worker) => worker.outdated === true).map(({ id }) => id);
+  const scope: RolloutScope = {
+    members: members.filter((worker) => worker.id === target?.pod || !isWaitingForCapacity(worker)),
+    fullyReplicated: view.fullyReplicated,
+    ring: observation.controller?.ring ?? null,
+  };
   // Until the cluster has been created, a pod that is not ready serves no clients and need not wait either.
   const isIdle = ({ podReady, markedNotReady, terminating }: ObservedWorker) =>
     observation.controller?.isRingAbsent === true && !podReady && !markedNotReady && !terminating;
   const steps = members
     .filter((worker) => worker.outdated === true && (isDown(worker) || isIdle(worker)))
+    .filter((worker) => worker.id === target?.pod || !isSpared(worker, scope, observation.wallMs))
     .map(deletePodStep);
   const plan: RolloutPlan = {
     restarting: null,
@@ -67,11 +77,6 @@ export function planRollout(
     outdated,
     waitingFor: '',
     stuck: false,
-  };
-  const scope: RolloutScope = {
-    members: members.filter((worker) => worker.id === target?.pod || !isWaitingForCapacity(worker)),
-    fullyReplicated: view.fullyReplicated,
-    ring: observation.controller?.ring ?? null,
   };
   if (target !== null) continueRestart(target, scope, plan);
   else if (outdated.length > 0) chooseNext(scope, leaving, plan);
@@ -83,6 +88,20 @@ export function planRollout(
     plan.waitingFor = `${broken.id} is failing after the update: ${broken.failure}`;
   }
   return plan;
+}
+
+/**
+ * Whether an outdated pod that is down gets time to recover, because no pod with the current template runs. The
+ * time is limited, because those pods can be down for another reason, and the template may be the remedy.
+ */
+function isSpared({ hasReplicas, pod }: ObservedWorker, { members }: RolloutScope, wallMs: number): boolean {
+  if (!hasReplicas || pod === null || unreadyMs(pod, wallMs) >= recoveryMs) return false;
+  const updated = members.filter((worker) => worker.outdated === false || worker.pod === null);
+  return updated.length > 0 && !updated.some((worker) => worker.podReady || isRunning(worker));
+}
+
+function isRunning({ worker }: ObservedWorker): boolean {
+  return worker !== null && worker.state !== 'unreachable' && worker.state !== 'starting';
 }
 
 /** The part of the cluster that a rolling restart considers. */
@@ -183,9 +202,9 @@ function deletePodStep(worker: ObservedWorker): RolloutStep {
  * Whether both the controller and the kubelet report the worker as down, in which case deleting its pod is
  * safe. A degraded worker counts as down unless a partition needs its vote.
  */
-function isDown({ podReady, markedNotReady, terminating, worker, isDispensable }: ObservedWorker): boolean {
-  if (podReady || markedNotReady || terminating) return false;
-  return isDispensable || worker === null || worker.state === 'unreachable' || worker.state === 'starting';
+function isDown(worker: ObservedWorker): boolean {
+  if (worker.podReady || worker.markedNotReady || worker.terminating) return false;
+  return worker.isDispensable || !isRunning(worker);
 }
 
 /** Returns the condition that must be met before the pod can be deleted, or '' if it can be deleted now. */

@@ -144,6 +144,20 @@ const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?:
       awaited: /kv-worker-0 is failing after the update: CrashLoopBackOff: back-off/,
       stuck: true,
     },
+    ...(['broken', 'unready', 'none'] as const).map((pod) => ({
+      name: `keeps an outdated pod that is down while the only new pod does not run (${pod})`,
+      sketch: {
+        workers: [{ pod, state: 'unreachable' }, { ...old, pod: 'unready', state: 'unreachable' }, old],
+        mark: 'kv-worker-0/before',
+      } satisfies StateDescription,
+      steps: [],
+      stuck: pod === 'broken',
+    })),
+    {
+      name: 'deletes an outdated pod that is down while a new pod runs without a quorum',
+      sketch: { workers: [{ pod: 'unready' }, { ...old, pod: 'broken', state: 'unreachable' }, old] },
+      steps: ['delete kv-worker-1 pod-1 101'],
+    },
     {
       name: 'immediately deletes an outdated pod that is broken',
       sketch: {
@@ -183,6 +197,19 @@ describe('a rolling update', () => {
     if (awaited !== undefined) expect(rollout.waitingFor).toMatch(awaited);
     expect(rollout.stuck).toBe(stuck);
   });
+
+  it.each([true, false])(
+    'spares a pod that is down for a limited time (the new pod has replicas: %s)',
+    (holds) => {
+      const down = { pod: 'broken', state: 'unreachable' } as const;
+      const state = buildObservedState({
+        workers: [{ ...down, holds, node: 'a' }, { ...old, ...down }, old, old],
+      });
+      const stepsAfter = (ms: number) => planCluster({ ...state, wallMs: state.wallMs + ms }).rollout.steps;
+      expect(stepsAfter(0)).toEqual([]);
+      expect(stepsAfter(300_000)).toMatchObject([{ type: 'deletePod', id: 'kv-worker-1' }]);
+    },
+  );
 
   it('asks only the worker that is marked for restart to hand over its primaries', () => {
     const { expected } = planCluster(
