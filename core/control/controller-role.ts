@@ -6,8 +6,10 @@
  * Safety does not depend on this. It prevents controllers with different views from undoing each other's decisions.
  */
 import type { ControllerClaim } from '../protocol/messages/control-message.js';
+import type { RingRecord } from '../ring/ring-record.js';
 import { isRuleEnabled } from '../safety-rules.js';
 import type { ControllerComponents } from './controller-components.js';
+import { replicaHostingWorkers } from './ring/membership.js';
 import type { WorkerRecord } from './workers/worker-directory.js';
 
 /** Without the ring store, an `exhausted` controller cannot fail over some partitions, and a `blocked` one none. */
@@ -42,8 +44,6 @@ export class ControllerRole {
     const { record } = updater;
     this.standbyRank = this.assessRank();
     const live = workers.all().filter(({ liveness }) => liveness !== 'dead');
-    // A controller on the minority side of a network partition would report the majority as failed.
-    const reachesHalf = record !== null && 2 * live.length >= Object.keys(record.members).length;
     // A worker that is reached through a relay sends no heartbeats.
     const direct = live.filter(({ via }) => via === null);
     const unclaimed = direct.filter(
@@ -53,7 +53,7 @@ export class ControllerRole {
         !claims.some((claim) => this.yieldsTo(claim)),
     );
     const wasActing = this.isActing;
-    this.isSubstitute = reachesHalf && 2 * unclaimed.length > direct.length;
+    this.isSubstitute = record !== null && 2 * unclaimed.length > direct.length && reachesHalf(record, live);
     if (this.isActing === wasActing) return;
     this.components.logEvent(
       this.isActing ? 'running failovers without the Lease' : 'leaving failovers to another controller',
@@ -75,4 +75,14 @@ export class ControllerRole {
     if (id === this.id || !isRuleEnabled('standby-yields')) return false;
     return rank === this.standbyRank ? !this.isSubstitute || id < this.id : rank > this.standbyRank;
   }
+}
+
+/**
+ * Returns whether half of all workers are live, or half of those with replicas, because the others may never have
+ * started. A controller on the minority side of a network partition would report the majority as failed.
+ */
+function reachesHalf(record: RingRecord, live: readonly WorkerRecord[]): boolean {
+  if (2 * live.length >= Object.keys(record.members).length) return true;
+  const hosts = replicaHostingWorkers(record);
+  return 2 * live.filter(({ id }) => hosts.has(id)).length >= hosts.size;
 }

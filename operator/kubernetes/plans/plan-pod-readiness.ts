@@ -22,10 +22,11 @@ export interface PodNotReadyUpdate {
 export function planNotReadyPods(observation: ObservedState, view: ObservedCluster): PodNotReadyUpdate[] {
   const { controller, wallMs } = observation;
   if (controller?.settled !== true || controller.ring === null) return [];
-  const reached = view.workers.filter(({ worker }) => worker !== null && isReached(worker.state));
-  // If fewer than half of the workers are reachable, the operator itself is probably the one that is
-  // partitioned.
-  if (2 * reached.length < view.workers.length) return [];
+  // A worker without replicas may never have started, so its silence proves nothing.
+  const hosts = view.workers.filter(({ hasReplicas }) => hasReplicas);
+  const reached = hosts.filter(({ worker }) => worker !== null && isReached(worker.state));
+  // If fewer than half of them are reachable, the operator itself is probably the one that is partitioned.
+  if (2 * reached.length < hosts.length) return [];
   return view.workers.flatMap(({ pod, podReady, worker }) => {
     if (pod === null || !podReady || (worker?.state !== 'unreachable' && worker?.state !== 'degraded'))
       return [];

@@ -43,6 +43,13 @@ describe('the operator marking the pods of dead workers as not ready', () => {
     ).toEqual([]);
   });
 
+  it('does not count workers that have never started', () => {
+    const pending = { state: 'starting', pod: 'unready', holds: false } as const;
+    expect(withdrawn({ workers: [{}, { state: 'unreachable' }, {}, pending, pending] })).toEqual([
+      'kv-worker-1',
+    ]);
+  });
+
   it('marks the pod of a degraded worker, and states the suspect', () => {
     const { notReadyMarks } = planCluster(buildObservedState({ workers: [{}, { state: 'degraded' }, {}] }));
     expect(notReadyMarks).toMatchObject([
