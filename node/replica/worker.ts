@@ -223,6 +223,11 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     return this.machine.health.degradedWorkers();
   }
 
+  /** Returns whether the disk of this worker or a peer has stalled. */
+  isDiskStalled(id: WorkerId): boolean {
+    return this.machine.health.isDiskStalled(id);
+  }
+
   /** Returns the ID of the local store of this worker or a peer, or undefined if the peer is not connected. */
   storeIdOf(id: WorkerId): string | undefined {
     const { self, peers } = this.machine.context;

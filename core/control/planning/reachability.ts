@@ -29,6 +29,18 @@ export function primaryReachesQuorum(view: PlannerInput, record: PartitionRecord
 }
 
 /**
+ * Returns the voters whose stalled disks keep a partition from committing writes before their deadline. They are
+ * not necessarily degraded, because a fault that most workers share identifies none of them.
+ */
+export function blockingDisks(view: PlannerInput, record: PartitionRecord): WorkerId[] {
+  const health = new HealthComparison(view.limits, view.now);
+  const live = liveVoters(view, record).flatMap(({ id }) => view.workers.get(id) ?? []);
+  const stalled = live.filter((worker) => health.isDiskStalled(worker)).map(({ id }) => id);
+  const hasQuorum = live.length - stalled.length >= commitQuorumSize(record.voters.length);
+  return hasQuorum && !stalled.includes(record.primary.id) ? [] : stalled;
+}
+
+/**
  * Returns whether the primary cannot reach a majority, while another voter can reach a majority without it.
  */
 export function isPrimaryPartitioned(view: PlannerInput, partition: number): boolean {

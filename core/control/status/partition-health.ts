@@ -7,7 +7,7 @@ import { type PlannerInput, servingPrimaryReport } from '../planning/planner-inp
 import type { ReconfigurationOutcome } from '../reconfiguration-task.js';
 import { ReconfigurationEventBatcher, type ReconfigurationEvent } from './reconfiguration-events.js';
 import { OutOfSyncPartitionTracker } from './out-of-sync-partitions.js';
-import { primaryReachesQuorum } from '../planning/reachability.js';
+import { blockingDisks, primaryReachesQuorum } from '../planning/reachability.js';
 
 /**
  * Time for which a partition may be without a serving primary before it is reported as unavailable, in
@@ -26,6 +26,8 @@ export class PartitionHealthTracker {
   private readonly unavailableSince = new Map<number, number>();
   /** Reason why the last reconfiguration of each partition failed. */
   private readonly failures = new Map<number, Pick<ReconfigurationOutcome, 'reason' | 'lostData'>>();
+  /** The stalled disks that keep a serving primary from committing writes, by partition. */
+  private readonly stalledDisks = new Map<number, string>();
   private readonly outcomeEvents = new ReconfigurationEventBatcher();
   private readonly quorumEvents: ReconfigurationEvent[] = [];
   private withoutQuorum = 0;
@@ -39,10 +41,13 @@ export class PartitionHealthTracker {
   update(view: PlannerInput, absent: ReadonlyMap<number, string>): void {
     this.settling.update(view);
     const reasons = new Map(absent);
+    this.stalledDisks.clear();
     for (const [partition, record] of view.record.partitions.entries()) {
       if (servingPrimaryReport(view, partition) !== null && primaryReachesQuorum(view, record)) {
         this.unavailableSince.delete(partition);
         this.failures.delete(partition);
+        const stalled = blockingDisks(view, record);
+        if (stalled.length > 0) this.stalledDisks.set(partition, stalled.join(', '));
       } else if (!this.unavailableSince.has(partition)) this.unavailableSince.set(partition, view.now);
       const reason = this.unavailableReason(partition, view.now);
       if (reason !== '' && !reasons.has(partition)) reasons.set(partition, reason);
@@ -69,6 +74,8 @@ export class PartitionHealthTracker {
    * finishes before an administrator could react.
    */
   unavailableReason(partition: number, now: number): string {
+    const stalled = this.stalledDisks.get(partition);
+    if (stalled !== undefined) return `disk operations have stalled on ${stalled}`;
     const forMs = now - (this.unavailableSince.get(partition) ?? now);
     const failure = this.failures.get(partition);
     if (forMs < (failure === undefined ? failoverMs : failedFailoverMs)) return '';

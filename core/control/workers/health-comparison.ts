@@ -40,6 +40,10 @@ export class HealthComparison {
     return { suspect: 'network', severity: broken > 0 ? severities.partitioned : severities.slow };
   }
 
+  isDiskStalled(worker: WorkerRecord): boolean {
+    return this.reportOf(worker)?.isDiskStalled ?? false;
+  }
+
   disk(worker: WorkerRecord): Delay {
     return this.reportOf(worker)?.disk ?? noDelay;
   }

@@ -54,8 +54,7 @@ class BootState {
   /** For each other worker that this worker has reported on, whether it is connected to that worker. */
   peers = new Map<WorkerId, boolean>();
   /** The latest health signal and its arrival time, or null if the worker's current process has sent none. */
-  health: { at: number; disk: Delay; network: Map<WorkerId, Delay>; busyMs: Record<Suspect, number> } | null =
-    null;
+  health: (Omit<HealthReport, 'network'> & { at: number; network: Map<WorkerId, Delay> }) | null = null;
   /**
    * The worker's latest report about its database files, or null if it has sent none. `lastSeenAt` is the
    * time after which the ring must have been read for the files to be verified.

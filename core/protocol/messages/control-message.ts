@@ -245,6 +245,7 @@ const delayFields = { medianMs: timeCodec, maxMs: timeCodec };
 /** See `HealthReport`. */
 const health = struct({
   disk: struct(delayFields),
+  isDiskStalled: boolean,
   network: list(struct({ id: identifierCodec, ...delayFields }), 1_024),
   busyMs: struct({ disk: timeCodec, network: timeCodec }),
 });

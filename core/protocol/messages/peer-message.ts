@@ -302,10 +302,14 @@ const ringVersion = struct({ version: safeIntegerCodec, epochSum: safeIntegerCod
 const ring = struct({ payload: entryBytesCodec });
 
 /**
- * Measures the round-trip time. `sentAt` is the sender's monotonic time, which the `pong` repeats. `isDiskSlow` asks
- * the receiver to measure its own disk for comparison.
+ * Measures the round-trip time. `sentAt` is the sender's monotonic time, which the `pong` repeats. A `disk` that is
+ * not normal asks the receiver to measure its own disk for comparison.
  */
-const ping = struct({ sentAt: timeCodec, isDiskSlow: boolean, padding: entryBytesCodec });
+const ping = struct({
+  sentAt: timeCodec,
+  disk: stringEnum(['normal', 'slow', 'stalled']),
+  padding: entryBytesCodec,
+});
 const pong = struct({ sentAt: timeCodec });
 
 /** The codec of each peer message kind. Kinds are numbered by position, so add new ones at the end. */

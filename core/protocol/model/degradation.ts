@@ -20,6 +20,8 @@ export interface Delay {
 /** A worker's measurements of about the last two seconds. */
 export interface HealthReport {
   disk: Delay;
+  /** Whether writes have been waiting for the disk for longer than the request deadline. */
+  isDiskStalled: boolean;
   /** The round-trip time to each other member of the ring. */
   network: (Delay & { id: WorkerId })[];
   /** The delay that is explained by the worker's load, or by a lack of CPU on its host. */

@@ -33,6 +33,7 @@ export type DiskGauges = Record<'logWrites' | 'logReads' | 'table', DelayGauge>;
 class Link {
   readonly gauge = new DelayGauge();
   readonly delays = new SampleWindow();
+  isDiskStalled = false;
 
   constructor(
     readonly bootId: string | undefined,
@@ -47,6 +48,8 @@ export class HealthMonitor {
     table: new DelayGauge(),
   };
   private readonly diskDelays = new SampleWindow();
+  /** The disk delays that block writes. Those of the table do so only at the apply lag limit. */
+  private readonly writeDelays = new SampleWindow();
   private readonly load = { disk: new SampleWindow(), network: new SampleWindow() };
   private readonly links = new Map<WorkerId, Link>();
   private totals = { cpuMs: 0, peerBytes: 0, loggedBytes: 0 };
@@ -82,13 +85,16 @@ export class HealthMonitor {
     );
     return {
       disk: this.diskDelays.summarize(),
+      isDiskStalled: this.isDiskStalled(this.context.self.id),
       network: Array.from(this.links, ([id, { delays }]) => ({ id, ...delays.summarize() })),
       busyMs: { disk: this.load.disk.summarize().maxMs, network },
     };
   }
 
-  ping(from: WorkerId, { sentAt, isDiskSlow }: PeerMessageOf<'ping'>): void {
-    this.isDiskProbeWanted ||= isDiskSlow;
+  ping(from: WorkerId, { sentAt, disk }: PeerMessageOf<'ping'>): void {
+    this.isDiskProbeWanted ||= disk !== 'normal';
+    const link = this.links.get(from);
+    if (link !== undefined) link.isDiskStalled = disk === 'stalled';
     this.context.send(from, { type: 'pong', sentAt });
   }
 
@@ -100,6 +106,13 @@ export class HealthMonitor {
   announce(workers: readonly DegradedWorker[]): void {
     const { now, limits } = this.context;
     this.announcement = { workers, until: now + announcementHeartbeats * limits.heartbeatIntervalMs };
+  }
+
+  /** Returns whether the disk of this worker or a peer has stalled, whether or not the worker is degraded. */
+  isDiskStalled(worker: WorkerId): boolean {
+    const { self, limits } = this.context;
+    if (worker === self.id) return this.writeDelays.summarize().medianMs >= limits.requestDeadlineMs;
+    return this.links.get(worker)?.isDiskStalled ?? false;
   }
 
   degradedWorkers(): readonly DegradedWorker[] {
@@ -147,8 +160,10 @@ export class HealthMonitor {
     const tableMs = table.take(now) - allowanceMs.table;
     // On a full disk, the table waits for space. That condition is reported and handled separately.
     const batchMs = Math.max(logReads.take(now) - allowanceMs.logReads, diskPressure.isHigh ? 0 : tableMs);
-    const delayMs = Math.max(logWrites.take(now), isRuleEnabled('all-disk-queues-measured') ? batchMs : 0);
+    const logMs = logWrites.take(now);
+    const delayMs = Math.max(logMs, isRuleEnabled('all-disk-queues-measured') ? batchMs : 0);
     this.diskDelays.add(delayMs);
+    this.writeDelays.add(this.context.lagRejects.writes ? delayMs : logMs);
     const isSlow = delayMs > limits.degradedLatencyMs;
     const isDue = isSlow || this.isDiskProbeWanted || now - logWrites.since >= idleDiskProbeMs;
     this.isDiskProbeWanted = false;
@@ -158,6 +173,8 @@ export class HealthMonitor {
 
   private samplePeers(isDiskSlow: boolean): void {
     const { now, ring, self, peers } = this.context;
+    const slowness = this.isDiskStalled(self.id) ? 'stalled' : 'slow';
+    const disk = isDiskSlow ? slowness : 'normal';
     const members = ring?.members ?? {};
     for (const id of this.links.keys()) if (!Object.hasOwn(members, id)) this.links.delete(id);
     for (const id of Object.keys(members)) {
@@ -169,7 +186,7 @@ export class HealthMonitor {
       if (now < link.measuredFrom) continue;
       link.delays.add(link.gauge.take(now));
       if (!link.gauge.isWaiting) link.gauge.begin(now);
-      if (bootId !== undefined) this.context.send(id, { type: 'ping', sentAt: now, isDiskSlow, padding });
+      if (bootId !== undefined) this.context.send(id, { type: 'ping', sentAt: now, disk, padding });
     }
   }
 }

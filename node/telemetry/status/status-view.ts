@@ -117,6 +117,7 @@ export interface LocalWorkerState {
   isConnected(peer: WorkerId): boolean;
   /** Returns whether a reachable worker still has the local store of a replica, and not a new volume. */
   hasStore(replica: ReplicaIdentity): boolean;
+  isDiskStalled(worker: WorkerId): boolean;
   /** Returns the likely cause if the controller has declared the worker degraded. */
   suspectOf(worker: WorkerId): Suspect | undefined;
   /** Returns the age of a partition's pending reconfiguration in milliseconds, or 0 if there is none. */
@@ -155,14 +156,16 @@ export function buildStatusResponse(ring: RingRecord | null, localState: LocalWo
     const url = httpUrl(member.host, member.clientPort, localState.isSecure);
     const up = isReachable(localState, id);
     const ownView = !up ? 'unreachable' : member.state === 'draining' ? 'draining' : 'ready';
-    const suspect = localState.suspectOf(id);
+    const suspect = localState.suspectOf(id) ?? (up && localState.isDiskStalled(id) ? 'disk' : undefined);
     const state = suspect === undefined ? ownView : 'degraded';
     const pid = id === localState.id ? localState.pid : (localState.pidOf?.(id) ?? null);
     workers.set(id, { id, url, pid, state, suspect, zone: member.zone, primaries: 0, replicas: 0 });
   }
   for (const [partition, record] of ring.partitions.entries()) {
-    const isStuck = localState.reconfigurationAgeMs(partition) >= reconfigurationMs;
-    const usable = isStuck ? 0 : reachableVoters(record, localState).length;
+    const isStuck =
+      localState.reconfigurationAgeMs(partition) >= reconfigurationMs ||
+      localState.isDiskStalled(record.primary.id);
+    const usable = isStuck ? 0 : writableVoters(record, localState).length;
     const isFull = !isStuck && healthyVoters(record, localState) >= ring.replicationFactor;
     countPartition(record, usable, isFull, partitions);
     const primary = workers.get(record.primary.id);
@@ -182,8 +185,8 @@ export function buildStatusResponse(ring: RingRecord | null, localState: LocalWo
 /**
  * Adds one partition to `totals`, the number of partitions in each health state.
  *
- * @param usable - The number of the partition's voting replicas that this worker can reach. Pass 0 if the
- *   partition is stuck in a reconfiguration.
+ * @param usable - The number of the partition's voting replicas that can store a write. Pass 0 if the
+ *   partition is stuck in a reconfiguration, or the disk of its primary has stalled.
  */
 function countPartition(
   record: PartitionRecord,
@@ -236,6 +239,10 @@ function reachableVoters({ voters }: PartitionRecord, localState: LocalWorkerSta
     .map(({ id }) => id);
 }
 
+function writableVoters(record: PartitionRecord, localState: LocalWorkerState): WorkerId[] {
+  return reachableVoters(record, localState).filter((id) => !localState.isDiskStalled(id));
+}
+
 function healthyVoters(record: PartitionRecord, localState: LocalWorkerState): number {
-  return reachableVoters(record, localState).filter((id) => localState.suspectOf(id) === undefined).length;
+  return writableVoters(record, localState).filter((id) => localState.suspectOf(id) === undefined).length;
 }

@@ -31,6 +31,7 @@ export class RunningApi {
       isConnected: (peer: string) => peer === 'b',
       reconfigurationAgeMs: () => this.reconfigurationAgeMs,
       hasStore: () => true,
+      isDiskStalled: () => false,
       suspectOf: () => undefined,
       lag: () => null,
       quarantine: { count: 2, bytes: 3_000, retainedCount: 1, retainedBytes: 1_000 },

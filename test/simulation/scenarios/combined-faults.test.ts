@@ -31,6 +31,40 @@ it.each<[string, number, () => unknown]>([
   for (const key of keys) expect(run(`put 3 ${key} late`)).toEqual([expect.stringMatching(/^applied/)]);
 });
 
+it.each([
+  [2, 3],
+  [3, 3],
+  [2, 4],
+  [3, 4],
+  [4, 4],
+])('reports unavailable partitions within ten seconds if %i of %i disks stall', (stalled, workers) => {
+  start(workers);
+  const status = () => present(scenario.cluster.controllers[0]?.run).controller.status();
+  const seenByWorker = () =>
+    status().workers.filter(({ id }) => present(node(3).run).worker.isDiskStalled(id));
+  for (let number = 1; number <= stalled; number += 1) node(number).disk.stalled = 'syncs';
+  run(...keys.map((key) => `&put 3 ${key} early`));
+  for (const waitMs of [10_000, 20_000]) {
+    run(`run ${waitMs}`);
+    expect(status()).toMatchObject({
+      phase: 'unavailable',
+      waitingFor: expect.stringContaining('have stalled on w'),
+    });
+    expect(seenByWorker()).toHaveLength(stalled);
+  }
+  scenario.cluster.heal();
+  run('recovered', 'run 60000');
+  expect([status().phase, seenByWorker()]).toEqual(['ready', []]);
+});
+
+it('reports no unavailable partitions while all tables stall but writes succeed', () => {
+  start(3);
+  for (const number of [1, 2, 3]) node(number).disk.stalled = 'table';
+  run(...keys.map((key) => `put 3 ${key} early`), 'run 20000');
+  for (const key of keys) expect(run(`put 3 ${key} late`)).toEqual([expect.stringMatching(/^applied/)]);
+  expect(present(scenario.cluster.controllers[0]?.run).controller.status().partitions.withoutQuorum).toBe(0);
+});
+
 it('keeps a degraded worker out of service without a controller, until its fault ends', () => {
   start(4);
   run('partition 1|2', 'run 5000', 'controller stop', 'run 30000');

@@ -46,6 +46,7 @@ class Cluster {
           at: this.now,
           disk: delay(delays[worker.id]),
           network,
+          isDiskStalled: false,
           busyMs: { disk: busyMs, network: busyMs },
         };
       }

@@ -226,6 +226,7 @@ describe.each([
       pid: 1,
       isConnected: (peer) => peer !== id || isConnected,
       hasStore: () => true,
+      isDiskStalled: () => false,
       suspectOf: (worker) => (worker === id ? 'disk' : undefined),
       reconfigurationAgeMs: () => 0,
       lag: () => null,
@@ -237,21 +238,28 @@ describe.each([
 });
 
 it.each([
-  [0, 'ready'],
-  [1, 'degraded'],
-  [2, 'unavailable'],
-])('a worker that reaches all voters, %i of them with a new volume, reports %s', (count, phase) => {
-  const ring = new PlannerFixture().view().record;
-  const emptied = ring.partitions[0]?.voters.slice(0, count).map(({ id }) => id) ?? [];
-  const status = buildStatusResponse(ring, {
-    id: 'a',
-    pid: 1,
-    isConnected: () => true,
-    hasStore: ({ id }) => !emptied.includes(id),
-    suspectOf: () => undefined,
-    reconfigurationAgeMs: () => 0,
-    lag: () => null,
-    quarantine: { count: 0, bytes: 0, retainedCount: 0, retainedBytes: 0 },
-  });
-  expect(status.phase).toBe(phase);
-});
+  [0, '', 'ready'],
+  [1, '', 'degraded'],
+  [2, '', 'unavailable'],
+  [0, 'c', 'degraded'],
+  [0, 'bc', 'unavailable'],
+  [0, 'a', 'unavailable'],
+])(
+  'a worker that reaches all voters, with %i new volumes and stalled disks %j, reports %s',
+  (count, stalled, phase) => {
+    const ring = new PlannerFixture().view().record;
+    const emptied = ring.partitions[0]?.voters.slice(0, count).map(({ id }) => id) ?? [];
+    const status = buildStatusResponse(ring, {
+      id: 'a',
+      pid: 1,
+      isConnected: () => true,
+      hasStore: ({ id }) => !emptied.includes(id),
+      isDiskStalled: (id) => stalled.includes(id),
+      suspectOf: () => undefined,
+      reconfigurationAgeMs: () => 0,
+      lag: () => null,
+      quarantine: { count: 0, bytes: 0, retainedCount: 0, retainedBytes: 0 },
+    });
+    expect(status.phase).toBe(phase);
+  },
+);
