@@ -1,4 +1,7 @@
 /** Runs the sequence of `kind:demo` on a local cluster, with a real Prometheus and the dashboards of the chart. */
+import { once } from 'node:events';
+import { createServer, request, type IncomingMessage } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { itWith } from '../../support/conditional-tests.js';
 import { loadScript } from '../../support/scripts.js';
@@ -64,4 +67,40 @@ it('the demo fails if acknowledged writes are missing', async () => {
     log: () => undefined,
   });
   await expect(demo).rejects.toThrow(/\d+ of \d+ acknowledged writes were lost/);
+});
+
+/** Runs the demo through a proxy that returns `status` for the second write, after the worker has applied it. */
+async function runWithFailedWrite(status: number): Promise<{ output: string; replays: number }> {
+  let [writes, replays] = [0, 0];
+  const proxy = createServer((incoming, response) => {
+    const { method, headers, url = '' } = incoming;
+    const onReply = (reply: IncomingMessage) => {
+      if (method === 'PUT') writes += 1;
+      if ('idempotency-replayed' in reply.headers) replays += 1;
+      reply.pipe(response.writeHead(method === 'PUT' && writes === 2 ? status : (reply.statusCode ?? 502)));
+    };
+    incoming.pipe(request(cluster.workerUrl(0) + url, { method, headers }, onReply));
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const lines: string[] = [];
+  await runDemo({
+    ...common(),
+    urls: [`http://127.0.0.1:${(proxy.address() as AddressInfo).port}`],
+    prometheusUrl: null,
+    seconds: { steady: 0, outage: 0 },
+    killWorker: () => until('a write has failed', () => writes >= 2),
+    restartWorker: () => undefined,
+    log: (line: string) => lines.push(line),
+  }).finally(() => proxy.close());
+  return { output: lines.join('\n'), replays };
+}
+
+it('the demo retries a write with an unknown outcome, without applying it twice', async () => {
+  const { output, replays } = await runWithFailedWrite(504);
+  expect(output).toMatch(/succeeded and 0 failed.*Retries: [1-9]/);
+  expect(replays).toBeGreaterThan(0);
+});
+
+it('the demo fails if a request fails', async () => {
+  await expect(runWithFailedWrite(500)).rejects.toThrow('1 requests failed');
 });

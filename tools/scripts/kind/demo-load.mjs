@@ -1,8 +1,12 @@
 // Generates the load of kind:demo, and verifies that no acknowledged write is lost.
 import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 const tickMs = 20;
+/** Time limit of a request, including its retries. */
 const requestTimeoutMs = 15_000;
+const retryDelayMs = 100;
+const retryableStatuses = [429, 503, 504];
 /** Requests that are due while this many are in flight are not sent, so that a slow host is not overloaded. */
 const maxInFlight = 64;
 const maxWrites = 100_000;
@@ -10,8 +14,8 @@ const ttlSeconds = 3_600;
 const batchSize = 500;
 
 /**
- * Alternates between writing a new key and reading an acknowledged one, at a fixed rate. It does not retry, so
- * every failure is counted. Each key's value is its own name, and the keys expire after an hour.
+ * Alternates between writing a new key and reading an acknowledged one, at a fixed rate. Like an application, it
+ * retries with an idempotency key. Each key's value is its own name, and the keys expire after an hour.
  */
 export class DemoLoad {
   /** Keys whose writes were acknowledged. */
@@ -32,7 +36,7 @@ export class DemoLoad {
 
   /** Starts the load. Throws if the cluster rejects a first write. */
   async start(ratePerSecond) {
-    await this.#write(this.#urls[0]);
+    await this.#write();
     let due = 0;
     let last = Date.now();
     this.#timer = setInterval(() => {
@@ -48,7 +52,7 @@ export class DemoLoad {
     await Promise.all(this.#inFlight);
   }
 
-  /** Returns `{ succeeded, failed, slowestMs, lastError }` for the requests completed since the previous call. */
+  /** Returns `{ succeeded, failed, retries, slowestMs, lastError }` for the time since the previous call. */
   takeInterval() {
     const interval = this.#interval;
     this.#interval = newInterval();
@@ -60,7 +64,7 @@ export class DemoLoad {
     for (let start = 0; start < this.acknowledged.length; start += batchSize) {
       const keys = this.acknowledged.slice(start, start + batchSize);
       const body = JSON.stringify(keys.map((key) => ({ op: 'get', key })));
-      const { results } = JSON.parse(await request(`${this.#urls[0]}/v1/batch`, { method: 'POST', body }));
+      const { results } = JSON.parse(await this.#request('/v1/batch', { method: 'POST', body }));
       for (const [index, key] of keys.entries()) if (results[index].value !== key) this.#lost.add(key);
     }
     return [...this.#lost];
@@ -68,10 +72,9 @@ export class DemoLoad {
 
   #send() {
     this.#sent += 1;
-    const url = this.#urls[Math.floor(this.#sent / 2) % this.#urls.length];
     const isWrite = this.#sent % 2 === 0 && this.acknowledged.length < maxWrites;
     const startedAt = Date.now();
-    const pending = (isWrite ? this.#write(url) : this.#read(url))
+    const pending = (isWrite ? this.#write() : this.#read())
       .then(
         () => (this.#interval.succeeded += 1),
         (error) => {
@@ -86,29 +89,50 @@ export class DemoLoad {
     this.#inFlight.add(pending);
   }
 
-  async #write(url) {
+  async #write() {
     const key = `${this.#prefix}${this.#sent}`;
-    const headers = { 'Content-Type': 'text/plain' };
-    await request(`${url}/v1/kv/${key}?ttl=${ttlSeconds}`, { method: 'PUT', body: key, headers });
+    const headers = { 'Content-Type': 'text/plain', 'Idempotency-Key': randomUUID() };
+    await this.#request(`/v1/kv/${key}?ttl=${ttlSeconds}`, { method: 'PUT', body: key, headers });
     this.acknowledged.push(key);
   }
 
-  async #read(url) {
+  async #read() {
     const key = this.acknowledged[Math.floor(Math.random() * this.acknowledged.length)];
-    if ((await request(`${url}/v1/kv/${key}`, {}, 404)) !== key) this.#lost.add(key);
+    if ((await this.#request(`/v1/kv/${key}`, { method: 'GET' }, 404)) !== key) this.#lost.add(key);
+  }
+
+  /**
+   * Sends a request, retries it on the next worker if necessary, and returns the response body.
+   *
+   * @throws Error unless the final status is 2xx or `acceptedStatus`.
+   */
+  async #request(target, options, acceptedStatus) {
+    const signal = AbortSignal.timeout(requestTimeoutMs);
+    for (let index = Math.floor(this.#sent / 2); ; index += 1) {
+      const url = this.#urls[index % this.#urls.length] + target;
+      const { ok, status, body, retryAfterMs } = await attempt(url, { ...options, signal });
+      if (ok || status === acceptedStatus) return body;
+      const message = `${options.method} ${target} returned ${status ?? 'no response'}: ${body.trim()}`;
+      if (signal.aborted || (status !== null && !retryableStatuses.includes(status)))
+        throw new Error(message);
+      this.#interval.retries += 1;
+      this.#interval.lastError = `retried: ${message}`;
+      await sleep(Math.max(retryDelayMs, retryAfterMs));
+    }
   }
 }
 
 function newInterval() {
-  return { succeeded: 0, failed: 0, slowestMs: 0, lastError: undefined };
+  return { succeeded: 0, failed: 0, retries: 0, slowestMs: 0, lastError: undefined };
 }
 
-/** Sends a request and returns the response body. Throws unless its status is 2xx or `acceptedStatus`. */
-async function request(url, options, acceptedStatus) {
-  const response = await fetch(url, { ...options, signal: AbortSignal.timeout(requestTimeoutMs) });
-  const body = await response.text();
-  if (response.ok || response.status === acceptedStatus) return body;
-  throw new Error(
-    `${options.method ?? 'GET'} ${new URL(url).pathname} returned ${response.status}: ${body.trim()}`,
-  );
+/** Sends a request once. If there is no response, `status` is null and `body` is the reason. */
+async function attempt(url, options) {
+  try {
+    const response = await fetch(url, options);
+    const retryAfterMs = Number(response.headers.get('Retry-After')) * 1_000;
+    return { ok: response.ok, status: response.status, body: await response.text(), retryAfterMs };
+  } catch (error) {
+    return { ok: false, status: null, body: error.cause?.message ?? error.message, retryAfterMs: 0 };
+  }
 }

@@ -12,17 +12,19 @@ const reportIntervalMs = 5_000;
  * @param demo.prometheusUrl - The Prometheus that scrapes the cluster, or null to skip the dashboard check.
  * @param demo.labels - The `namespace` and `cluster` labels of the metrics, and the `worker` that is killed.
  * @param demo.seconds - The `steady` time before and after the outage, the `outage`, and the `scrape` interval.
- * @throws Error if a write is lost, the cluster does not recover, or the dashboards do not show the failover.
+ * @throws Error if a write is lost, a request fails despite retries, the cluster does not recover, or the dashboards
+ *   do not show the failover.
  */
 export async function runDemo(demo) {
   const { urls, labels, seconds, log } = demo;
   const load = new DemoLoad(urls);
   const startedAt = Date.now();
-  const total = { succeeded: 0, failed: 0, slowestMs: 0 };
+  const total = { succeeded: 0, failed: 0, retries: 0, slowestMs: 0 };
   const report = async () => {
-    const { succeeded, failed, slowestMs, lastError } = load.takeInterval();
+    const { succeeded, failed, retries, slowestMs, lastError } = load.takeInterval();
     total.succeeded += succeeded;
     total.failed += failed;
+    total.retries += retries;
     total.slowestMs = Math.max(total.slowestMs, slowestMs);
     const elapsed = `${Math.round((Date.now() - startedAt) / 1_000)} s`.padStart(7);
     const requests = `${succeeded} requests succeeded, ${failed} failed, slowest ${slowestMs} ms`;
@@ -49,9 +51,10 @@ export async function runDemo(demo) {
   }
   await report();
   log(
-    `\nRequests: ${total.succeeded} succeeded and ${total.failed} failed. The slowest took ${total.slowestMs} ms.`,
+    `\nRequests: ${total.succeeded} succeeded and ${total.failed} failed. The slowest took ${total.slowestMs} ms. Retries: ${total.retries}.`,
   );
   await verifyWrites(load, log);
+  if (total.failed > 0) throw new Error(`${total.failed} requests failed`);
   await verifyDashboards(demo, { startedAt, killedAt, endedAt: Date.now() });
 }
 
