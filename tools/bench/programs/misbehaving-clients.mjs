@@ -30,7 +30,8 @@ const baselineClients = 64;
 
 const responses = {};
 const isFinished = () => performance.now() >= endAt;
-const pause = (ms) => new Promise((resolve) => setTimeout(resolve, Math.min(ms, endAt - performance.now())));
+const pause = (ms) =>
+  new Promise((resolve) => setTimeout(resolve, Math.max(0, Math.min(ms, endAt - performance.now()))));
 const random = (count) => Math.floor(Math.random() * count);
 
 function count(client, outcome) {
