@@ -2065,7 +2065,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: "kv"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/part-of: kvorum
 spec:
   cluster: "kv"
@@ -2092,11 +2092,11 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: "kv"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/part-of: kvorum
 spec:
   workers: 4
-  image: "kvorum:0.3.0"
+  image: "kvorum:0.4.0"
   imagePullPolicy: IfNotPresent
   storage:
     size: "10Gi"
@@ -2124,7 +2124,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: "kv"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 spec:
@@ -2147,7 +2147,7 @@ spec:
         app.kubernetes.io/instance: kv
         app.kubernetes.io/name: kvorum
         app.kubernetes.io/part-of: kvorum
-        app.kubernetes.io/version: 0.3.0
+        app.kubernetes.io/version: 0.4.0
       annotations:
         prometheus.io/path: /metrics
         prometheus.io/port: "8080"
@@ -2196,7 +2196,7 @@ spec:
       terminationGracePeriodSeconds: 15
       containers:
         - name: operator
-          image: "kvorum:0.3.0"
+          image: "kvorum:0.4.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -2219,7 +2219,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: KVORUM_WORKER_IMAGE
-              value: "kvorum:0.3.0"
+              value: "kvorum:0.4.0"
             - name: KVORUM_HOST
               value: '::'
             - name: KVORUM_PORT
@@ -2262,7 +2262,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: "kv"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 spec:
@@ -2282,7 +2282,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: "kv"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 rules:
@@ -2318,7 +2318,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: "kv"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 rules:
@@ -2409,7 +2409,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: "kv"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 roleRef:
@@ -2430,7 +2430,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: "kv"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 roleRef:
@@ -2451,7 +2451,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: "kv"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 # Pods must opt in to mounting the token.
@@ -2467,7 +2467,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: "kv"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/part-of: kvorum
     app.kubernetes.io/component: operator
 spec:
@@ -2491,7 +2491,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: "kv"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/part-of: kvorum
 rules:
   - apiGroups: [kvorum.dev]
@@ -2507,7 +2507,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/instance: "kv"
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/part-of: kvorum
 rules:
   - apiGroups: [kvorum.dev]
@@ -2522,7 +2522,7 @@ metadata:
     app.kubernetes.io/instance: kv
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/part-of: kvorum
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
   name: kvorum:default:kv:admin
 rules:
@@ -2577,7 +2577,7 @@ metadata:
     app.kubernetes.io/instance: kv
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/part-of: kvorum
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
   name: kvorum:default:kv:view
 rules:

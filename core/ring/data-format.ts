@@ -2,7 +2,7 @@
  * Data formats. The format in the ring determines what workers may write to their logs and files. Formats are
  * numbered consecutively, and a number is never reused.
  *
- * Format 4 may change without migrations until release 0.4.0, and is stable from then on.
+ * A released format never changes. A change requires a new format and a migration.
  */
 import { assert } from '../assert.js';
 import { KvorumError } from '../errors.js';

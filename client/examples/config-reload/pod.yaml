@@ -11,7 +11,7 @@ spec:
   initContainers:
     # Sidecar. The application starts after the initial sync has written all files.
     - name: config
-      image: kvorum:0.3.0
+      image: kvorum:0.4.0
       restartPolicy: Always
       command: [kvorum, watch, config/, --sync-dir, /config, --, touch, /tmp/all-there]
       env:
@@ -33,7 +33,7 @@ spec:
   containers:
     # Placeholder for the application. Files are replaced atomically, so it never reads a partial value.
     - name: program
-      image: kvorum:0.3.0
+      image: kvorum:0.4.0
       command: [sh, -c, 'while sleep 1; do cat /config/greeting; echo; done']
       volumeMounts:
         - { name: config, mountPath: /config, readOnly: true }
