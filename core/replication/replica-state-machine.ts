@@ -94,7 +94,7 @@ export class ReplicaStateMachine {
   readonly context: ReplicaContext;
   /** The state of cross-partition transactions, for queries between steps. */
   readonly transactions: Pick<TransactionProtocol, 'hasLocks' | 'locksOf' | 'open' | 'isIdle'>;
-  readonly health: Pick<HealthMonitor, 'disk' | 'degradedWorkers' | 'unfitReason'>;
+  readonly health: Pick<HealthMonitor, 'disk' | 'degradedWorkers' | 'isDiskStalled' | 'unfitReason'>;
   private readonly components: ReplicaComponents;
   private readonly ticks: ReplicaTimers;
   private readonly peerRouter: PeerMessageRouter;
