@@ -53,15 +53,6 @@ it('survives two successive crashes without the ring store, and reports that it 
   expect(controller(0).status().ringStore).toMatchObject({ isFailing: false, unrecordedPartitions: 0 });
 });
 
-it('lets the standby fail over although workers without replicas are down', () => {
-  start('workers=5 partitions=4');
-  run('drain 4', 'drain 5', 'run 30000', 'crash 4', 'crash 5', 'run 10000');
-  expect(Object.keys(present(scenario.cluster.ring).members)).toHaveLength(5);
-  expect(primaries()).toContain('w1');
-  run('store down', 'controller stop', 'power 1');
-  expectAvailable(3);
-});
-
 it('fails over while ring updates take seconds', () => {
   start();
   scenario.cluster.ringStore.profile.delayMs = 2_400;

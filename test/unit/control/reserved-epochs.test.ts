@@ -7,6 +7,7 @@ import { wallClockToEpoch } from '../../../core/ring/epoch-bounds.js';
 import { formatRing, parseRing } from '../../../core/ring/ring-json.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+import { buildRing } from '../../support/ring-builder.js';
 import { PlannerFixture } from './planner-fixture.js';
 
 afterEach(enableAllRules);
@@ -62,4 +63,25 @@ it('merges only later elections with the same voters, and keeps a pending attemp
     expect(mergeElections(ring, [{ ...elected, ...change }])).toBe(ring);
   const reset = { ...ring, partitions: [{ ...own, epoch: 0 }] };
   expect(mergeElections(reset, [elected])).toBe(reset);
+});
+
+it.each([
+  [['a', 'b'], true],
+  [['a', 'd'], false],
+])('a standby that reaches %j of five workers, of which three have replicas, acts: %s', (live, isActing) => {
+  const { updater, role, workers } = new ControllerComponents(
+    { ...record, id: 'c1', home: '', limits: defaultLimits },
+    () => undefined,
+    () => undefined,
+  );
+  for (const id of live) Object.assign(workers.ensure(id, 0) ?? {}, fixture.worker(id), { claims: [] });
+  const [member] = Object.values(buildRing(1, 3, 'a').members);
+  const members = Object.fromEntries(
+    ['a', 'b', 'c', 'd', 'e'].map((id) => [id, member]),
+  ) as RingRecord['members'];
+  updater.pump(0);
+  updater.loaded(1, { status: 'loaded', record: { ...record, members }, notes: null, revision: '1' }, 0);
+  role.hasLease = false;
+  role.update(0);
+  expect(role.isActing).toBe(isActing);
 });
