@@ -76,14 +76,15 @@ export class LogArchiveAssignment {
   }
 
   /**
-   * Offers a partition to the first of `candidates` that has not failed to archive it, and returns that worker.
+   * Offers a partition to the next of `candidates` that has not failed to archive it, and returns that worker.
    * The current worker keeps the partition until the offer is accepted, because it may have the only copy of the
-   * unarchived entries.
+   * unarchived entries. An earlier offer without a response is withdrawn.
    */
   offer(partition: number, candidates: readonly WorkerId[]): WorkerId | null {
     const part = this.partitionStates[partition];
-    if (part === undefined || part.worker === null || part.offeredTo !== null) return null;
-    part.offeredTo = candidates.find((id) => !part.failed.has(id)) ?? null;
+    if (part === undefined || part.worker === null) return null;
+    const eligible = candidates.filter((id) => !part.failed.has(id));
+    part.offeredTo = eligible[eligible.indexOf(part.offeredTo ?? '') + 1] ?? eligible[0] ?? null;
     return part.offeredTo;
   }
 

@@ -4,6 +4,7 @@ import {
   LogArchiveCoordinator,
   type LogArchiveOptions,
 } from '../../../core/backup/log-archive-coordinator.js';
+import { LogArchiveAssignment } from '../../../core/backup/log-archive-assignment.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { buildSelectionInput, buildRingAcross } from './fake-backup-workers.js';
 import { ArchivedLogs, FakeLogArchiveWorker } from './fake-log-archive-workers.js';
@@ -149,6 +150,14 @@ describe('the log archive', () => {
     const items = record.partitions.map((_, partition) => ({ partition, seq: logs.of(partition).lastSeq }));
     archive.handleReport('a', { type: 'following', run: 'run-1', items }, scenario.now, input);
     expect([logs.fault(), archive.lossCount]).toEqual(['', 0]);
+  });
+
+  it('offers a partition to the next replica if an offer gets no response', () => {
+    const assignment = new LogArchiveAssignment(1);
+    assignment.assign(0, buildSelectionInput(record, ids));
+    expect([1, 2, 3].map(() => assignment.offer(0, ['c', 'a']))).toEqual(['c', 'a', 'c']);
+    expect([assignment.confirm(0, 'a'), assignment.workerOf(0)]).toEqual([false, 'b']);
+    expect([assignment.confirm(0, 'c'), assignment.workerOf(0)]).toEqual([true, 'c']);
   });
 
   it('waits for a worker that cannot reach the target if only it has the unarchived entries', () => {
