@@ -48,9 +48,11 @@ export function assessRestartSafety(
   const { view } = controllerView;
   const needed = view === null ? new Map<WorkerId, number>() : countDependentPartitions(view);
   const isFullyReplicated = partitions.total > 0 && partitions.fullyReplicated === partitions.total;
+  // A worker without replicas that has never reported may be waiting for a node indefinitely.
+  const joined = workers.filter(({ storeId, replicas }) => view === null || storeId !== '' || replicas > 0);
   return workers.map(({ id, state }) => {
     if (downStates.has(state)) return { id, safe: true, withoutQuorum: 0, reason: '' };
-    const others = workers.filter((other) => other.id !== id);
+    const others = joined.filter((other) => other.id !== id);
     const withoutQuorum = needed.get(id) ?? 0;
     // The partitions of a degraded worker cannot be fully replicated, and the restart may be the remedy.
     const hasEnoughReplicas = state === 'degraded' ? view !== null && withoutQuorum === 0 : isFullyReplicated;

@@ -55,6 +55,19 @@ describe('the check of which workers are safe to restart', () => {
     );
   });
 
+  it('does not wait for a worker that has never started and has no replicas', () => {
+    const safeWithout = (id: string) =>
+      idsOf(
+        safetyOf((fixture) => {
+          fixture.dead(id, 1_000);
+          fixture.worker(id).storeId = '';
+        }),
+        ({ safe }) => safe,
+      );
+    expect(safeWithout('d')).toEqual(['a', 'b', 'c', 'd']);
+    expect(safeWithout('c')).toEqual(['c']);
+  });
+
   it('allows no restart while a replica lags, even if all workers are up', () => {
     const found = safetyOf(lagging('c'));
     expect(idsOf(found, ({ safe }) => safe)).toEqual([]);
