@@ -178,7 +178,9 @@ export async function transaction<Value, Result>(
     } catch (error) {
       if (!(error instanceof ConflictError) || attempt.reads.size === 0) throw error;
       if (error.keys.length > 0 && !error.keys.some((key) => attempt.reads.has(key))) throw error;
-      const pauseMs = maxPauseAfter(performance.now() - startedAt, attempt.hasWrites, remainingMs());
+      // The next commit needs time for only one request, even if this one was retried.
+      const attemptMs = (performance.now() - startedAt) / Math.max(1, error.attempts);
+      const pauseMs = maxPauseAfter(attemptMs, attempt.hasWrites, remainingMs());
       if (pauseMs === undefined) throw error;
       await sleep(Math.random() * pauseMs, signal);
       startedAt = performance.now();

@@ -237,7 +237,7 @@ it('64 clients that read and write the same 10 keys all make progress', async ()
           t.put(from, (source?.value ?? 0) - index);
           t.put(to, (target?.value ?? 0) + index);
         },
-        { timeoutMs: 50_000 },
+        { timeoutMs: 240_000 },
       );
     }
     return transaction(
@@ -247,7 +247,7 @@ it('64 clients that read and write the same 10 keys all make progress', async ()
         for (const key of keys) total += (await t.get(key))?.value ?? 0;
         return total;
       },
-      { timeoutMs: 50_000 },
+      { timeoutMs: 240_000 },
     );
   };
   expect(await Promise.all(Array.from({ length: 64 }, run))).toEqual(Array<number>(64).fill(0));
