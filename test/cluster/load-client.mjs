@@ -29,7 +29,7 @@ const securePort = 443;
 const clock = () => Number(process.hrtime.bigint() / 1_000n) / 1_000;
 
 /**
- * The current plan: { name, targets: [{host, port}], ratePerSecond, keys, writeShare, timeoutMs, retries }
+ * The current plan: { name, targets: [{host, port}], ratePerSecond, keys, timeoutMs, retries }
  */
 let plan = null;
 let agent = null;
@@ -70,9 +70,15 @@ function setProtocol({ name }) {
   secure = { agent: new https.Agent(options), ca, servername: name, port: securePort };
 }
 
+/**
+ * Sends a write or a read. Every other request is random, so that writes of one key overlap. The rest visit the keys
+ * in turn: a measured outage lasts until the key's next request, which chance alone can delay by seconds.
+ */
 function fire(number) {
-  const key = `load/${plan.name}/${Math.floor(Math.random() * plan.keys)}`;
-  const isWrite = Math.random() < plan.writeShare;
+  const slots = 2 * plan.keys;
+  const slot = number % 2 === 0 ? (number / 2) % slots : Math.floor(Math.random() * slots);
+  const key = `load/${plan.name}/${Math.floor(slot / 2)}`;
+  const isWrite = slot % 2 === 0;
   const value = isWrite ? `${plan.valuePrefix ?? plan.name}-${number}` : '';
   void request(isWrite ? 'put' : 'read', key, value, value);
 }

@@ -10,8 +10,6 @@ export interface LoadPlan {
   targets: { host: string; port: number }[];
   ratePerSecond: number;
   keys: number;
-  /** Fraction of requests that are writes, from 0 to 1. */
-  writeShare: number;
   timeoutMs: number;
   /** Prefix of the written values, to distinguish two loads that write the same keys. Defaults to `name`. */
   valuePrefix?: string;

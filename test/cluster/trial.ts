@@ -80,7 +80,7 @@ export interface Installation {
   histories: string;
 }
 
-const loadPlan = { ratePerSecond: 300, keys: 96, writeShare: 0.5, timeoutMs: 6_000 };
+const loadPlan = { ratePerSecond: 300, keys: 96, timeoutMs: 6_000 };
 const warmUpMs = 4_000;
 const afterwardsMs = 5_000;
 const replicationTimeoutMs = 300_000;
