@@ -35,7 +35,8 @@ export class Attempt {
   private readonly writes = new Map<string, BufferedWrite[]>();
   private readonly enqueues: [queue: string, writes: BufferedWrite[]][] = [];
   private keepsTtl = false;
-  private hasReturned = false;
+  /** The value of `performance.now()` when the callback returned, or Infinity until then. */
+  returnedAt = Infinity;
 
   /** @param root - The collection of all keys. */
   constructor(
@@ -97,7 +98,7 @@ export class Attempt {
 
   /** Throws if the key is invalid, or if the commit has already started. */
   private requireOpen(key: string): void {
-    if (this.hasReturned)
+    if (this.returnedAt < Infinity)
       throw invalidRequestError(
         `Cannot use ${JSON.stringify(key)} after the transaction callback has returned; add a missing await`,
       );
@@ -116,7 +117,7 @@ export class Attempt {
     const prepared: PreparedWrite[] = [];
     try {
       result = await work();
-      this.hasReturned = true;
+      this.returnedAt = performance.now();
       for (const [key, writes] of [...this.writes, ...this.enqueues])
         prepared.push({ key, writes, ...(await combineWrites(key, writes, () => this.readStored(key))) });
     } catch (error) {

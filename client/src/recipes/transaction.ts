@@ -8,6 +8,7 @@ import { encodeRowValue, asHttpCollection } from '../transport/json-request.js';
 import { HttpCollection } from '../http-collection.js';
 import { Attempt, type Outcome, type Reads } from './transaction-attempt.js';
 import { isValidIncrement, resultAfterCommit, type BufferedWrite } from './transaction-writes.js';
+import { serverDeadlineMs } from '../transport/retry-policy.js';
 import { sleep } from '../transport/timeout.js';
 import { createTimeoutCountdown, type CallOptions } from '../transport/transport.js';
 
@@ -179,7 +180,7 @@ export async function transaction<Value, Result>(
       if (!(error instanceof ConflictError) || attempt.reads.size === 0) throw error;
       if (error.keys.length > 0 && !error.keys.some((key) => attempt.reads.has(key))) throw error;
       // The next commit needs time for only one request, even if this one was retried.
-      const attemptMs = (performance.now() - startedAt) / Math.max(1, error.attempts);
+      const attemptMs = Math.min(performance.now(), attempt.returnedAt + serverDeadlineMs) - startedAt;
       const pauseMs = maxPauseAfter(attemptMs, attempt.hasWrites, remainingMs());
       if (pauseMs === undefined) throw error;
       await sleep(Math.random() * pauseMs, signal);

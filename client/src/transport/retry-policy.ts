@@ -79,7 +79,7 @@ export type RetryDecision =
 
 const transientStatuses = new Set([408, 429, 502, 503, 504]);
 /** How long a worker tries to serve a request before it returns 503. */
-const serverDeadlineMs = 5_000;
+export const serverDeadlineMs = 5_000;
 /** Time within which a connection is expected to be established or refused. */
 const connectMs = 250;
 const firstPauseMs = 50;

@@ -69,3 +69,23 @@ it('runs a transaction again after a conflict that follows a long series of retr
   await Promise.all([committed, jest.advanceTimersByTimeAsync(49_000)]);
   expect(await kv.get('k')).toMatchObject({ value: 'new and more' });
 });
+
+it('reports the conflict of a retried commit if no time is left for the callback', async () => {
+  jest.useFakeTimers();
+  const store = new MemoryStore();
+  let failures = 2;
+  const fetch: Fetch = async (url, init) =>
+    init.method === 'POST' && (failures -= 1) >= 0
+      ? new Response('', { status: 503 })
+      : store.fetch(url, init);
+  const kv = connect('http://store', { fetch, timeoutMs: 50_000 });
+  await kv.put('k', 'old');
+  const failed = transaction(kv, async (t) => {
+    await t.get('k');
+    await kv.put('k', 'new');
+    await new Promise((resolve) => setTimeout(resolve, 30_000));
+    t.put('k', 'stale');
+  }).catch((error: unknown) => error);
+  await jest.advanceTimersByTimeAsync(70_000);
+  expect(await failed).toMatchObject({ name: 'ConflictError' });
+});
