@@ -83,6 +83,8 @@ export class LogArchiveAssignment {
   offer(partition: number, candidates: readonly WorkerId[]): WorkerId | null {
     const part = this.partitionStates[partition];
     if (part === undefined || part.worker === null) return null;
+    // Failures can be temporary, so the candidates are tried again once all have failed.
+    if (candidates.every((id) => part.failed.has(id))) part.failed.clear();
     const eligible = candidates.filter((id) => !part.failed.has(id));
     part.offeredTo = eligible[eligible.indexOf(part.offeredTo ?? '') + 1] ?? eligible[0] ?? null;
     return part.offeredTo;

@@ -160,6 +160,17 @@ describe('the log archive', () => {
     expect([assignment.confirm(0, 'c'), assignment.workerOf(0)]).toEqual([true, 'c']);
   });
 
+  it('keeps offering a partition after every other replica has failed once', () => {
+    const assignment = new LogArchiveAssignment(1);
+    assignment.assign(0, buildSelectionInput(record, ids));
+    const offers = [1, 2, 3, 4].map(() => {
+      const worker = assignment.offer(0, ['c', 'a']);
+      assignment.release(0, worker ?? '', 0);
+      return worker;
+    });
+    expect(offers).toEqual(['c', 'a', 'c', 'a']);
+  });
+
   it('waits for a worker that cannot reach the target if only it has the unarchived entries', () => {
     const scenario = new Scenario();
     const { logs, workers } = scenario;
