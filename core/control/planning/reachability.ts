@@ -28,14 +28,19 @@ export function primaryReachesQuorum(view: PlannerInput, record: PartitionRecord
   return 1 + reached.length >= commitQuorumSize(record.voters.length);
 }
 
+/** Returns whether a worker reports that its disk has stalled. */
+export function hasStalledDisk(view: PlannerInput, id: WorkerId): boolean {
+  const worker = view.workers.get(id);
+  return worker !== undefined && new HealthComparison(view.limits, view.now).isDiskStalled(worker);
+}
+
 /**
  * Returns the voters whose stalled disks keep a partition from committing writes before their deadline. They are
  * not necessarily degraded, because a fault that most workers share identifies none of them.
  */
 export function blockingDisks(view: PlannerInput, record: PartitionRecord): WorkerId[] {
-  const health = new HealthComparison(view.limits, view.now);
-  const live = liveVoters(view, record).flatMap(({ id }) => view.workers.get(id) ?? []);
-  const stalled = live.filter((worker) => health.isDiskStalled(worker)).map(({ id }) => id);
+  const live = liveVoters(view, record).map(({ id }) => id);
+  const stalled = live.filter((id) => hasStalledDisk(view, id));
   const hasQuorum = live.length - stalled.length >= commitQuorumSize(record.voters.length);
   return hasQuorum && !stalled.includes(record.primary.id) ? [] : stalled;
 }

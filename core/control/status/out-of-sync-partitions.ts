@@ -14,6 +14,7 @@ import {
   servingPrimaryReport,
   type PlannerInput,
 } from '../planning/planner-input.js';
+import { hasStalledDisk } from '../planning/reachability.js';
 
 /**
  * Number of heartbeat intervals for which a partition may be out of sync after a planned change before it is
@@ -73,7 +74,7 @@ export function isFullyReplicated(view: PlannerInput, partition: number): boolea
 }
 
 /**
- * Returns the voters that are up, neither degraded nor corrupt, and in sync with the primary. Right after a
+ * Returns the voters that are up, not degraded, stalled or corrupt, and in sync with the primary. Right after a
  * reconfiguration, when the primary has not reported yet, they are assumed to be in sync.
  */
 export function inSyncVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
@@ -83,6 +84,7 @@ export function inSyncVoters(view: PlannerInput, partition: number): ReplicaIden
   return liveVoters(view, record).filter(
     (voter) =>
       view.workers.get(voter.id)?.degraded === null &&
+      !hasStalledDisk(view, voter.id) &&
       !isReplicaCorrupt(view, partition, voter.id) &&
       (report === null || voter.id === record.primary.id || isFollowerCaughtUp(report, voter)),
   );

@@ -21,10 +21,7 @@ export interface RestartSafety extends RestartSafetySnapshot {
 
 type Known = Pick<WorkerStatus, 'id' | 'state'>;
 
-/**
- * States in which a worker is not serving or is about to stop, so that restarting it does not reduce
- * availability.
- */
+/** States in which a worker is not known to be serving, or is about to stop. */
 const downStates: ReadonlySet<WorkerStatus['state']> = new Set(['starting', 'unreachable', 'leaving']);
 
 /**
@@ -51,7 +48,10 @@ export function assessRestartSafety(
   // A worker without replicas that has never reported may be waiting for a node indefinitely.
   const joined = workers.filter(({ storeId, replicas }) => view === null || storeId !== '' || replicas > 0);
   return workers.map(({ id, state }) => {
-    if (downStates.has(state)) return { id, safe: true, withoutQuorum: 0, reason: '' };
+    if (downStates.has(state)) {
+      const reason = view === null || state === 'leaving' ? '' : describeUnconfirmedQuorums(view, id);
+      return { id, safe: reason === '', withoutQuorum: 0, reason };
+    }
     const others = joined.filter((other) => other.id !== id);
     const withoutQuorum = needed.get(id) ?? 0;
     // The partitions of a degraded worker cannot be fully replicated, and the restart may be the remedy.
@@ -60,6 +60,19 @@ export function assessRestartSafety(
     const reason = reasonOf(waitingFor, withoutQuorum);
     return { id, safe: reason === '', withoutQuorum, reason };
   });
+}
+
+/** Returns why a worker that only the controller may be unable to reach could be needed, or '' if it is not. */
+function describeUnconfirmedQuorums(view: PlannerInput, worker: WorkerId): string {
+  const { length } = view.record.partitions.filter(
+    ({ voters }, partition) =>
+      voters.some(({ id }) => id === worker) &&
+      inSyncVoters(view, partition).filter(({ id }) => id !== worker).length <
+        commitQuorumSize(voters.length),
+  );
+  return length === 0
+    ? ''
+    : `if ${worker} is still running, ${formatPartitionCount(length)} may need it for a quorum`;
 }
 
 function reasonOf(waitingFor: string, withoutQuorum: number): string {

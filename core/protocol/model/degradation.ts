@@ -20,7 +20,7 @@ export interface Delay {
 /** A worker's measurements of about the last two seconds. */
 export interface HealthReport {
   disk: Delay;
-  /** Whether writes have been waiting for the disk for longer than the request deadline. */
+  /** Whether the disk is so slow that writes miss the request deadline. */
   isDiskStalled: boolean;
   /** The round-trip time to each other member of the ring. */
   network: (Delay & { id: WorkerId })[];

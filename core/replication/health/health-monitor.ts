@@ -111,7 +111,8 @@ export class HealthMonitor {
   /** Returns whether the disk of this worker or a peer has stalled, whether or not the worker is degraded. */
   isDiskStalled(worker: WorkerId): boolean {
     const { self, limits } = this.context;
-    if (worker === self.id) return this.writeDelays.summarize().medianMs >= limits.requestDeadlineMs;
+    // A write waits for the sync in progress, and then for its own.
+    if (worker === self.id) return 2 * this.writeDelays.summarize().medianMs >= limits.requestDeadlineMs;
     return this.links.get(worker)?.isDiskStalled ?? false;
   }
 

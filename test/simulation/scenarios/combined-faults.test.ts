@@ -1,5 +1,7 @@
 /** Progress and readiness when a second fault follows one that the cluster has already handled. */
 import { afterEach, expect, it } from '@jest/globals';
+import { defaultLimits } from '../../../core/limits.js';
+import { inSyncVoters } from '../../../core/control/status/out-of-sync-partitions.js';
 import { present } from '../present.js';
 import { ScenarioCluster } from './scenario-cluster.js';
 
@@ -55,6 +57,31 @@ it.each([
   scenario.cluster.heal();
   run('recovered', 'run 60000');
   expect([status().phase, seenByWorker()]).toEqual(['ready', []]);
+});
+
+it('does not count stalled disks toward the quorum that an eviction must leave', () => {
+  start(3);
+  for (const number of [1, 2]) node(number).disk.stalled = 'syncs';
+  run('run 30000');
+  const view = present(present(scenario.cluster.controllers[0]?.run).controller.controllerView().view);
+  const counted = view.record.partitions.flatMap((_, partition) => inSyncVoters(view, partition));
+  expect(new Set(counted.map(({ id }) => id))).toEqual(new Set(['w3']));
+});
+
+it.each([
+  [1_000, false],
+  [4_000, true],
+])('reports a problem only if writes time out while every sync takes %i ms', (syncDelayMs, isFailing) => {
+  scenario = new ScenarioCluster((profile) => void Object.assign(profile.limits, defaultLimits));
+  run('cluster workers=3 partitions=8', 'run 15000');
+  for (const number of [1, 2, 3]) node(number).disk.syncDelayMs = syncDelayMs;
+  const phases = new Set<string>();
+  const responses = keys.flatMap((key) => {
+    phases.add(present(scenario.cluster.controllers[0]?.run).controller.status().phase);
+    return run(`&put 3 ${key} value`, 'run 500');
+  });
+  const applied = [...responses, ...run('run 6000')].filter((line) => line.includes(') applied'));
+  expect([applied.length < keys.length, phases.has('unavailable')]).toEqual([isFailing, isFailing]);
 });
 
 it('reports no unavailable partitions while all tables stall but writes succeed', () => {

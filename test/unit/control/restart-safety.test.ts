@@ -55,6 +55,14 @@ describe('the check of which workers are safe to restart', () => {
     );
   });
 
+  it('does not assume that unreachable workers have stopped if a quorum depends on them', () => {
+    const found = safetyOf((fixture) => {
+      for (const id of ['b', 'c', 'd']) fixture.dead(id, 1_000);
+    });
+    expect(idsOf(found, ({ safe }) => safe)).toEqual(['d']);
+    expect(found[1]?.reason).toBe('if b is still running, 1 partition may need it for a quorum');
+  });
+
   it('does not wait for a worker that has never started and has no replicas', () => {
     const safeWithout = (id: string) =>
       idsOf(
