@@ -22,11 +22,16 @@ export interface RoundPlan {
   seed: number;
 }
 
+export interface Outage extends Interval {
+  /** The error of the last failed write. */
+  error: string;
+}
+
 export interface RoundResult {
   violations: string[];
   activity: Record<string, number>;
   /** Periods in which all writes of one key failed, until the start of the last of them. */
-  outages: Interval[];
+  outages: Outage[];
   /** Samples of `/v1/status`. */
   statuses: StatusSample[];
 }
@@ -59,7 +64,7 @@ export class Round {
   private readonly kv;
   private readonly workloads: Workloads;
   private readonly bank: Bank;
-  private readonly outages: Interval[] = [];
+  private readonly outages: Outage[] = [];
   private readonly statuses: StatusSample[] = [];
   private readonly stopRecording: () => void;
   private loops: Promise<void>[] = [];
@@ -109,16 +114,16 @@ export class Round {
   }
 
   private async probe(index: number): Promise<void> {
-    let outage: Interval | undefined;
+    let outage: Outage | undefined;
     await sleep((index * probeIntervalMs) / probeCount);
     while (this.isRunning) {
       const start = now();
       try {
         await this.kv.put(`probes/${index}`, `${start} ${probeValue}`, { timeoutMs: probeTimeoutMs });
         outage = undefined;
-      } catch {
-        if (outage === undefined) this.outages.push((outage = { start, end: start }));
-        outage.end = start;
+      } catch (error) {
+        if (outage === undefined) this.outages.push((outage = { start, end: start, error: '' }));
+        Object.assign(outage, { end: start, error: String(error) });
       }
       await sleep(Math.max(0, start + probeIntervalMs - now()));
     }

@@ -105,6 +105,8 @@ async function runRounds(trial: Trial, row: Row): Promise<void> {
       const long = result.outages.filter(({ start, end }) => end - start > unreportedMsMax);
       const outages = `${result.outages.length} outages of a probe key (${long.length} long)`;
       log(`  round ${round}: ${outages}, ${JSON.stringify(result.activity)}`);
+      for (const { start, end, error } of long)
+        log(`    ${new Date(start).toISOString()} for ${Math.round((end - start) / 1_000)} s: ${error}`);
       row.problems.push(...problemsOf(result, observer));
     }
   } finally {
