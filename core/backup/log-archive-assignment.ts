@@ -11,6 +11,7 @@ interface PartitionState {
   worker: WorkerId | null;
   /** The worker that was asked to take over, until it responds. */
   offeredTo: WorkerId | null;
+  lastOffer: WorkerId | null;
   /**
    * Workers that failed to archive the partition's log. They are chosen again only if there is no other
    * candidate.
@@ -34,7 +35,7 @@ export class LogArchiveAssignment {
 
   constructor(readonly partitionCount: number) {
     this.partitionStates = Array.from({ length: partitionCount }, () => {
-      return { worker: null, offeredTo: null, failed: new Set(), retryAt: -Infinity };
+      return { worker: null, offeredTo: null, lastOffer: null, failed: new Set(), retryAt: -Infinity };
     });
   }
 
@@ -76,17 +77,15 @@ export class LogArchiveAssignment {
   }
 
   /**
-   * Offers a partition to the next of `candidates` that has not failed to archive it, and returns that worker.
+   * Offers a partition to the next of `candidates`, even if it has failed before, and returns that worker.
    * The current worker keeps the partition until the offer is accepted, because it may have the only copy of the
    * unarchived entries. An earlier offer without a response is withdrawn.
    */
   offer(partition: number, candidates: readonly WorkerId[]): WorkerId | null {
     const part = this.partitionStates[partition];
     if (part === undefined || part.worker === null) return null;
-    // Failures can be temporary, so the candidates are tried again once all have failed.
-    if (candidates.every((id) => part.failed.has(id))) part.failed.clear();
-    const eligible = candidates.filter((id) => !part.failed.has(id));
-    part.offeredTo = eligible[eligible.indexOf(part.offeredTo ?? '') + 1] ?? eligible[0] ?? null;
+    part.offeredTo = candidates[candidates.indexOf(part.lastOffer ?? '') + 1] ?? candidates[0] ?? null;
+    part.lastOffer = part.offeredTo;
     return part.offeredTo;
   }
 
