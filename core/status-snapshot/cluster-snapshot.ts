@@ -88,7 +88,7 @@ export type WorkerState =
 export interface RestartSafetySnapshot {
   /** True if a restart loses no data and all keys remain available. */
   safe: boolean;
-  /** Number of available partitions that would lose their quorum while the worker is down. */
+  /** Number of the worker's partitions that have no confirmed quorum without it. */
   withoutQuorum: number;
   /** Why the worker should not be restarted, without a final period, or '' if it is safe. */
   reason: string;

@@ -5,7 +5,7 @@
  */
 import type { RestartSafetySnapshot } from '../../status-snapshot/cluster-snapshot.js';
 import { commitQuorumSize, type WorkerId } from '../../ring/ring-record.js';
-import { hasQuorum, liveVoters, type PlannerInput } from '../planning/planner-input.js';
+import type { PlannerInput } from '../planning/planner-input.js';
 import {
   formatPartitionCount,
   buildClusterStatus,
@@ -48,51 +48,35 @@ export function assessRestartSafety(
   // A worker without replicas that has never reported may be waiting for a node indefinitely.
   const joined = workers.filter(({ storeId, replicas }) => view === null || storeId !== '' || replicas > 0);
   return workers.map(({ id, state }) => {
-    if (downStates.has(state)) {
-      const reason = view === null || state === 'leaving' ? '' : describeUnconfirmedQuorums(view, id);
-      return { id, safe: reason === '', withoutQuorum: 0, reason };
-    }
+    const withoutQuorum = state === 'leaving' ? 0 : (needed.get(id) ?? 0);
     const others = joined.filter((other) => other.id !== id);
-    const withoutQuorum = needed.get(id) ?? 0;
     // The partitions of a degraded worker cannot be fully replicated, and the restart may be the remedy.
     const hasEnoughReplicas = state === 'degraded' ? view !== null && withoutQuorum === 0 : isFullyReplicated;
-    const waitingFor = describeRestartBlocker(others, hasEnoughReplicas);
-    const reason = reasonOf(waitingFor, withoutQuorum);
+    const waitingFor = downStates.has(state) ? '' : describeRestartBlocker(others, hasEnoughReplicas);
+    const reason = reasonOf({ id, state }, waitingFor, withoutQuorum);
     return { id, safe: reason === '', withoutQuorum, reason };
   });
 }
 
-/** Returns why a worker that only the controller may be unable to reach could be needed, or '' if it is not. */
-function describeUnconfirmedQuorums(view: PlannerInput, worker: WorkerId): string {
-  const { length } = view.record.partitions.filter(
-    ({ voters }, partition) =>
-      voters.some(({ id }) => id === worker) &&
-      inSyncVoters(view, partition).filter(({ id }) => id !== worker).length <
-        commitQuorumSize(voters.length),
-  );
-  return length === 0
-    ? ''
-    : `if ${worker} is still running, ${formatPartitionCount(length)} may need it for a quorum`;
-}
-
-function reasonOf(waitingFor: string, withoutQuorum: number): string {
+function reasonOf({ id, state }: Known, waitingFor: string, withoutQuorum: number): string {
+  if (withoutQuorum === 0) return waitingFor === '' ? '' : `wait for ${waitingFor}`;
   const lost = `${formatPartitionCount(withoutQuorum)} would lose quorum`;
-  if (waitingFor === '') return withoutQuorum === 0 ? '' : `${lost}: the replication factor is too low`;
-  return withoutQuorum === 0 ? `wait for ${waitingFor}` : `wait for ${waitingFor}; ${lost}`;
+  if (downStates.has(state)) return `if ${id} is still running, ${lost}`;
+  return waitingFor === '' ? `${lost}: the replication factor is too low` : `wait for ${waitingFor}; ${lost}`;
 }
 
-/** Counts, for each worker, the available partitions that would lack a quorum of healthy replicas without it. */
+/**
+ * Counts, for each worker, its partitions in which the other voters are not known to form an in-sync quorum. A
+ * partition that appears unavailable counts too, because it may be slow, or unreachable only for the controller.
+ */
 function countDependentPartitions(view: PlannerInput): Map<WorkerId, number> {
   const needed = new Map<WorkerId, number>();
-  view.record.partitions.forEach((record, partition) => {
-    if (record.epoch === 0 || !hasQuorum(view, record) || view.unavailableReason(partition) !== '') return;
-    const live = liveVoters(view, record);
-    const degraded = live.filter(({ id }) => view.workers.get(id)?.degraded !== null);
-    const healthy = inSyncVoters(view, partition);
-    const spare = healthy.length - commitQuorumSize(record.voters.length);
-    if (spare > 0) return;
-    for (const { id } of spare === 0 ? healthy : [...healthy, ...degraded])
-      needed.set(id, (needed.get(id) ?? 0) + 1);
+  view.record.partitions.forEach(({ voters }, partition) => {
+    const inSync = inSyncVoters(view, partition);
+    for (const { id } of voters) {
+      const others = inSync.filter((voter) => voter.id !== id);
+      if (others.length < commitQuorumSize(voters.length)) needed.set(id, (needed.get(id) ?? 0) + 1);
+    }
   });
   return needed;
 }

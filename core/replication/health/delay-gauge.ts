@@ -40,8 +40,9 @@ export class DelayGauge {
 
   end(now: number): void {
     this.pending -= 1;
-    this.lastMs = now - this.since;
-    this.longestMs = Math.max(this.longestMs, this.lastMs);
+    this.longestMs = Math.max(this.longestMs, now - this.since);
+    // A group commit ends several operations at once, and only the first of them shows the wait.
+    this.lastMs = this.longestMs;
     this.since = now;
   }
 

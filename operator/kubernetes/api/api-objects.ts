@@ -53,7 +53,10 @@ export function isTerminating(object: ApiObject): boolean {
   return object.metadata?.deletionTimestamp !== undefined;
 }
 
-export function findPodCondition(pod: Pod, type: 'Ready' | 'PodScheduled'): Condition | undefined {
+export function findPodCondition(
+  pod: Pod,
+  type: 'Ready' | 'ContainersReady' | 'PodScheduled',
+): Condition | undefined {
   return pod.status?.conditions?.find((condition) => condition.type === type);
 }
 

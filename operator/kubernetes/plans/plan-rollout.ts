@@ -13,6 +13,7 @@
  */
 import { describeRestartBlocker } from '../../../core/control/status/restart-safety.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
+import { findPodCondition } from '../api/api-objects.js';
 import {
   parseRestartAnnotation,
   type ObservedCluster,
@@ -204,7 +205,9 @@ function deletePodStep(worker: ObservedWorker): RolloutStep {
  */
 function isDown(worker: ObservedWorker): boolean {
   if (worker.podReady || worker.markedNotReady || worker.terminating) return false;
-  return worker.isDispensable || !isRunning(worker);
+  // The node controller also clears `Ready` if a node is silent. Only the kubelet clears `ContainersReady`.
+  const mayBeServing = findPodCondition(worker.pod ?? {}, 'ContainersReady')?.status === 'True';
+  return worker.isDispensable || (!isRunning(worker) && !mayBeServing);
 }
 
 /** Returns the condition that must be met before the pod can be deleted, or '' if it can be deleted now. */

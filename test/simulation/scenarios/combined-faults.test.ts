@@ -2,6 +2,7 @@
 import { afterEach, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { inSyncVoters } from '../../../core/control/status/out-of-sync-partitions.js';
+import { assessRestartSafety } from '../../../core/control/status/restart-safety.js';
 import { present } from '../present.js';
 import { ScenarioCluster } from './scenario-cluster.js';
 
@@ -59,6 +60,17 @@ it.each([
   expect([status().phase, seenByWorker()]).toEqual(['ready', []]);
 });
 
+it('does not allow the restart of a slow worker while another disk is stalled', () => {
+  scenario = new ScenarioCluster((profile) => void Object.assign(profile.limits, defaultLimits));
+  run('cluster workers=3 partitions=8', 'run 15000');
+  node(1).disk.syncDelayMs = 2_600;
+  run('run 12000');
+  node(2).disk.stalled = 'syncs';
+  run('run 20000');
+  const view = present(scenario.cluster.controllers[0]?.run).controller.controllerView();
+  expect(assessRestartSafety(view).map(({ safe }) => safe)).toEqual([false, false, false]);
+});
+
 it('does not count stalled disks toward the quorum that an eviction must leave', () => {
   start(3);
   for (const number of [1, 2]) node(number).disk.stalled = 'syncs';
@@ -70,18 +82,19 @@ it('does not count stalled disks toward the quorum that an eviction must leave',
 
 it.each([
   [1_000, false],
-  [4_000, true],
+  [4_800, true],
 ])('reports a problem only if writes time out while every sync takes %i ms', (syncDelayMs, isFailing) => {
   scenario = new ScenarioCluster((profile) => void Object.assign(profile.limits, defaultLimits));
   run('cluster workers=3 partitions=8', 'run 15000');
   for (const number of [1, 2, 3]) node(number).disk.syncDelayMs = syncDelayMs;
+  for (const key of keys) run(`&put 3 ${key} early`, 'run 500');
   const phases = new Set<string>();
   const responses = keys.flatMap((key) => {
     phases.add(present(scenario.cluster.controllers[0]?.run).controller.status().phase);
     return run(`&put 3 ${key} value`, 'run 500');
   });
   const applied = [...responses, ...run('run 6000')].filter((line) => line.includes(') applied'));
-  expect([applied.length < keys.length, phases.has('unavailable')]).toEqual([isFailing, isFailing]);
+  expect([applied.length < keys.length, ...phases]).toEqual([isFailing, isFailing ? 'unavailable' : 'ready']);
 });
 
 it('reports no unavailable partitions while all tables stall but writes succeed', () => {

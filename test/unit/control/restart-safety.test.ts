@@ -60,7 +60,7 @@ describe('the check of which workers are safe to restart', () => {
       for (const id of ['b', 'c', 'd']) fixture.dead(id, 1_000);
     });
     expect(idsOf(found, ({ safe }) => safe)).toEqual(['d']);
-    expect(found[1]?.reason).toBe('if b is still running, 1 partition may need it for a quorum');
+    expect(found[1]?.reason).toBe('if b is still running, 1 partition would lose quorum');
   });
 
   it('does not wait for a worker that has never started and has no replicas', () => {
@@ -87,7 +87,7 @@ describe('the check of which workers are safe to restart', () => {
   it.each([
     { behind: [], safe: ['c'], needed: ['a', 'b'] },
     { behind: ['c'], safe: ['c'], needed: ['a', 'b'] },
-    { behind: ['b'], safe: [], needed: ['a', 'c'] },
+    { behind: ['b'], safe: [], needed: ['a', 'b', 'c'] },
   ])('allows $safe to restart while c is degraded and $behind lags', ({ behind, safe, needed }) => {
     const found = safetyOf((fixture) => {
       fixture.worker('c').degraded = { suspect: 'disk', severity: 4 };

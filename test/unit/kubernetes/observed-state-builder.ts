@@ -26,7 +26,7 @@ export interface WorkerDescription {
   primaries?: number;
   /** Whether the ring assigns replicas to this worker. */
   holds?: boolean;
-  pod?: 'ready' | 'unready' | 'withdrawn' | 'terminating' | 'none' | 'broken';
+  pod?: 'ready' | 'unready' | 'withdrawn' | 'onSilentNode' | 'terminating' | 'none' | 'broken';
   outdated?: boolean;
   node?: string;
   ip?: string;
@@ -165,7 +165,11 @@ function podOf({ pod = 'ready', outdated = false, node, ip }: WorkerDescription,
       spec: node === undefined ? {} : { nodeName: node },
       status: {
         ...(ip === undefined ? {} : { podIP: ip }),
-        conditions: [{ type: 'PodScheduled', status: 'True' }, readiness(pod)],
+        conditions: [
+          { type: 'PodScheduled', status: 'True' },
+          { type: 'ContainersReady', status: ['ready', 'onSilentNode'].includes(pod) ? 'True' : 'False' },
+          readiness(pod),
+        ],
         ...(pod === 'broken' ? { containerStatuses: [{ name: 'worker', state: { waiting } }] } : {}),
       },
     },

@@ -47,6 +47,19 @@ const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?:
       steps: [],
     },
     {
+      name: 'replaces a needed worker only if its kubelet confirms that it is down',
+      sketch: {
+        workers: [
+          { ...old, state: 'unreachable', pod: 'unready' },
+          { ...old, state: 'unreachable', pod: 'onSilentNode' },
+          old,
+        ],
+        withoutQuorum: 8,
+        isSafeToRestart: false,
+      },
+      steps: ['delete kv-worker-0 pod-0 100'],
+    },
+    {
       name: 'waits while another pod is not ready',
       sketch: { workers: [old, old, { pod: 'unready' }, old] },
       steps: [],
