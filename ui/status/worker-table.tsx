@@ -142,12 +142,7 @@ function Row({ worker, index }: { worker: WorkerSnapshot; index: number }) {
       </Cell>
       <HeartbeatCell index={index} />
       <Cell name="restart" modifier={restart.safe ? '' : 'kept'}>
-        {/* A worker that is not serving can be restarted at any time. */}
-        {['unreachable', 'starting', 'leaving'].includes(state)
-          ? missingValueText
-          : restart.safe
-            ? 'safe'
-            : 'unsafe'}
+        {restart.safe ? 'safe' : 'unsafe'}
       </Cell>
     </tr>
   );
