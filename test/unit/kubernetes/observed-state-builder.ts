@@ -167,7 +167,7 @@ function podOf({ pod = 'ready', outdated = false, node, ip }: WorkerDescription,
         ...(ip === undefined ? {} : { podIP: ip }),
         conditions: [
           { type: 'PodScheduled', status: 'True' },
-          { type: 'ContainersReady', status: ['ready', 'onSilentNode'].includes(pod) ? 'True' : 'False' },
+          ...(pod === 'onSilentNode' ? [{ type: 'ContainersReady', status: 'True' }] : []),
           readiness(pod),
         ],
         ...(pod === 'broken' ? { containerStatuses: [{ name: 'worker', state: { waiting } }] } : {}),
