@@ -35,8 +35,9 @@ export class Attempt {
   private readonly writes = new Map<string, BufferedWrite[]>();
   private readonly enqueues: [queue: string, writes: BufferedWrite[]][] = [];
   private keepsTtl = false;
-  /** The value of `performance.now()` when the callback returned, or Infinity until then. */
-  returnedAt = Infinity;
+  private hasReturned = false;
+  /** The value of `performance.now()` when the last commit or validation was sent, or Infinity before that. */
+  sentAt = Infinity;
 
   /** @param root - The collection of all keys. */
   constructor(
@@ -98,7 +99,7 @@ export class Attempt {
 
   /** Throws if the key is invalid, or if the commit has already started. */
   private requireOpen(key: string): void {
-    if (this.returnedAt < Infinity)
+    if (this.hasReturned)
       throw invalidRequestError(
         `Cannot use ${JSON.stringify(key)} after the transaction callback has returned; add a missing await`,
       );
@@ -117,7 +118,7 @@ export class Attempt {
     const prepared: PreparedWrite[] = [];
     try {
       result = await work();
-      this.returnedAt = performance.now();
+      this.hasReturned = true;
       for (const [key, writes] of [...this.writes, ...this.enqueues])
         prepared.push({ key, writes, ...(await combineWrites(key, writes, () => this.readStored(key))) });
     } catch (error) {
@@ -145,6 +146,7 @@ export class Attempt {
     const results = await Promise.allSettled(this.readConditions());
     const conditions = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
     if (conditions.length < 2) return;
+    this.sentAt = performance.now();
     await sendTransaction(this.root, { ...this.callOptions(), content: { if: conditions } });
   }
 
@@ -161,6 +163,7 @@ export class Attempt {
     // A check often repeats the condition of a read, and the server limits their number.
     const conditions = [...new Map(all.map((each) => [JSON.stringify(each), each])).values()];
     if (prepared.length + this.checks.length === 0) return this.validateReads();
+    this.sentAt = performance.now();
     const { versions, incrementResults, enqueued } = await sendTransaction(this.root, {
       ...this.callOptions(),
       content: { if: conditions, do: prepared.map(({ key, operation }) => ({ ...operation, key })) },

@@ -180,7 +180,7 @@ export async function transaction<Value, Result>(
       if (!(error instanceof ConflictError) || attempt.reads.size === 0) throw error;
       if (error.keys.length > 0 && !error.keys.some((key) => attempt.reads.has(key))) throw error;
       // The next commit needs time for only one request, even if this one was retried.
-      const attemptMs = Math.min(performance.now(), attempt.returnedAt + serverDeadlineMs) - startedAt;
+      const attemptMs = Math.min(performance.now(), attempt.sentAt + serverDeadlineMs) - startedAt;
       const pauseMs = maxPauseAfter(attemptMs, attempt.hasWrites, remainingMs());
       if (pauseMs === undefined) throw error;
       await sleep(Math.random() * pauseMs, signal);

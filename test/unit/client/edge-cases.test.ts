@@ -53,22 +53,30 @@ it('acquires a free lock after a proxy error without waiting for its key to chan
   await locked;
 });
 
-it('runs a transaction again after a conflict that follows a long series of retries', async () => {
-  jest.useFakeTimers();
-  const store = new MemoryStore();
-  let failures = 4;
-  const fetch: Fetch = async (url, init) => {
-    if (init.method !== 'POST' || (failures -= 1) < 0) return store.fetch(url, init);
-    return new Response('', { status: 503, headers: { 'Retry-After': '7' } });
-  };
-  const kv = connect('http://store', { fetch, timeoutMs: 50_000 });
-  await kv.put('k', 'old');
-  const committed = transaction(kv, async (t) => void t.put('k', `${(await t.get('k'))?.value} and more`));
-  await jest.advanceTimersByTimeAsync(1_000);
-  await kv.put('k', 'new');
-  await Promise.all([committed, jest.advanceTimersByTimeAsync(49_000)]);
-  expect(await kv.get('k')).toMatchObject({ value: 'new and more' });
-});
+it.each(['returns', 'throws'])(
+  'repeats a callback that %s if a conflict follows many retries',
+  async (end) => {
+    jest.useFakeTimers();
+    const store = new MemoryStore();
+    let failures = 4;
+    const fetch: Fetch = async (url, init) => {
+      if (init.method !== 'POST' || (failures -= 1) < 0) return store.fetch(url, init);
+      return new Response('', { status: 503, headers: { 'Retry-After': '7' } });
+    };
+    const kv = connect('http://store', { fetch, timeoutMs: 50_000 });
+    for (const key of ['k', 'other']) await kv.put(key, 'old');
+    const committed = transaction(kv, async (t) => {
+      const value = (await t.get('k'))?.value;
+      await t.get('other');
+      if (end === 'throws' && value === 'old') throw new Error('stale');
+      t.put('k', `${value} and more`);
+    });
+    await jest.advanceTimersByTimeAsync(1_000);
+    await kv.put('k', 'new');
+    await Promise.all([committed, jest.advanceTimersByTimeAsync(49_000)]);
+    expect(await kv.get('k')).toMatchObject({ value: 'new and more' });
+  },
+);
 
 it('reports the conflict of a retried commit if no time is left for the callback', async () => {
   jest.useFakeTimers();
