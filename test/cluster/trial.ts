@@ -311,7 +311,8 @@ function promiseOf({ failsNothing, unavailableMsMax }: Expectation): string {
 }
 
 export function formatRow(row: Row): string {
-  const verdict = row.problems.length > 0 ? `FAILED: ${row.problems.join('; ')}` : 'ok';
+  const passed = row.isPromiseKept ? 'ok' : `missed its target (${row.promise})`;
+  const verdict = row.problems.length > 0 ? `FAILED: ${row.problems.join('; ')}` : passed;
   const { requests, failed, unavailableMs, replicatedAfterS } = row;
   const numbers =
     requests === null
