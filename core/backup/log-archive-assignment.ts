@@ -11,6 +11,7 @@ interface PartitionState {
   worker: WorkerId | null;
   /** The worker that was asked to take over, until it responds. */
   offeredTo: WorkerId | null;
+  /** The worker that was asked last, even if it has responded. The next offer goes to its successor. */
   lastOffer: WorkerId | null;
   /**
    * Workers that failed to archive the partition's log. They are chosen again only if there is no other
