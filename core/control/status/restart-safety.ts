@@ -48,7 +48,7 @@ export function assessRestartSafety(
   // A worker without replicas that has never reported may be waiting for a node indefinitely.
   const joined = workers.filter(({ storeId, replicas }) => view === null || storeId !== '' || replicas > 0);
   return workers.map(({ id, state }) => {
-    const withoutQuorum = state === 'leaving' ? 0 : (needed.get(id) ?? 0);
+    const withoutQuorum = needed.get(id) ?? 0;
     const others = joined.filter((other) => other.id !== id);
     // The partitions of a degraded worker cannot be fully replicated, and the restart may be the remedy.
     const hasEnoughReplicas = state === 'degraded' ? view !== null && withoutQuorum === 0 : isFullyReplicated;

@@ -63,6 +63,17 @@ describe('the check of which workers are safe to restart', () => {
     expect(found[1]?.reason).toBe('if b is still running, 1 partition would lose quorum');
   });
 
+  it.each([
+    { behind: [], safe: ['c'] },
+    { behind: ['b'], safe: [] },
+  ])('allows $safe to restart while c is leaving and $behind lags', ({ behind, safe }) => {
+    const found = safetyOf((fixture) => {
+      fixture.worker('c').leaving = true;
+      lagging(...behind)(fixture);
+    });
+    expect(idsOf(found, (worker) => worker.safe)).toEqual(safe);
+  });
+
   it('does not wait for a worker that has never started and has no replicas', () => {
     const safeWithout = (id: string) =>
       idsOf(
