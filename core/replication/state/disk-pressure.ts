@@ -66,6 +66,11 @@ const logShare = { reject: 0.75, accept: 0.85 };
  * table without delay, because unapplied entries count against free space.
  */
 const scarce = 2;
+/**
+ * Fractions of the disk reserve that the logs may retain for their readers. `full` is less than the margin that
+ * `logShare.accept` leaves, so that a stalled backup cannot keep the disk full.
+ */
+const retentionShare = { scarce: 1 / 2, full: 1 / 16 };
 /** Estimated disk usage in the log file per byte of a log entry, in bytes, including storage overhead. */
 const logBytesPerEntryByte = 1.25;
 /**
@@ -124,8 +129,9 @@ export function diskReserveBytes(limitBytes: number, totalBytes: number): number
 export class DiskPressure {
   private level: DiskLevel = 'put';
   private levelBeforeLock: DiskLevel = 'put';
-  /** Why the latest write failed, or null if it succeeded. */
+  /** Why the latest write to the log failed, or null if it succeeded. */
   private failure: 'full' | 'locked' | null = null;
+  private isTableBlocked = false;
   /** Free space on the file system at the last measurement. */
   private freeBytes = Infinity;
   private reserveBytes = 0;
@@ -166,6 +172,12 @@ export class DiskPressure {
   /** True if the log must stop retaining entries for lagging workers, which then receive snapshots. */
   get isLogTooLarge(): boolean {
     return this.keptInLogBytes > this.logBytesMax || this.isCritical;
+  }
+
+  /** The bytes that all logs may retain for watches, backups and the log archive, or Infinity if space is ample. */
+  get retentionBytesMax(): number {
+    if (this.isHigh) return retentionShare.full * this.reserveSize;
+    return this.isScarce || this.isLogTooLarge ? retentionShare.scarce * this.reserveSize : Infinity;
   }
 
   /**
@@ -250,7 +262,17 @@ export class DiskPressure {
     if (Math.min(this.logFreeBytes, this.tableFreeBytes) < this.reserveBytes) this.assess();
   }
 
-  /** Records the outcome of a write to the log or the table. */
+  /**
+   * Records whether entries that did not fit in the table are still unapplied. New values are then rejected, even
+   * if the log is writable. Other writes continue, because they can free pages of the table.
+   */
+  setTableBlocked(isBlocked: boolean): void {
+    if (isBlocked === this.isTableBlocked) return;
+    this.isTableBlocked = isBlocked;
+    this.assess();
+  }
+
+  /** Records the outcome of a write to the log. */
   recordWrite(outcome: 'done' | 'full' | 'locked'): void {
     const failure = outcome === 'done' ? null : outcome;
     if (failure === this.failure) return;
@@ -268,6 +290,7 @@ export class DiskPressure {
   private assess(level = this.level): void {
     const { reserveBytes, freeBytes, logFreeBytes, tableFreeBytes } = this;
     const isLow =
+      this.isTableBlocked ||
       tableFreeBytes < reserveBytes * (level === 'put' ? 1 : hysteresis) ||
       logFreeBytes < reserveBytes * (level === 'put' ? logShare.reject : logShare.accept);
     const availableBytes =
@@ -292,7 +315,7 @@ export class DiskPressure {
       freeBytes,
       logFreeBytes: Math.round(logFreeBytes),
       tableFreeBytes: Math.round(tableFreeBytes),
-      writeFailed: failure !== null,
+      writeFailed: failure !== null || this.isTableBlocked,
     });
   }
 
@@ -316,6 +339,11 @@ export class DiskPressure {
   handleAnnouncement(peer: WorkerId, level: DiskLevel): void {
     if (level === 'put') this.shortPeers.delete(peer);
     else this.shortPeers.set(peer, { level, at: this.context.now });
+  }
+
+  /** Returns whether this worker or a connected peer rejects new values. */
+  isFull(worker: WorkerId): boolean {
+    return worker === this.context.self.id ? this.isHigh : this.levelOf(worker) !== 'put';
   }
 
   private levelOf(peer: WorkerId): DiskLevel {

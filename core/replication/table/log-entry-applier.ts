@@ -225,7 +225,9 @@ export class LogEntryApplier {
   /** Continues the current batch, or starts the next one if it is due. Called on every tick. */
   run(): void {
     if (this.finishing.length > 0) this.finishSome();
-    if (this.isApplying || this.waiting.size === 0 || !this.isDue()) return;
+    if (this.isApplying) return;
+    if (this.waiting.size === 0) return this.context.diskPressure.setTableBlocked(false);
+    if (!this.isDue()) return;
     this.resetBatchTimer();
     const batches: Batch[] = [];
     let count = 0;
@@ -288,6 +290,7 @@ export class LogEntryApplier {
 
   private start(batches: Batch[], changes: number, walBytes: number): void {
     const startedAt = this.context.now;
+    const isWholeBacklog = this.waiting.size === 0;
     this.isApplying = true;
     const { formatVersion = oldestDataFormat, partitionCount = 1 } = this.context.ring ?? {};
     this.context.emit({
@@ -296,6 +299,7 @@ export class LogEntryApplier {
       settings: { formatVersion, partitionCount },
       done: (outcome) => {
         if (outcome === 'applied') {
+          if (isWholeBacklog) this.context.diskPressure.setTableBlocked(false);
           this.walBytesMax *= 2;
           this.changesMax = nextBatchLimit(this.changesMax, changes, this.context.now - startedAt);
           this.finishing = batches;
@@ -305,7 +309,7 @@ export class LogEntryApplier {
         this.walBytesMax = walBytes / 2;
         this.retryAt = this.context.now + fullRetryMs;
         for (const batch of batches) this.requeue(batch);
-        this.context.diskPressure.recordWrite('full');
+        this.context.diskPressure.setTableBlocked(true);
       },
     });
   }
@@ -417,21 +421,23 @@ export class LogEntryApplier {
       this.ages.oldSeq(replica.partition),
       seqForQuota(replica, this.recentHistoryBytes),
     );
-    return Math.min(seqForQuota(replica, this.historyBytes), recentSeq);
+    const { diskPressure, replicas } = this.context;
+    // The other half is for the backlog of backups and the log archive.
+    const affordableSeq = seqForQuota(replica, diskPressure.retentionBytesMax / 2 / replicas.size);
+    return Math.max(affordableSeq, Math.min(seqForQuota(replica, this.historyBytes), recentSeq));
   }
 
   /**
    * Returns the highest position up to which the log can be compacted without removing entries that a backup
    * or log archiver has not read yet. Returns Infinity (no restriction) if there is no such reader, or if
-   * disk space is too short to wait for it.
+   * its backlog is too large for the disk.
    */
   private archiveSeq(replica: Replica): number {
-    const { isScarce, isLogTooLarge } = this.context.diskPressure;
-    if (isScarce || isLogTooLarge) return Infinity;
+    const bytesMax = Math.min(archiveRetentionBytesMax, this.context.diskPressure.retentionBytesMax);
     const readSeq = slowestArchiveCursorSeq(replica);
     // The logs can also be large because a follower is down, which must not affect a reader that keeps up.
-    const keepsUp = readSeq >= seqForQuota(replica, archiveRetentionBytesMax / this.context.replicas.size);
-    return keepsUp || this.allLogsBytes <= archiveRetentionBytesMax ? readSeq : Infinity;
+    const keepsUp = readSeq >= seqForQuota(replica, bytesMax / this.context.replicas.size);
+    return keepsUp || this.allLogsBytes <= bytesMax ? readSeq : Infinity;
   }
 
   private trim(replica: Replica): void {
@@ -444,8 +450,7 @@ export class LogEntryApplier {
     // that connected peers need, so that only disconnected peers require a snapshot.
     const neededSeq = diskPressure.isHigh ? connectedPeersSeq(replica, peers) : fullyReplicatedSeq(replica);
     const kept = isTooLarge ? pinnedSeq(replica, !diskPressure.isLogTooLarge) : neededSeq;
-    const isScarce = isTooLarge || diskPressure.isHigh || diskPressure.isScarce;
-    const historySeq = isScarce ? Infinity : this.historySeq(replica);
+    const historySeq = isTooLarge || diskPressure.isHigh ? Infinity : this.historySeq(replica);
     const throughSeq = Math.min(log.checkpointedSeq, kept, historySeq, this.archiveSeq(replica));
     if (throughSeq <= baseSeq) return;
     log.trim(throughSeq);

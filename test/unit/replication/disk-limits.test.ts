@@ -5,6 +5,7 @@ import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/
 import type { OperationType } from '../../../core/protocol/model/transaction-operations.js';
 import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
 import { buildReplicaReport } from '../../../core/replication/heartbeat.js';
+import { retainLogAfterCursor } from '../../../core/replication/state/archive-cursors.js';
 import { op } from '../../support/operations.js';
 import { entry, ScriptedWorker } from './harness.js';
 import { put } from './sample-entries.js';
@@ -177,4 +178,58 @@ describe('idempotency records', () => {
     const before = logTimeAfter(1_000);
     expect(logTimeAfter(5_000)).toBe(before + 5_000);
   });
+});
+
+describe('log compaction on a disk that is short of space', () => {
+  const smallReserve = 1_600_000;
+
+  /** Returns a primary with ten entries that all replicas have stored. */
+  function withEntries(valueBytes: number): ScriptedWorker {
+    const a = serving({}, { diskReserveBytes: smallReserve });
+    for (let index = 0; index < 10; index += 1)
+      submit(a, { ...put(`key${index}`), value: new Uint8Array(valueBytes) });
+    a.from('b', a.ackMessage(2, 10));
+    a.pass(100);
+    a.settle();
+    return a;
+  }
+
+  it.each([
+    { freeBytes: 1.9 * smallReserve },
+    { freeBytes: 0.9 * smallReserve },
+    { freeBytes: 0 },
+    { freeBytes: totalBytes / 2, totalBytes, keptInLogBytes: 0.2 * totalBytes },
+  ])('waits only for a backup with a small backlog: %j', (space) => {
+    const [small, large] = [100, 200_000].map((valueBytes) => {
+      const a = withEntries(valueBytes);
+      retainLogAfterCursor(a.replica, { readSeq: 4 });
+      a.diskMeasured(space);
+      return compact(a);
+    });
+    expect(small).toBeLessThanOrEqual(4);
+    expect(large).toBeGreaterThan(4);
+  });
+
+  it('retains the latest history until the disk is full', () => {
+    const a = withEntries(90_000);
+    a.diskMeasured({ freeBytes: 1.9 * smallReserve });
+    expect(compact(a)).toBe(6);
+    a.diskMeasured({ freeBytes: 0.9 * smallReserve });
+    expect(compact(a)).toBe(10);
+  });
+});
+
+it('a worker whose table cannot grow reports a full disk until it has applied its log, and accepts deletes', () => {
+  const a = serving();
+  a.tableCapacity = 0;
+  submit(a, put('key'));
+  for (let step = 0; step < 30; step += 1) {
+    a.pass(100);
+    a.settle();
+  }
+  expect(new Set(a.take('b', 'disk').map(({ level }) => level))).toEqual(new Set(['lock']));
+  expect(admitted(a, { put: put('other'), delete: transaction('delete') })).toEqual(['delete']);
+  a.tableCapacity = Infinity;
+  compact(a);
+  expect(admitted(a, { put: put('other') })).toEqual(['put']);
 });
