@@ -247,8 +247,8 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     return this.machine.context.ring;
   }
 
-  isDiskFull(): boolean {
-    return this.machine.context.diskPressure.isHigh;
+  isDiskFull(id = this.machine.context.self.id): boolean {
+    return this.machine.context.diskPressure.isFull(id);
   }
 
   /**

@@ -74,7 +74,8 @@ function buildSummary(
   if (controllerView.halted !== '') condition = 'stopped';
   else if (partitions.length === 0 || has('new')) condition = 'starting';
   else if (has('noQuorum', 'leaderless')) condition = 'unavailable';
-  else if (status.workers.some(({ state }) => state === 'degraded')) condition = 'degraded';
+  else if (status.workers.some(({ state, diskFull }) => state === 'degraded' || diskFull))
+    condition = 'degraded';
   else if (has('under')) condition = 'repairing';
   else if (has('unreported')) condition = 'starting';
   else if (has('few')) condition = 'lowReplicationFactor';

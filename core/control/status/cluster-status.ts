@@ -269,6 +269,8 @@ function phaseOf(
     return { phase: 'starting', message: 'initializing', waitingFor: 'a primary for every partition' };
   }
   const problems = describeDegradedWorkers(workers);
+  const full = workers.filter((worker) => worker.diskFull && !lost.includes(worker)).map(({ id }) => id);
+  if (full.length > 0) problems.push(`disk full on ${full.join(', ')}`);
   if (counts.withoutQuorum > 0) {
     const message = [`${formatPartitionCount(counts.withoutQuorum)} without quorum`, ...problems].join('; ');
     return { phase: 'unavailable', message, waitingFor: describeMissingQuorum(view, names) };
@@ -279,7 +281,8 @@ function phaseOf(
     const failed = [...lost, ...workers.filter(({ state }) => state === 'degraded')]
       .map(({ id }) => id)
       .join(', ');
-    const waitingFor = failed === '' ? 'replicas to catch up' : `${failed} to return or to be replaced`;
+    const remedy = full.length > 0 ? 'free disk space' : 'replicas to catch up';
+    const waitingFor = failed === '' ? remedy : `${failed} to return or to be replaced`;
     return { phase: 'degraded', message: problems.join('; '), waitingFor };
   }
   // All configured replicas exist, but there may be too few to be safe.

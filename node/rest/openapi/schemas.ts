@@ -103,6 +103,7 @@ const workerStatus = objectSchema({
     oneOfSchema(...suspects),
     'The likely cause. Present only if the state is `degraded`.',
   ),
+  diskFull: booleanSchema('Whether the worker rejects new values because it cannot store them.'),
   zone: stringSchema,
   primaries: nonNegativeIntSchema,
   replicas: nonNegativeIntSchema,

@@ -65,6 +65,7 @@ function createLocalState(sources: StatusSources): LocalWorkerState {
     isConnected: (peer) => pidOf(peer) !== null,
     hasStore: (replica) => worker.storeIdOf(replica.id) === replica.storeId,
     isDiskStalled: (member) => worker.isDiskStalled(member),
+    isDiskFull: (member) => worker.isDiskFull(member),
     suspectOf: (member) => worker.degradedWorkers().find((one) => one.id === member)?.suspect,
     reconfigurationAgeMs: (partition) => reconfigurations.ageMs(partition, now()),
     get isSecure() {

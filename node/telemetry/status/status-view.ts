@@ -41,7 +41,7 @@ export type WorkerState = 'ready' | 'degraded' | 'unreachable' | 'draining';
 
 export interface WorkerStatus extends Pick<
   WorkerOverview,
-  'id' | 'url' | 'zone' | 'suspect' | 'primaries' | 'replicas'
+  'id' | 'url' | 'zone' | 'suspect' | 'diskFull' | 'primaries' | 'replicas'
 > {
   /** Process ID. Known only for this worker and its connected peers. */
   pid: number | null;
@@ -52,8 +52,8 @@ export interface StatusResponse {
   ringVersion: number;
   /**
    * The overall state of the cluster. `starting` means that there is no ring configuration yet. `degraded`
-   * means that all partitions are writable, but some are under-replicated or have fewer than three replicas,
-   * or a worker is degraded.
+   * means that all partitions have a quorum, but some are under-replicated or have fewer than three replicas,
+   * or a worker is degraded or has a full disk.
    */
   phase: 'starting' | 'ready' | 'degraded' | 'unavailable';
   workers: WorkerStatus[];
@@ -118,6 +118,7 @@ export interface LocalWorkerState {
   /** Returns whether a reachable worker still has the local store of a replica, and not a new volume. */
   hasStore(replica: ReplicaIdentity): boolean;
   isDiskStalled(worker: WorkerId): boolean;
+  isDiskFull(worker: WorkerId): boolean;
   /** Returns the likely cause if the controller has declared the worker degraded. */
   suspectOf(worker: WorkerId): Suspect | undefined;
   /** Returns the age of a partition's pending reconfiguration in milliseconds, or 0 if there is none. */
@@ -159,7 +160,8 @@ export function buildStatusResponse(ring: RingRecord | null, localState: LocalWo
     const suspect = localState.suspectOf(id) ?? (up && localState.isDiskStalled(id) ? 'disk' : undefined);
     const state = suspect === undefined ? ownView : 'degraded';
     const pid = id === localState.id ? localState.pid : (localState.pidOf?.(id) ?? null);
-    workers.set(id, { id, url, pid, state, suspect, zone: member.zone, primaries: 0, replicas: 0 });
+    const diskFull = localState.isDiskFull(id);
+    workers.set(id, { id, url, pid, state, suspect, diskFull, zone: member.zone, primaries: 0, replicas: 0 });
   }
   for (const [partition, record] of ring.partitions.entries()) {
     const isStuck =
@@ -176,7 +178,7 @@ export function buildStatusResponse(ring: RingRecord | null, localState: LocalWo
     }
   }
   const { total, fullyReplicated, withoutQuorum, lowReplicationFactor } = partitions;
-  const hasDegraded = [...workers.values()].some(({ state }) => state === 'degraded');
+  const hasDegraded = [...workers.values()].some(({ state, diskFull }) => state === 'degraded' || diskFull);
   const isSafe = !hasDegraded && fullyReplicated === total && lowReplicationFactor === 0;
   const phase = withoutQuorum > 0 ? 'unavailable' : isSafe ? 'ready' : 'degraded';
   return { ringVersion: ring.version, phase, workers: [...workers.values()], partitions, ...own };
@@ -244,5 +246,7 @@ function writableVoters(record: PartitionRecord, localState: LocalWorkerState): 
 }
 
 function healthyVoters(record: PartitionRecord, localState: LocalWorkerState): number {
-  return writableVoters(record, localState).filter((id) => localState.suspectOf(id) === undefined).length;
+  return writableVoters(record, localState).filter(
+    (id) => localState.suspectOf(id) === undefined && !localState.isDiskFull(id),
+  ).length;
 }

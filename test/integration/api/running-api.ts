@@ -32,6 +32,7 @@ export class RunningApi {
       reconfigurationAgeMs: () => this.reconfigurationAgeMs,
       hasStore: () => true,
       isDiskStalled: () => false,
+      isDiskFull: () => false,
       suspectOf: () => undefined,
       lag: () => null,
       quarantine: { count: 2, bytes: 3_000, retainedCount: 1, retainedBytes: 1_000 },

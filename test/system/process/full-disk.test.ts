@@ -123,6 +123,15 @@ describeWith('small disks')('workers with full disks', () => {
       // Leaves slightly less than the reserve, which is 5% of a small disk.
       for (const worker of workers) disks.fill(worker, diskBytes / 21);
       await everyPutReturns(fixture, 'every write is refused', [507]);
+      const expected = { phase: 'degraded', workers: workers.map(() => ({ diskFull: true })) };
+      const workerView = async () =>
+        (await (await fetch(`${fixture.urls[0]}/v1/status`)).json()) as typeof expected;
+      for (const read of [() => running.status(), workerView]) {
+        await until('the status reports the disks', async () =>
+          (await read()).workers.every(({ diskFull }) => diskFull),
+        );
+        expect(await read()).toMatchObject(expected);
+      }
       for (const worker of workers) disks.fill(worker);
       for (let round = 0; round < 3; round += 1) await readEverything(fixture);
       expect(await putStatuses(fixture)).toEqual(keys.map(() => 507));

@@ -339,6 +339,17 @@ describe('replica placement by the controller', () => {
     expectIntact(cluster);
   });
 
+  it('the status is degraded if all disks are full, although no replica lags', () => {
+    const cluster = settledCluster();
+    for (const worker of cluster.workers.values()) worker.diskFull = true;
+    cluster.run(2_000);
+    expect(cluster.controllers.get('c1')?.status()).toMatchObject({
+      phase: 'degraded',
+      message: expect.stringContaining('disk full on w'),
+      waitingFor: 'free disk space',
+    });
+  });
+
   it('a worker with a full disk has no primaries', () => {
     const cluster = settledCluster();
     cluster.worker('w1').diskFull = true;

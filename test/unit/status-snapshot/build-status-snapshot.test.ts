@@ -46,6 +46,11 @@ function stateOf(snapshot: ControllerStatusSnapshot): string {
   return decodePartitionSnapshot(snapshot.partitions[0] ?? '').state;
 }
 
+it('the status page shows a cluster with a full disk as degraded', () => {
+  const { head } = seen((fixture) => (fixture.worker('b').diskFull = true));
+  expect(head).toMatchObject({ condition: 'degraded', message: 'disk full on b' });
+});
+
 describe('the reported status of a partition', () => {
   it('is fully replicated in a healthy cluster', () => {
     const snapshot = seen();
@@ -227,6 +232,7 @@ describe.each([
       isConnected: (peer) => peer !== id || isConnected,
       hasStore: () => true,
       isDiskStalled: () => false,
+      isDiskFull: () => false,
       suspectOf: (worker) => (worker === id ? 'disk' : undefined),
       reconfigurationAgeMs: () => 0,
       lag: () => null,
@@ -255,6 +261,7 @@ it.each([
       isConnected: () => true,
       hasStore: ({ id }) => !emptied.includes(id),
       isDiskStalled: (id) => stalled.includes(id),
+      isDiskFull: () => false,
       suspectOf: () => undefined,
       reconfigurationAgeMs: () => 0,
       lag: () => null,
