@@ -70,8 +70,9 @@ export function isClusterAvailable({ partitions }: StatusResponse): boolean {
 export function diagnoseStatus(status: StatusResponse): Diagnostic[] {
   const { partitions, workers, phase } = status;
   const down = workers.filter(({ state }) => downStates.has(state)).map(({ id }) => id);
-  const waitingFor =
-    status.waitingFor ?? (down.length > 0 ? `${down.join(', ')} to return` : 'an update from the controller');
+  const full = workers.filter(({ diskFull }) => diskFull === true).map(({ id }) => id);
+  const remedy = full.length > 0 ? 'free disk space' : 'an update from the controller';
+  const waitingFor = status.waitingFor ?? (down.length > 0 ? `${down.join(', ')} to return` : remedy);
   const nextStep = down[0] === undefined ? 'kvorum status' : logCommand(down[0]);
   const findings: Diagnostic[] = [];
   if (partitions.total === 0) {
@@ -91,9 +92,8 @@ export function diagnoseStatus(status: StatusResponse): Diagnostic[] {
         : 'kubectl get kvorumclusters -o yaml',
     });
   }
-  const full = workers.filter(({ diskFull }) => diskFull === true).map(({ id }) => id);
   if (full[0] !== undefined) {
-    const problem = `disk full on ${full.join(', ')}: writes are rejected, but deletes still work`;
+    const problem = `disk full on ${full.join(', ')}: new values cannot be stored there`;
     const nextStep = isLocalProcess(full[0]) ? 'df -h' : logCommand(full[0]);
     findings.push({ problem, waitingFor: 'free disk space', nextStep });
   }
@@ -153,7 +153,7 @@ export function diagnoseKey(view: ExplainResponse): Diagnostic[] {
   if (first === undefined) {
     if (view.toleratesReplicaLoss) return [];
     const problem = 'the key becomes unavailable if one replica fails';
-    return [{ problem, waitingFor: 'more replicas', nextStep: 'kvorum status' }];
+    return [{ problem, waitingFor: 'more healthy replicas', nextStep: 'kvorum status' }];
   }
   const problem = isKeyWritable(view)
     ? `${down.join(', ')} unreachable; the key is available${view.toleratesReplicaLoss ? '' : ', but cannot tolerate another failure'}`

@@ -58,6 +58,11 @@ describe('the diagnosis printed by `kvorum status`', () => {
     expect(diagnoseStatus(status)).toMatchObject([{ nextStep: 'kubectl describe pod kv-worker-1' }]);
   });
 
+  it('names a full disk as the cause of under-replication', () => {
+    const status = statusOf({ underReplicated: 8 }, worker('worker-1', 'ready', true));
+    expect(diagnoseStatus(status)[0]).toMatchObject({ waitingFor: 'free disk space' });
+  });
+
   it('reports a low replication factor and full disks even if every key is readable', () => {
     const status = statusOf({ lowReplicationFactor: 8 }, worker('worker-1', 'ready', true));
     expect(diagnoseStatus(status).map(({ nextStep }) => nextStep)).toEqual([
