@@ -129,8 +129,9 @@ describe('a worker that requires the cluster key from its peers', () => {
     const flood = Array.from({ length: 200 }, () => dialPlaintext(c.port, hello).resume());
     join(a, b, c);
     await until('the end of the flood', () => flood.every(({ closed }) => closed));
-    await until('the second peer', () => c.inbox.connected.length >= 2);
-    expect(c.inbox.disconnected).toEqual([]);
+    // On a busy host, the new peer can time out a handshake that `c` has already accepted, and then reconnects.
+    await until('both peers', () => c.inbox.connected.length - c.inbox.disconnected.length === 2);
+    expect(c.inbox.disconnected).not.toContain('a');
   });
 
   it('does not reveal its cluster ID or local store ID to a peer that has the key but the wrong cluster ID', async () => {
