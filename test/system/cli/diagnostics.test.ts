@@ -60,6 +60,7 @@ describe('the diagnosis printed by `kvorum status`', () => {
 
   it('names a full disk as the cause of under-replication', () => {
     const status = statusOf({ underReplicated: 8 }, worker('worker-1', 'ready', true));
+    delete status.waitingFor;
     expect(diagnoseStatus(status)[0]).toMatchObject({ waitingFor: 'free disk space' });
   });
 
