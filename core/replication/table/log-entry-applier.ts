@@ -290,7 +290,7 @@ export class LogEntryApplier {
 
   private start(batches: Batch[], changes: number, walBytes: number): void {
     const startedAt = this.context.now;
-    const isWholeBacklog = this.waiting.size === 0;
+    const drainsBacklog = this.waiting.size === 0;
     this.isApplying = true;
     const { formatVersion = oldestDataFormat, partitionCount = 1 } = this.context.ring ?? {};
     this.context.emit({
@@ -299,7 +299,7 @@ export class LogEntryApplier {
       settings: { formatVersion, partitionCount },
       done: (outcome) => {
         if (outcome === 'applied') {
-          if (isWholeBacklog) this.context.diskPressure.setTableBlocked(false);
+          if (drainsBacklog) this.context.diskPressure.setTableBlocked(false);
           this.walBytesMax *= 2;
           this.changesMax = nextBatchLimit(this.changesMax, changes, this.context.now - startedAt);
           this.finishing = batches;
