@@ -13,6 +13,11 @@ import { maxRetainedEpochStarts } from '../state/partition-log.js';
 import { sumEntryBytesUpToSeq, takeEntriesUpToBytes, type Replica } from '../state/replica.js';
 
 const partBytes = 1024 * 1024;
+/**
+ * Maximum number of applied entries from which a new replica is built, which preserves their version history. A
+ * longer log is sent as a snapshot, because a sync has no rate limit and the receiver installs it in one step.
+ */
+const replayEntriesMax = 4_096;
 
 type Report = PeerMessageOf<'report'>;
 
@@ -101,7 +106,8 @@ export class LogReconciler {
     const cutTo =
       findLastCommonPosition(replica.log.durable, message) ?? (message.appliedSeq === 0 ? 0 : null);
     if (cutTo === null || cutTo < baseSeq || cutTo < message.baseSeq) return null;
-    return cutTo;
+    const isNewReplica = cutTo === 0 && !progress.voter;
+    return isNewReplica && replica.log.appliedSeq > replayEntriesMax ? null : cutTo;
   }
 
   /**

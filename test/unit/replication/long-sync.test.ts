@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { entry, ScriptedWorker } from './harness.js';
+import { entry, ScriptedWorker, voters } from './harness.js';
 
 /** Number of log entries after the applied position (10). None of them is known to be committed yet. */
 const tailEntries = 40;
@@ -86,5 +86,32 @@ describe('a sync that waits for longer than the timeout of the follower', () => 
     completeRead();
     exchange(100);
     expect(follower.replica.log.durable).toMatchObject({ syncedEpoch: 2, lastSeq: 10 });
+  });
+});
+
+describe('an empty replica of a partition whose whole log is retained', () => {
+  function report(role: 'learner' | 'voter', lastSeq: number): ScriptedWorker {
+    const a = new ScriptedWorker({ lastSeq, commitSeq: lastSeq, appliedSeq: lastSeq, baseSeq: 0 });
+    a.lead(2);
+    if (role === 'learner') {
+      const learners = voters.filter(({ id }) => id === 'b');
+      a.publish({ epoch: 2, voters: voters.filter(({ id }) => id !== 'b'), learners });
+    }
+    a.from('b', a.reportMessage(2));
+    return a;
+  }
+
+  it('is built from a snapshot if it is a learner and the log is long', () => {
+    const a = report('learner', 20_000);
+    expect(a.logReads).toEqual([]);
+    a.settle();
+    expect(a.take('b', 'snapshotOffer').map(({ atSeq }) => atSeq)).toEqual([20_000]);
+  });
+
+  it.each([
+    ['learner', 100],
+    ['voter', 20_000],
+  ] as const)('replays the log if it is a %s and the log has %i entries', (role, lastSeq) => {
+    expect(report(role, lastSeq).logReads.map(({ fromSeq }) => fromSeq)).toEqual([1]);
   });
 });
