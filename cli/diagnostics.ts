@@ -56,6 +56,7 @@ export interface ExplainResponse {
   voters: { id: string; url?: string; reachable: boolean; lag?: number }[];
   learners: string[];
   quorum: number;
+  available: boolean;
   toleratesReplicaLoss: boolean;
   reportedBy: string;
 }
@@ -142,20 +143,17 @@ export function controllerUnreachableDiagnostic(url: string): Diagnostic {
   };
 }
 
-/** Returns whether a quorum of the key's voters is reachable. */
-export function isKeyWritable({ voters, quorum }: ExplainResponse): boolean {
-  return voters.filter(({ reachable }) => reachable).length >= quorum;
-}
-
 export function diagnoseKey(view: ExplainResponse): Diagnostic[] {
   const down = view.voters.filter(({ reachable }) => !reachable).map(({ id }) => id);
   const [first] = down;
   if (first === undefined) {
     if (view.toleratesReplicaLoss) return [];
-    const problem = 'the key becomes unavailable if one replica fails';
+    const problem = view.available
+      ? 'the key becomes unavailable if one replica fails'
+      : 'the key is unavailable, although its replicas are reachable';
     return [{ problem, waitingFor: 'more healthy replicas', nextStep: 'kvorum status' }];
   }
-  const problem = isKeyWritable(view)
+  const problem = view.available
     ? `${down.join(', ')} unreachable; the key is available${view.toleratesReplicaLoss ? '' : ', but cannot tolerate another failure'}`
     : `the key is unavailable: a quorum requires ${view.quorum} of its ${view.voters.length} replicas`;
   const waitingFor = `${down.join(', ')} to return or to be replaced`;

@@ -9,7 +9,6 @@ import {
   controllerUnreachableDiagnostic,
   diagnoseKey,
   isClusterAvailable,
-  isKeyWritable,
   diagnoseStatus,
   type ExplainResponse,
   type Diagnostic,
@@ -117,7 +116,7 @@ async function explain(key: string, options: ConnectionOptions): Promise<Command
     const location = `${JSON.stringify(view.key)} is in partition ${view.partition} (reported by ${view.reportedBy})`;
     await writeData(`${location}\n\n${table}${formatDiagnostics(findings)}`);
   }
-  return isKeyWritable(view) ? 'done' : 'no';
+  return view.available ? 'done' : 'no';
 }
 
 /**

@@ -119,7 +119,7 @@ function workerStatuses(record: RingRecord | null, workers: WorkerDirectory): Wo
       bootCount: worker?.bootCount ?? 0,
       ringVersion: worker?.ringVersion ?? 0,
       ...(counts.get(id) ?? { primaries: 0, replicas: 0, learners: 0 }),
-      diskFull: worker?.diskFull ?? false,
+      diskFull: state !== 'unreachable' && worker?.diskFull === true,
       quarantine: sumQuarantinedStores(worker?.store?.report.quarantined ?? []),
     };
   });
@@ -269,7 +269,7 @@ function phaseOf(
     return { phase: 'starting', message: 'initializing', waitingFor: 'a primary for every partition' };
   }
   const problems = describeDegradedWorkers(workers);
-  const full = workers.filter((worker) => worker.diskFull && !lost.includes(worker)).map(({ id }) => id);
+  const full = workers.filter(({ diskFull }) => diskFull).map(({ id }) => id);
   if (full.length > 0) problems.push(`disk full on ${full.join(', ')}`);
   if (counts.withoutQuorum > 0) {
     const message = [`${formatPartitionCount(counts.withoutQuorum)} without quorum`, ...problems].join('; ');

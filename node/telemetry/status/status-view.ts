@@ -95,6 +95,8 @@ export interface KeyExplanation {
   learners: WorkerId[];
   /** Number of voters that must store a write before it is acknowledged. */
   quorum: number;
+  /** False if the status counts the key's partition as without quorum. */
+  available: boolean;
   /** True if the key would remain writable after the loss of one more voter. */
   toleratesReplicaLoss: boolean;
   reportedBy: WorkerId;
@@ -164,12 +166,9 @@ export function buildStatusResponse(ring: RingRecord | null, localState: LocalWo
     workers.set(id, { id, url, pid, state, suspect, diskFull, zone: member.zone, primaries: 0, replicas: 0 });
   }
   for (const [partition, record] of ring.partitions.entries()) {
-    const isStuck =
-      localState.reconfigurationAgeMs(partition) >= reconfigurationMs ||
-      localState.isDiskStalled(record.primary.id);
-    const usable = isStuck ? 0 : writableVoters(record, localState).length;
-    const isFull = !isStuck && healthyVoters(record, localState) >= ring.replicationFactor;
-    countPartition(record, usable, isFull, partitions);
+    const available = isAvailable(partition, record, localState);
+    const isFull = available && healthyVoters(record, localState) >= ring.replicationFactor;
+    countPartition(record, available, isFull, partitions);
     const primary = workers.get(record.primary.id);
     if (primary !== undefined) primary.primaries += 1;
     for (const voter of record.voters) {
@@ -184,20 +183,24 @@ export function buildStatusResponse(ring: RingRecord | null, localState: LocalWo
   return { ringVersion: ring.version, phase, workers: [...workers.values()], partitions, ...own };
 }
 
-/**
- * Adds one partition to `totals`, the number of partitions in each health state.
- *
- * @param usable - The number of the partition's voting replicas that can store a write. Pass 0 if the
- *   partition is stuck in a reconfiguration, or the disk of its primary has stalled.
- */
+/** Returns whether a partition can commit: it has a quorum, and neither its primary nor an election is stalled. */
+function isAvailable(partition: number, record: PartitionRecord, localState: LocalWorkerState): boolean {
+  return (
+    localState.reconfigurationAgeMs(partition) < reconfigurationMs &&
+    !localState.isDiskStalled(record.primary.id) &&
+    writableVoters(record, localState).length >= commitQuorumSize(record.voters.length)
+  );
+}
+
+/** Adds one partition to `totals`, the number of partitions in each health state. */
 function countPartition(
   record: PartitionRecord,
-  usable: number,
+  available: boolean,
   isFullyReplicated: boolean,
   totals: PartitionStateCounts,
 ): void {
   totals.total += 1;
-  if (usable < commitQuorumSize(record.voters.length)) totals.withoutQuorum += 1;
+  if (!available) totals.withoutQuorum += 1;
   if (isFullyReplicated) totals.fullyReplicated += 1;
   else totals.underReplicated += 1;
   if (record.voters.length < safeReplicationFactor) totals.lowReplicationFactor += 1;
@@ -214,6 +217,7 @@ export function explainKey(
   if (record === undefined) return null;
   const quorum = commitQuorumSize(record.voters.length);
   const reachable = reachableVoters(record, localState);
+  const available = isAvailable(partition, record, localState);
   return {
     key: decodeKey(key),
     partition,
@@ -226,7 +230,8 @@ export function explainKey(
     }),
     learners: record.learners.map((learner) => learner.id),
     quorum,
-    toleratesReplicaLoss: healthyVoters(record, localState) > quorum,
+    available,
+    toleratesReplicaLoss: available && healthyVoters(record, localState) > quorum,
     reportedBy: localState.id,
   };
 }

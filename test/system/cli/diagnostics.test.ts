@@ -2,7 +2,6 @@ import { describe, expect, it } from '@jest/globals';
 import {
   diagnoseKey,
   isClusterAvailable,
-  isKeyWritable,
   diagnoseStatus,
   type ExplainResponse,
   type StatusResponse,
@@ -81,6 +80,7 @@ describe('the diagnosis printed by `kvorum explain`', () => {
       primary: 'worker-1',
       learners: [],
       quorum: 2,
+      available: true,
       toleratesReplicaLoss: safe,
       reportedBy: 'worker-1',
     },
@@ -90,10 +90,12 @@ describe('the diagnosis printed by `kvorum explain`', () => {
   it('reports whether a key is writable and which voters are unreachable', () => {
     expect(diagnoseKey(explained(true, true, true, true))).toEqual([]);
     const one = explained(false, true, false, true);
-    expect(isKeyWritable(one)).toBe(true);
     expect(diagnoseKey(one)).toMatchObject([{ waitingFor: 'worker-2 to return or to be replaced' }]);
-    const two = explained(false, true, false, false);
-    expect(isKeyWritable(two)).toBe(false);
+    const two = { ...explained(false, true, false, false), available: false };
+    const stalled = { ...explained(false, true, true, true), available: false };
+    expect(diagnoseKey(stalled)).toMatchObject([
+      { problem: expect.stringContaining('the key is unavailable') },
+    ]);
     expect(diagnoseKey(two)).toMatchObject([{ problem: expect.stringContaining('the key is unavailable') }]);
     expect(diagnoseKey(explained(false, true, true))).toMatchObject([{ nextStep: 'kvorum status' }]);
   });

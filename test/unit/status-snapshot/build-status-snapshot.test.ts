@@ -2,7 +2,11 @@
 import { describe, expect, it } from '@jest/globals';
 import { diagnoseStatus } from '../../../cli/diagnostics.js';
 import { buildClusterStatus } from '../../../core/control/status/cluster-status.js';
-import { buildStatusResponse } from '../../../node/telemetry/status/status-view.js';
+import {
+  buildStatusResponse,
+  explainKey,
+  type LocalWorkerState,
+} from '../../../node/telemetry/status/status-view.js';
 import {
   buildStatusSnapshot,
   type ControllerStatusSnapshot,
@@ -49,6 +53,16 @@ function stateOf(snapshot: ControllerStatusSnapshot): string {
 it('the status page shows a cluster with a full disk as degraded', () => {
   const { head } = seen((fixture) => (fixture.worker('b').diskFull = true));
   expect(head).toMatchObject({ condition: 'degraded', message: 'disk full on b' });
+});
+
+it('the status omits the last disk report of an unreachable worker', () => {
+  const fixture = new PlannerFixture((one) =>
+    Object.assign(one.worker('b'), { diskFull: true, liveness: 'dead' }),
+  );
+  expect(buildClusterStatus(healthOf(fixture)).workers[1]).toMatchObject({
+    state: 'unreachable',
+    diskFull: false,
+  });
 });
 
 describe('the reported status of a partition', () => {
@@ -255,7 +269,7 @@ it.each([
   (count, stalled, phase) => {
     const ring = new PlannerFixture().view().record;
     const emptied = ring.partitions[0]?.voters.slice(0, count).map(({ id }) => id) ?? [];
-    const status = buildStatusResponse(ring, {
+    const localState: LocalWorkerState = {
       id: 'a',
       pid: 1,
       isConnected: () => true,
@@ -266,7 +280,11 @@ it.each([
       reconfigurationAgeMs: () => 0,
       lag: () => null,
       quarantine: { count: 0, bytes: 0, retainedCount: 0, retainedBytes: 0 },
+    };
+    expect(buildStatusResponse(ring, localState).phase).toBe(phase);
+    expect(explainKey(ring, Buffer.from('key'), localState)).toMatchObject({
+      available: phase !== 'unavailable',
+      toleratesReplicaLoss: phase === 'ready',
     });
-    expect(status.phase).toBe(phase);
   },
 );
