@@ -406,7 +406,12 @@ export class LogArchiveCoordinator {
       case 'following':
         return this.handleFollowing(worker, report);
       case 'entriesCompacted':
-        return report.partitions.forEach((partition) => this.assignment.release(partition, worker, now));
+        for (const partition of report.partitions) {
+          this.assignment.release(partition, worker, now);
+          const hasMoved = cluster?.record.partitions[partition]?.voters.every(({ id }) => id !== worker);
+          if (hasMoved === true) this.assignment.awaitUpload(partition, now + stalledMs);
+        }
+        return;
       case 'stored':
         return this.handleStored(worker, report);
       case 'delayed':
