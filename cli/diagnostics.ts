@@ -79,7 +79,7 @@ export function diagnoseStatus(status: StatusResponse): Diagnostic[] {
   if (partitions.total === 0) {
     findings.push({ problem: `no keys are available yet: the cluster is ${phase}`, waitingFor, nextStep });
   } else if (partitions.withoutQuorum > 0) {
-    const problem = `${partitions.withoutQuorum} of ${partitions.total} partitions have no quorum and are unavailable`;
+    const problem = `${partitions.withoutQuorum} of ${partitions.total} partitions have no quorum or no primary and are unavailable`;
     findings.push({ problem, waitingFor, nextStep });
   } else if (partitions.underReplicated > (partitions.settling ?? 0)) {
     const problem = `${partitions.underReplicated} of ${partitions.total} partitions are under-replicated; all keys are available`;
@@ -155,7 +155,7 @@ export function diagnoseKey(view: ExplainResponse): Diagnostic[] {
   }
   const problem = view.available
     ? `${down.join(', ')} unreachable; the key is available${view.toleratesReplicaLoss ? '' : ', but cannot tolerate another failure'}`
-    : `the key is unavailable: a quorum requires ${view.quorum} of its ${view.voters.length} replicas`;
+    : `the key is unavailable: it requires a primary and ${view.quorum} of its ${view.voters.length} replicas with working disks`;
   const waitingFor = `${down.join(', ')} to return or to be replaced`;
   return [{ problem, waitingFor, nextStep: logCommand(first) }];
 }

@@ -228,10 +228,10 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     return this.machine.health.isDiskStalled(id);
   }
 
-  /** Returns the ID of the local store of this worker or a peer, or undefined if the peer is not connected. */
-  storeIdOf(id: WorkerId): string | undefined {
+  /** Returns the store ID and boot count of this worker or a peer, or undefined if the peer is not connected. */
+  identityOf(id: WorkerId): { storeId: string; bootCount: number } | undefined {
     const { self, peers } = this.machine.context;
-    return id === self.id ? self.storeId : peers.get(id)?.run.storeId;
+    return id === self.id ? self : peers.get(id)?.run;
   }
 
   /** Returns why clients should use another worker, or null if this one is fit to serve them. */

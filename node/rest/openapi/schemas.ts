@@ -325,7 +325,7 @@ export const componentSchemas = {
     voters: arraySchema(voter),
     learners: stringList,
     quorum: nonNegativeIntSchema,
-    available: booleanSchema('False if the partition has no quorum, for example because disks have stalled.'),
+    available: booleanSchema('False if the partition has no quorum or no working primary.'),
     toleratesReplicaLoss: booleanSchema(
       'Whether the key remains writable after the loss of one more replica.',
     ),

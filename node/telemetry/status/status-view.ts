@@ -119,6 +119,8 @@ export interface LocalWorkerState {
   isConnected(peer: WorkerId): boolean;
   /** Returns whether a reachable worker still has the local store of a replica, and not a new volume. */
   hasStore(replica: ReplicaIdentity): boolean;
+  /** Returns whether a reachable worker has restarted since it became the primary, which ends its leadership. */
+  hasRestarted(primary: PartitionRecord['primary']): boolean;
   isDiskStalled(worker: WorkerId): boolean;
   isDiskFull(worker: WorkerId): boolean;
   /** Returns the likely cause if the controller has declared the worker degraded. */
@@ -183,12 +185,14 @@ export function buildStatusResponse(ring: RingRecord | null, localState: LocalWo
   return { ringVersion: ring.version, phase, workers: [...workers.values()], partitions, ...own };
 }
 
-/** Returns whether a partition can commit: it has a quorum, and neither its primary nor an election is stalled. */
+/** Returns whether a partition can commit: it has a quorum and a working primary, and no election is stalled. */
 function isAvailable(partition: number, record: PartitionRecord, localState: LocalWorkerState): boolean {
+  const writable = writableVoters(record, localState);
   return (
     localState.reconfigurationAgeMs(partition) < reconfigurationMs &&
-    !localState.isDiskStalled(record.primary.id) &&
-    writableVoters(record, localState).length >= commitQuorumSize(record.voters.length)
+    writable.includes(record.primary.id) &&
+    !localState.hasRestarted(record.primary) &&
+    writable.length >= commitQuorumSize(record.voters.length)
   );
 }
 

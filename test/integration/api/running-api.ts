@@ -31,6 +31,7 @@ export class RunningApi {
       isConnected: (peer: string) => peer === 'b',
       reconfigurationAgeMs: () => this.reconfigurationAgeMs,
       hasStore: () => true,
+      hasRestarted: () => false,
       isDiskStalled: () => false,
       isDiskFull: () => false,
       suspectOf: () => undefined,

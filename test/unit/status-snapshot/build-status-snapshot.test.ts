@@ -245,6 +245,7 @@ describe.each([
       pid: 1,
       isConnected: (peer) => peer !== id || isConnected,
       hasStore: () => true,
+      hasRestarted: () => false,
       isDiskStalled: () => false,
       isDiskFull: () => false,
       suspectOf: (worker) => (worker === id ? 'disk' : undefined),
@@ -257,34 +258,37 @@ describe.each([
   });
 });
 
-it.each([
-  [0, '', 'ready'],
-  [1, '', 'degraded'],
-  [2, '', 'unavailable'],
-  [0, 'c', 'degraded'],
-  [0, 'bc', 'unavailable'],
-  [0, 'a', 'unavailable'],
-])(
-  'a worker that reaches all voters, with %i new volumes and stalled disks %j, reports %s',
-  (count, stalled, phase) => {
-    const ring = new PlannerFixture().view().record;
-    const emptied = ring.partitions[0]?.voters.slice(0, count).map(({ id }) => id) ?? [];
-    const localState: LocalWorkerState = {
-      id: 'a',
-      pid: 1,
-      isConnected: () => true,
-      hasStore: ({ id }) => !emptied.includes(id),
-      isDiskStalled: (id) => stalled.includes(id),
-      isDiskFull: () => false,
-      suspectOf: () => undefined,
-      reconfigurationAgeMs: () => 0,
-      lag: () => null,
-      quarantine: { count: 0, bytes: 0, retainedCount: 0, retainedBytes: 0 },
-    };
-    expect(buildStatusResponse(ring, localState).phase).toBe(phase);
-    expect(explainKey(ring, Buffer.from('key'), localState)).toMatchObject({
-      available: phase !== 'unavailable',
-      toleratesReplicaLoss: phase === 'ready',
-    });
-  },
-);
+it.each<[Partial<Record<'emptied' | 'stalled' | 'down' | 'restarted', string>>, string]>([
+  [{}, 'ready'],
+  [{ emptied: 'c' }, 'degraded'],
+  [{ emptied: 'bc' }, 'unavailable'],
+  [{ emptied: 'a' }, 'unavailable'],
+  [{ stalled: 'c' }, 'degraded'],
+  [{ stalled: 'bc' }, 'unavailable'],
+  [{ stalled: 'a' }, 'unavailable'],
+  [{ down: 'c' }, 'degraded'],
+  [{ down: 'a' }, 'unavailable'],
+  [{ restarted: 'c' }, 'ready'],
+  [{ restarted: 'a' }, 'unavailable'],
+])('with primary a and the faults %j, a worker reports %s', (faults, phase) => {
+  const { emptied = '', stalled = '', down = '', restarted = '' } = faults;
+  const ring = new PlannerFixture().view().record;
+  const localState: LocalWorkerState = {
+    id: 'b',
+    pid: 1,
+    isConnected: (id) => !down.includes(id),
+    hasStore: ({ id }) => !emptied.includes(id),
+    hasRestarted: ({ id }) => restarted.includes(id),
+    isDiskStalled: (id) => stalled.includes(id),
+    isDiskFull: () => false,
+    suspectOf: () => undefined,
+    reconfigurationAgeMs: () => 0,
+    lag: () => null,
+    quarantine: { count: 0, bytes: 0, retainedCount: 0, retainedBytes: 0 },
+  };
+  expect(buildStatusResponse(ring, localState).phase).toBe(phase);
+  expect(explainKey(ring, Buffer.from('key'), localState)).toMatchObject({
+    available: phase !== 'unavailable',
+    toleratesReplicaLoss: phase === 'ready',
+  });
+});
