@@ -274,8 +274,11 @@ export class ReplicaStateMachine {
   ): ReplicaEffect[] {
     if (!this.begin(at)) return [];
     const replica = this.context.replicas.get(partition);
-    if (this.admit(replica, epoch, done))
-      this.components.changeReads.read(replica, replica.leader, read, done);
+    const record = this.context.ring?.partitions[partition];
+    const { changeReads } = this.components;
+    if (read.after !== null && record?.epoch === epoch && record.primary.id !== this.context.self.id)
+      changeReads.readOnFollower(replica, epoch, read.after, read.bytesMax, done);
+    else if (this.admit(replica, epoch, done)) changeReads.read(replica, replica.leader, read, done);
     return this.end();
   }
 

@@ -58,17 +58,21 @@ export const historyRequestCodec = struct({
   throughSeq: safeIntegerCodec,
   limit: u32,
   hasValues: boolean,
+  /** True if another replica has listed the versions after `throughSeq`, so this one must have that position. */
+  isContinuation: boolean,
+  /** The response ends once its values reach this size. */
+  bytesMax: u32,
 });
 export type HistoryRequest = CodecValue<typeof historyRequestCodec>;
 
 export const historyResponseCodec = struct({
-  /** `gone` means that this replica has compacted the requested part of the log. */
+  /** `gone` means that this replica lacks the requested version, or the log up to `nextSeq`. */
   state: stringEnum(['found', 'gone', 'refused']),
   /** The versions of the key, latest first. */
   changes: list(change, changesMax),
   /**
-   * The log position to send as `throughSeq` to fetch the next page of older versions, or 0 if this replica
-   * has no older ones.
+   * The log position to send as `throughSeq` to fetch the next page of older versions, or 0 if there
+   * are none.
    */
   nextSeq: safeIntegerCodec,
   detail: detailTextCodec,
@@ -76,7 +80,7 @@ export const historyResponseCodec = struct({
 export type HistoryResponse = CodecValue<typeof historyResponseCodec>;
 
 /** A history request from a client, before it is routed to a partition. */
-export type HistoryQuery = Omit<HistoryRequest, 'partition' | 'epoch'>;
+export type HistoryQuery = Omit<HistoryRequest, 'partition' | 'epoch' | 'isContinuation' | 'bytesMax'>;
 
 export type HistoryResult =
   | { type: 'found'; changes: readonly HistoricalVersion[]; nextSeq: number }

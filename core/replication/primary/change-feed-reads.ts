@@ -51,18 +51,48 @@ export class ChangeFeedReader {
     const { log } = replica;
     const { after } = read;
     if (after === null) return this.readEnd(replica, leader, done);
-    if (!isLogRetainedFrom(log, after)) return this.answer(done, { type: 'gone' });
     const committedSeq = isRuleEnabled('feed-committed-only') ? log.commitSeq : log.lastSeq;
+    this.readAfter(replica, after, committedSeq, read.bytesMax, done);
+  }
+
+  /**
+   * Reads committed entries that the primary of `epoch` does not retain. The outcome is `gone` if there are none,
+   * because only the primary knows where the log ends.
+   */
+  readOnFollower(
+    replica: Replica | undefined,
+    epoch: number,
+    after: Version,
+    bytesMax: number,
+    done: ChangeFeedReadCallback,
+  ): void {
+    if (
+      replica?.log.syncedEpoch !== epoch ||
+      !hasReadableLog(replica) ||
+      after.seq >= replica.log.durableCommitSeq
+    )
+      return this.answer(done, { type: 'gone' });
+    this.readAfter(replica, after, replica.log.durableCommitSeq, bytesMax, done);
+  }
+
+  private readAfter(
+    { partition, log }: Replica,
+    after: Version,
+    committedSeq: number,
+    bytesMax: number,
+    done: ChangeFeedReadCallback,
+  ): void {
+    if (!isLogRetainedFrom(log, after)) return this.answer(done, { type: 'gone' });
     if (after.seq >= committedSeq) return this.answer(done, { type: 'found', entries: [], through: after });
     const found = (committed: Entry[]) => {
-      const entries = takeEntriesUpToBytes(committed, read.bytesMax);
+      const entries = takeEntriesUpToBytes(committed, bytesMax);
       const last = entries.at(-1);
       const through = last === undefined ? after : { epoch: last.epoch, seq: last.seq };
       this.answer(done, { type: 'found', entries, through });
     };
     const inMemory = log.slice(after.seq, committedSeq);
     if (inMemory !== null) return found(inMemory);
-    const isRead = this.readDisk(replica.partition, after.seq + 1, read.bytesMax, (entries) => {
+    const isRead = this.readDisk(partition, after.seq + 1, bytesMax, (entries) => {
       // The log may have been compacted in the meantime. The read may also include uncommitted entries, which
       // are filtered out.
       if (entries[0]?.seq !== after.seq + 1) return this.answer(done, { type: 'gone' });

@@ -44,7 +44,8 @@ export function routeToVoter(
   return chosen === peers.id ? local : { type: 'peer', peer: chosen };
 }
 
-function reachableVoters(peers: KnownPeers, { voters }: PartitionRecord): WorkerId[] {
+/** Returns the voters of a partition that are this worker or connected to it. */
+export function reachableVoters(peers: KnownPeers, { voters }: PartitionRecord): WorkerId[] {
   return voters.map(({ id }) => id).filter((id) => id === peers.id || peers.isConnected(id));
 }
 

@@ -14,7 +14,6 @@ import {
   type HistoryRequest,
   type HistoricalVersion,
   type LogRangeReadOutcome,
-  historyValueBytesMax,
 } from '../../../core/protocol/messages/history-message.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import type { LocalReplicas } from '../../ports.js';
@@ -88,11 +87,13 @@ class BackwardScan {
     if (outcome.type === 'notApplied') return this.done(rejected(outcome.detail));
     const { entries, baseSeq, lastSeq } = outcome;
     if (this.nextSeq > lastSeq) {
+      if (this.request.isContinuation) return this.respond(this.nextSeq, 'gone');
       this.nextSeq = lastSeq;
       return this.step();
     }
     const isTruncated = (entries.at(-1)?.seq ?? 0) < this.nextSeq;
-    if (this.nextSeq <= baseSeq || (isTruncated && this.chunkEntries === 1)) return this.respond(0);
+    if (this.nextSeq <= baseSeq || (isTruncated && this.chunkEntries === 1))
+      return this.respond(this.nextSeq, 'gone');
     if (isTruncated) {
       this.chunkEntries = Math.max(1, Math.floor(this.chunkEntries / 8));
       return this.step();
@@ -102,19 +103,19 @@ class BackwardScan {
         this.changes.push(change);
         this.bytes += change.value.length;
       }
-      const isFull = this.changes.length >= this.request.limit || this.bytes >= historyValueBytesMax;
-      if (isFull) return this.respond(entry.seq - 1 > baseSeq ? entry.seq - 1 : 0);
+      const isFull = this.changes.length >= this.request.limit || this.bytes >= this.request.bytesMax;
+      if (isFull) return this.respond(entry.seq - 1);
     }
     this.scanned += entries.length;
-    this.nextSeq = Math.max(fromSeq, baseSeq + 1) - 1;
-    if (this.nextSeq <= baseSeq) return this.respond(0);
+    this.nextSeq = (entries[0]?.seq ?? fromSeq) - 1;
+    if (this.nextSeq <= baseSeq) return this.respond(this.nextSeq, 'gone');
     if (this.scanned >= entriesMax) return this.respond(this.nextSeq);
     this.chunkEntries = Math.min(maxChunkEntries, this.chunkEntries * 4);
     this.step();
   }
 
-  private respond(nextSeq: number): void {
-    this.done({ ...emptyResponse, changes: this.changes, nextSeq });
+  private respond(nextSeq: number, state: 'found' | 'gone' = 'found'): void {
+    this.done({ ...emptyResponse, state: nextSeq === 0 ? 'found' : state, changes: this.changes, nextSeq });
   }
 }
 

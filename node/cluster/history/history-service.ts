@@ -1,11 +1,13 @@
 /**
  * Coordinates version history reads for this worker's clients. Queries the primary first. If the primary has
- * compacted the requested version, queries the other voters, whose logs may go back further.
+ * compacted the requested versions, queries the other voters, whose logs may go back further.
  */
 import type { Limits } from '../../../core/limits.js';
 import {
   historyResponseCodec,
   historyRequestCodec,
+  type HistoricalVersion,
+  type HistoryRequest,
   type HistoryResponse,
   type HistoryQuery,
   type HistoryResult,
@@ -35,8 +37,9 @@ interface PendingRead {
  * State of one attempt to read a key's history. The `workers` are queried in order until one has the result.
  */
 interface Round {
-  partition: number;
-  epoch: number;
+  request: HistoryRequest;
+  /** The versions that earlier workers listed before their logs ended. */
+  changes: HistoricalVersion[];
   workers: readonly WorkerId[];
   /** Number of workers that reported that the version is not in their log. */
   gone: number;
@@ -94,9 +97,15 @@ export class HistoryService {
     if (record === undefined || !isReachable(primary))
       return this.pause(pending, `the primary of partition ${partition} cannot be reached`);
     const others = record.voters.map((voter) => voter.id).filter((voter) => voter !== primary);
-    // Only the primary can list versions authoritatively. Any voter can serve a specific version.
-    const workers = [primary, ...(pending.query.version === null ? [] : others.filter(isReachable))];
-    this.queryNext(pending, { partition, epoch: record.epoch, workers, gone: 0 }, 0);
+    const workers = [primary, ...others.filter(isReachable)];
+    const request = {
+      ...pending.query,
+      partition,
+      epoch: record.epoch,
+      isContinuation: false,
+      bytesMax: historyValueBytesMax,
+    };
+    this.queryNext(pending, { request, changes: [], workers, gone: 0 }, 0);
   }
 
   private pause(pending: PendingRead, detail: string): void {
@@ -106,16 +115,26 @@ export class HistoryService {
 
   private queryNext(pending: PendingRead, round: Round, at: number): void {
     if (!this.open.has(pending)) return;
-    const { partition, epoch, workers, gone } = round;
+    const { request, changes, workers, gone } = round;
     const worker = workers[at];
+    const isListing = request.version === null;
+    // Only the primary can list the latest versions.
+    if (isListing && at > 0 && gone === 0) return this.pause(pending, pending.detail);
+    if (isListing && worker === undefined)
+      return this.finish(pending, { type: 'found', changes, nextSeq: 0 });
     if (worker === undefined && gone === workers.length) return this.finish(pending, { type: 'gone' });
     if (worker === undefined) return this.pause(pending, pending.detail);
     const { id, local, rpc, clock } = this.options;
-    const request = { ...pending.query, partition, epoch };
     const onResponse = (response: HistoryResponse | null): void => {
-      if (response?.state === 'found') return this.finish(pending, { type: 'found', ...response });
-      if (response?.state === 'gone') round.gone += 1;
-      else pending.detail = response?.detail ?? `${worker} did not respond in time`;
+      changes.push(...(response?.changes ?? []));
+      if (response?.state === 'found')
+        return this.finish(pending, { type: 'found', changes, nextSeq: response.nextSeq });
+      if (response?.state === 'gone') {
+        round.gone += 1;
+        const limit = pending.query.limit - changes.length;
+        const bytesMax = changes.reduce((left, { value }) => left - value.length, historyValueBytesMax);
+        round.request = { ...request, throughSeq: response.nextSeq, limit, bytesMax, isContinuation: true };
+      } else pending.detail = response?.detail ?? `${worker} did not respond in time`;
       this.queryNext(pending, round, at + 1);
     };
     if (worker === id) return scanHistory(local, request, onResponse);

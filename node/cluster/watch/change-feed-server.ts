@@ -1,5 +1,5 @@
 /**
- * Serves committed changes from the partitions that this worker leads to local and remote change feeds.
+ * Serves committed changes from this worker's replicas to local and remote change feeds.
  * Requests are long polls: if there is nothing new, they wait, so that watchers are notified as soon as a
  * write commits.
  */

@@ -3,7 +3,8 @@
  * watched partitions.
  *
  * It tracks how far it has read in each partition's log, once for all of its watchers. When a partition gets
- * a new primary, the feed continues from that position, so no change is missed.
+ * a new primary, the feed continues from that position, so no change is missed. A primary that was built from a
+ * snapshot lacks the earlier entries, so the feed asks the followers before it reports a gap.
  */
 import { parseEntry, type ChecksumFunction, type Entry } from '../../../core/protocol/wire/log-entry.js';
 import {
@@ -18,7 +19,7 @@ import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { thresholds } from '../../../core/performance-thresholds.js';
 import { decodeRpcResponse, type RpcServiceOptions } from '../coordinator/peer-rpc.js';
-import { routeToPrimary } from '../coordinator/route.js';
+import { reachableVoters, routeToPrimary } from '../coordinator/route.js';
 import { pollChangesRpcName, type ChangeFeedServer } from './change-feed-server.js';
 import { oncePerIteration } from '../event-loop-budget.js';
 import type { MemoryBudget } from '../../../core/memory/memory-budget.js';
@@ -44,7 +45,7 @@ export interface ChangeFeedListener {
   changes(partition: number, entries: readonly Entry[], through: Version): void;
   /**
    * Called when the change feed cannot continue for a partition, because the next entries are no longer in
-   * its log.
+   * the log of any reachable voter.
    */
   gone(partition: number): void;
   /** Called just before the change feed sends a long-poll request to a primary. */
@@ -56,7 +57,10 @@ interface PartitionFeed {
   position: Version | null;
   /** Sequence number of the long-poll request in flight for this partition, or 0 if there is none. */
   requestNumber: number;
-  primary: WorkerId;
+  /** The worker that was polled last. */
+  source: WorkerId;
+  /** The workers that could not provide the entries after `position`, starting with the primary. */
+  tried: WorkerId[];
   retryAt: number;
 }
 
@@ -93,7 +97,7 @@ export class ChangeFeed {
   }
 
   add(partition: number, position: Version | null): void {
-    this.feeds.set(partition, { position, requestNumber: 0, primary: '', retryAt: 0 });
+    this.feeds.set(partition, { position, requestNumber: 0, source: '', tried: [], retryAt: 0 });
     this.schedulePoll();
   }
 
@@ -122,7 +126,8 @@ export class ChangeFeed {
   ringChanged(): void {
     const ring = this.options.local.ring();
     for (const [partition, feed] of this.feeds) {
-      if (ring?.partitions[partition]?.primary.id !== feed.primary) feed.requestNumber = 0;
+      if (ring?.partitions[partition]?.primary.id !== feed.source) feed.requestNumber = 0;
+      feed.tried = [];
       feed.retryAt = 0;
     }
     this.schedulePoll();
@@ -133,13 +138,13 @@ export class ChangeFeed {
     if (this.feeds.size > 0) this.poll();
   }
 
-  /** Polls all partitions that have no request in flight, with one request per primary. */
+  /** Polls all partitions that have no request in flight, with one request per worker. */
   private poll(): void {
     if (this.isPaused) return;
-    for (const [worker, group] of this.partitionsByPrimary()) this.pollWorker(worker, group);
+    for (const [worker, group] of this.partitionsBySource()) this.pollWorker(worker, group);
   }
 
-  private partitionsByPrimary(): Map<WorkerId, PolledPartitions> {
+  private partitionsBySource(): Map<WorkerId, PolledPartitions> {
     const { local, id, clock } = this.options;
     const ring = local.ring();
     const groups = new Map<WorkerId, PolledPartitions>();
@@ -152,13 +157,20 @@ export class ChangeFeed {
         feed.retryAt = now + retryMs;
         continue;
       }
-      const worker = route.type === 'local' ? id : route.peer;
+      const worker = this.nextFollower(partition, feed) ?? (route.type === 'local' ? id : route.peer);
       const requested = { partition, epoch: record.epoch, after: feed.position };
       const group = groups.get(worker);
       if (group === undefined) groups.set(worker, [requested]);
       else group.push(requested);
     }
     return groups;
+  }
+
+  /** Returns the follower to ask for entries that the primary lacks, or undefined if there is none. */
+  private nextFollower(partition: number, { tried }: PartitionFeed): WorkerId | undefined {
+    const record = this.options.local.ring()?.partitions[partition];
+    if (record === undefined || tried.length === 0) return undefined;
+    return reachableVoters(this.options, record).find((id) => !tried.includes(id));
   }
 
   private pollWorker(worker: WorkerId, partitions: PolledPartitions): void {
@@ -169,7 +181,7 @@ export class ChangeFeed {
       const feed = this.feeds.get(partition);
       if (feed === undefined) continue;
       feed.requestNumber = number;
-      feed.primary = worker;
+      feed.source = worker;
     }
     const memory = this.client === undefined ? null : this.options.memory.open('requests', this.client);
     const onResponse = (parts: PartitionChanges[] | null) => {
@@ -209,6 +221,7 @@ export class ChangeFeed {
    */
   private onResponse(number: number, requested: PolledPartitions, parts: PartitionChanges[] | null): void {
     const now = this.options.clock.now();
+    const gone = new Set(parts?.filter(({ state }) => state === 'gone').map(({ partition }) => partition));
     const requestedFrom = new Map<number, Version | null>();
     for (const { partition, after } of requested) {
       const feed = this.feeds.get(partition);
@@ -219,6 +232,7 @@ export class ChangeFeed {
       if (!isCurrent) continue;
       feed.requestNumber = 0;
       if (parts === null) feed.retryAt = now + retryMs;
+      if (parts === null ? feed.tried.length > 0 : gone.has(partition)) feed.tried.push(feed.source);
     }
     for (const part of parts ?? []) {
       const after = requestedFrom.get(part.partition);
@@ -239,7 +253,11 @@ export class ChangeFeed {
       feed.retryAt = now + retryMs;
       return;
     }
-    if (state === 'gone') return this.listener.gone(partition);
+    if (state === 'gone') {
+      if (feed.tried.length > 0 && this.nextFollower(partition, feed) === undefined)
+        this.listener.gone(partition);
+      return;
+    }
     const { position } = feed;
     // Responses can arrive out of order, or belong to a request from before the feed was restarted. Ignore
     // those that would cause a gap or duplicates.
@@ -250,6 +268,7 @@ export class ChangeFeed {
     const parsed = entries.map((bytes) => parseEntry(bytes, this.options.checksum));
     const fresh = parsed.filter(({ seq }) => position !== null && seq > position.seq);
     feed.position = through;
+    feed.tried = [];
     this.listener.changes(partition, fresh, through);
   }
 }

@@ -16,7 +16,11 @@ import type {
   WriteOutcome,
 } from '../../../core/protocol/model/operation.js';
 import { encodeEntry, type Entry, type EntryContent } from '../../../core/protocol/wire/log-entry.js';
-import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
+import {
+  historyValueBytesMax,
+  type HistoryQuery,
+  type HistoryResult,
+} from '../../../core/protocol/messages/history-message.js';
 import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
 import { encodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-changes.js';
 import { decodeTransaction } from '../../../core/protocol/model/transaction.js';
@@ -93,8 +97,19 @@ export class MemoryStore implements KvBackend {
     const rejected = this.refused();
     const failure = rejected?.type === 'unknown' ? notApplied('unavailable') : rejected;
     if (failure !== null) return this.answer(() => done(failure));
-    scanHistory(this.replica, { ...query, partition: 0, epoch: 3 }, ({ state, ...found }) =>
-      this.answer(() => done(state === 'found' ? { type: 'found', ...found } : { type: 'gone' })),
+    scanHistory(
+      this.replica,
+      { ...query, partition: 0, epoch: 3, isContinuation: false, bytesMax: historyValueBytesMax },
+      ({ state, ...found }) =>
+        this.answer(() =>
+          done(
+            state === 'found'
+              ? { type: 'found', ...found }
+              : query.version === null
+                ? { type: 'found', ...found, nextSeq: 0 }
+                : { type: 'gone' },
+          ),
+        ),
     );
   }
 

@@ -100,8 +100,31 @@ it('an idle watch resumes after a failover despite unrelated writes, until its c
     return events;
   };
   expect(resumeAfter('crash 1', 'run 5000')).toEqual(['live']);
-  expect(resumeAfter('start 1', 'run 90000', 'put 2 other 1', 'run 10000')).toEqual(['gone']);
+  // The restarted worker measures the age of its entries from its first checkpoint.
+  run('start 1', 'run 5000', 'put 2 other 1', 'run 10000');
+  expect(resumeAfter('run 90000', 'put 2 other 1', 'run 10000')).toEqual(['gone']);
 });
+
+it.each([false, true])(
+  'a watch resumes on a primary that was built from a snapshot (one follower hangs: %s)',
+  (hangs) => {
+    scenario = new ScenarioCluster(({ limits }) => void Object.assign(limits, { maxSyncBytes: 2_000 }));
+    run('cluster workers=3 partitions=1 factor=3 log=1000000', 'put 1 key 0');
+    const worker = (index: number) => present(scenario.cluster.nodes[index]?.run);
+    const { watch } = watchOn(worker(1));
+    run('run 1000');
+    const since = new Map(watch.positions());
+    for (let turn = 0; turn < 20; turn += 1) run(`put 2 key ${'x'.repeat(300)}`);
+    run('run 6000', 'crash 3', 'wipe 3', 'start 3', 'recovered', 'run 30000', 'put 2 key last');
+    const { leader, log } = present(worker(2).worker.inspect()[0]);
+    expect([leader?.active, log.durable.baseSeq]).toEqual([true, 21]);
+    if (hangs) run('pause 1 20000');
+    const resumed = watchOn(worker(1), { since });
+    run('run 6000');
+    expect([...new Set(resumed.events)]).toEqual(['change', 'live']);
+    expect(resumed.watch.positions()).toEqual(watch.positions());
+  },
+);
 
 it('history never grows so large on a small disk that all of it is discarded', () => {
   scenario = new ScenarioCluster();

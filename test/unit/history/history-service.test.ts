@@ -33,6 +33,7 @@ class Voters {
   constructor(
     private readonly entries: readonly Entry[],
     private readonly baseSeqs: Record<WorkerId, number>,
+    private readonly lastSeqs: Record<WorkerId, number> = {},
   ) {
     const clock = { now: () => this.now, wall: () => 0 };
     for (const id of Object.keys(baseSeqs)) {
@@ -46,7 +47,7 @@ class Voters {
   }
 
   private replicaOf(id: WorkerId): LocalReplicas {
-    const lastSeq = this.entries.length;
+    const lastSeq = this.lastSeqs[id] ?? this.entries.length;
     const voters = Object.keys(this.baseSeqs).map((voter) => ({ id: voter }));
     return {
       ring: () => ({ partitionCount: 1, partitions: [{ epoch: 1, primary: { id: 'a' }, voters }] }),
@@ -99,6 +100,15 @@ it('a history read fetches a value from another voter when the primary has compa
   expect(value(voters.request('c', version(1)))).toBe('gone');
 });
 
+it('a history listing continues on a follower, unless it lags so far that versions would be skipped', () => {
+  const entries = ['1', '2', '3', '4'].map((text) => entryOf(Number(text), 'k', text));
+  const list = (lastSeqs: Record<WorkerId, number>, limit = 10) =>
+    value(new Voters(entries, { a: 3, b: 0, c: 0 }, lastSeqs).request('a', { limit }));
+  expect(list({ b: 2 })).toEqual(['4', '3', '2', '1']);
+  expect(list({}, 2)).toEqual(['4', '3']);
+  expect(list({ b: 2, c: 1 })).toEqual(['4']);
+});
+
 it('a history read reports that a version was never written only if the primary confirms it', () => {
   const voters = new Voters(log, { a: 0, b: 0, c: 0 });
   expect(value(voters.request('b', version(99)))).toEqual([]);
@@ -112,7 +122,7 @@ it('a history read pages back to the start of the log with bounded reads, regard
   const entries = Array.from({ length: 3_000 }, (_, at) =>
     entryOf(at + 1, at % 100 === 0 ? 'k' : 'other', at > 1_000 && at < 1_020 ? large : String(at)),
   );
-  const voters = new Voters(entries, { a: 500, b: 0, c: 0 });
+  const voters = new Voters(entries, { a: 1_650, b: 1_010, c: 500 });
   const reported: string[] = [];
   for (let throughSeq = 0; ;) {
     const page = voters.request('b', { throughSeq, limit: 4 });

@@ -97,7 +97,7 @@ describe('an empty replica of a partition whose whole log is retained', () => {
       const learners = voters.filter(({ id }) => id === 'b');
       a.publish({ epoch: 2, voters: voters.filter(({ id }) => id !== 'b'), learners });
     }
-    a.from('b', a.reportMessage(2));
+    a.from('b', a.reportMessage(2, {}));
     return a;
   }
 
