@@ -120,9 +120,11 @@ export class HistoryService {
     const isListing = request.version === null;
     // Only the primary can list the latest versions.
     if (isListing && at > 0 && gone === 0) return this.pause(pending, pending.detail);
-    if (isListing && worker === undefined)
-      return this.finish(pending, { type: 'found', changes, nextSeq: 0 });
-    if (worker === undefined && gone === workers.length) return this.finish(pending, { type: 'gone' });
+    if (worker === undefined && gone === workers.length)
+      return this.finish(pending, isListing ? { type: 'found', changes, nextSeq: 0 } : { type: 'gone' });
+    // A worker that did not respond may have older versions, so the listing continues on the next page.
+    if (worker === undefined && changes.length > 0)
+      return this.finish(pending, { type: 'found', changes, nextSeq: request.throughSeq });
     if (worker === undefined) return this.pause(pending, pending.detail);
     const { id, local, rpc, clock } = this.options;
     const onResponse = (response: HistoryResponse | null): void => {

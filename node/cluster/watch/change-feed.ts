@@ -61,6 +61,8 @@ interface PartitionFeed {
   source: WorkerId;
   /** The workers that could not provide the entries after `position`, starting with the primary. */
   tried: WorkerId[];
+  /** The worker that last provided entries. Among the followers, it is asked first. */
+  provider?: WorkerId;
   retryAt: number;
 }
 
@@ -167,10 +169,11 @@ export class ChangeFeed {
   }
 
   /** Returns the follower to ask for entries that the primary lacks, or undefined if there is none. */
-  private nextFollower(partition: number, { tried }: PartitionFeed): WorkerId | undefined {
+  private nextFollower(partition: number, { tried, provider }: PartitionFeed): WorkerId | undefined {
     const record = this.options.local.ring()?.partitions[partition];
     if (record === undefined || tried.length === 0) return undefined;
-    return reachableVoters(this.options, record).find((id) => !tried.includes(id));
+    const untried = reachableVoters(this.options, record).filter((id) => !tried.includes(id));
+    return untried.find((id) => id === provider) ?? untried[0];
   }
 
   private pollWorker(worker: WorkerId, partitions: PolledPartitions): void {
@@ -268,6 +271,7 @@ export class ChangeFeed {
     const parsed = entries.map((bytes) => parseEntry(bytes, this.options.checksum));
     const fresh = parsed.filter(({ seq }) => position !== null && seq > position.seq);
     feed.position = through;
+    feed.provider = feed.source;
     feed.tried = [];
     this.listener.changes(partition, fresh, through);
   }

@@ -27,6 +27,7 @@ class Voters {
   now = 0;
   readonly reads: LogRangeReadRequest[] = [];
   readonly away = new Set<WorkerId>();
+  readonly hung = new Set<WorkerId>();
   private readonly rpc = new Map<WorkerId, PeerRpc>();
   private readonly histories = new Map<WorkerId, HistoryService>();
 
@@ -38,7 +39,9 @@ class Voters {
     const clock = { now: () => this.now, wall: () => 0 };
     for (const id of Object.keys(baseSeqs)) {
       const isConnected = (peer: WorkerId) => !this.away.has(peer);
-      const send = (peer: WorkerId, message: PeerMessage) => this.rpc.get(peer)?.peerMessage(id, message);
+      const send = (peer: WorkerId, message: PeerMessage) => {
+        if (!this.hung.has(peer)) this.rpc.get(peer)?.peerMessage(id, message);
+      };
       const rpc = new PeerRpc({ memory: createBudget(), bootId: id, clock, isConnected, send });
       this.rpc.set(id, rpc);
       const options = { id, clock, isConnected, rpc, local: this.replicaOf(id) };
@@ -107,6 +110,15 @@ it('a history listing continues on a follower, unless it lags so far that versio
   expect(list({ b: 2 })).toEqual(['4', '3', '2', '1']);
   expect(list({}, 2)).toEqual(['4', '3']);
   expect(list({ b: 2, c: 1 })).toEqual(['4']);
+});
+
+it('a history listing does not claim to be complete if the followers do not respond', () => {
+  const voters = new Voters(log, { a: 2, b: 0, c: 0 });
+  voters.hung.add('b').add('c');
+  expect(voters.request('a', {})).toMatchObject({ changes: [{ version: { seq: 3 } }], nextSeq: 2 });
+  expect(value(voters.request('a', { throughSeq: 2 }))).toBe('notApplied');
+  voters.hung.delete('c');
+  expect(value(voters.request('a', { throughSeq: 2 }))).toEqual(['one']);
 });
 
 it('a history read reports that a version was never written only if the primary confirms it', () => {
