@@ -35,11 +35,7 @@ import { PeerMessageDispatcher } from './cluster/peers/peer-message-dispatcher.j
 import { RestoreStagingDirectory } from './backup/restore/staging-directory.js';
 import { withBackendTracing, withReplicaTracing } from './telemetry/tracing.js';
 import { registerStorageMetrics, registerWorkerMetrics } from './telemetry/metrics/worker-collector.js';
-import {
-  createStatusProviders,
-  createWorkerProbes,
-  PendingReconfigurations,
-} from './telemetry/status/status-providers.js';
+import { createStatusProviders, createWorkerProbes } from './telemetry/status/status-providers.js';
 import { ConfigRejectionTracker } from './telemetry/status/rejected-configuration.js';
 import { Worker } from './replica/worker.js';
 import { LatencyHistory } from '../core/status-snapshot/latency-history.js';
@@ -233,10 +229,8 @@ async function serve(components: Components): Promise<void> {
   const tls = createClientTls(values, keys, logger, rejected);
   const authorizer = createAuthorizer(values, { keys, policyFile, metrics, logger, rejected, tls, worker });
   let leaving = false;
-  const reconfigurations = new PendingReconfigurations();
   worker.onRingChange((ring) => {
     components.restorer.ringChanged(ring, store.recovered.storeId);
-    reconfigurations.ringChanged(ring, clock.now());
     gateway.ringChanged();
   });
   worker.onBeforeCut(() => gateway.checkpointClocks());
@@ -250,7 +244,6 @@ async function serve(components: Components): Promise<void> {
     tls,
     rejected,
     keys,
-    reconfigurations,
     now: () => clock.now(),
     activity: { worker: id, bootId, directory: dataDir, latency, wall: () => clock.wall() },
   };

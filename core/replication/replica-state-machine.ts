@@ -94,7 +94,10 @@ export class ReplicaStateMachine {
   readonly context: ReplicaContext;
   /** The state of cross-partition transactions, for queries between steps. */
   readonly transactions: Pick<TransactionProtocol, 'hasLocks' | 'locksOf' | 'open' | 'isIdle'>;
-  readonly health: Pick<HealthMonitor, 'disk' | 'degradedWorkers' | 'isDiskStalled' | 'unfitReason'>;
+  readonly health: Pick<
+    HealthMonitor,
+    'disk' | 'degradedWorkers' | 'isDiskStalled' | 'isPrimaryBlocked' | 'unfitReason'
+  >;
   private readonly components: ReplicaComponents;
   private readonly ticks: ReplicaTimers;
   private readonly peerRouter: PeerMessageRouter;

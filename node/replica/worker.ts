@@ -228,10 +228,15 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     return this.machine.health.isDiskStalled(id);
   }
 
-  /** Returns the store ID and boot count of this worker or a peer, or undefined if the peer is not connected. */
-  identityOf(id: WorkerId): { storeId: string; bootCount: number } | undefined {
+  /** Returns whether the primary of a partition reports that it cannot commit. */
+  isPrimaryBlocked(partition: number): boolean {
+    return this.machine.health.isPrimaryBlocked(partition);
+  }
+
+  /** Returns the ID of the local store of this worker or a peer, or undefined if the peer is not connected. */
+  storeIdOf(id: WorkerId): string | undefined {
     const { self, peers } = this.machine.context;
-    return id === self.id ? self : peers.get(id)?.run;
+    return id === self.id ? self.storeId : peers.get(id)?.run.storeId;
   }
 
   /** Returns why clients should use another worker, or null if this one is fit to serve them. */

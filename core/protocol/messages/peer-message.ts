@@ -308,6 +308,8 @@ const ring = struct({ payload: entryBytesCodec });
 const ping = struct({
   sentAt: timeCodec,
   disk: stringEnum(['normal', 'slow', 'stalled']),
+  /** The partitions of which the sender is the primary in the ring, but for which it cannot commit. */
+  unavailable: list(u16, 65_536),
   padding: entryBytesCodec,
 });
 const pong = struct({ sentAt: timeCodec });

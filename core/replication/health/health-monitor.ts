@@ -7,7 +7,10 @@ import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import type { DegradedWorker, HealthReport } from '../../protocol/model/degradation.js';
 import { commitQuorumSize, type WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
+import { isServingPrimary } from '../primary/read-lease.js';
+import { hasQuorumMatching } from '../state/leader.js';
 import type { ReplicaContext } from '../state/replica-context.js';
+import type { Replica } from '../state/replica.js';
 import { DelayGauge, SampleWindow } from './delay-gauge.js';
 
 const sampleIntervalMs = 250;
@@ -25,6 +28,8 @@ const iterationsPerWait = 3;
 const bytesPerMs = { network: 4_000, disk: 20_000 };
 /** Number of heartbeats for which the controller's announcement is valid. It is repeated on each of them. */
 const announcementHeartbeats = 20;
+/** Time after which a primary that cannot commit reports it. A normal handover is shorter. */
+const unavailableAfterMs = 2_500;
 
 /** One gauge for each queue of disk operations. The I/O shell records the operations. */
 export type DiskGauges = Record<'logWrites' | 'logReads' | 'table', DelayGauge>;
@@ -34,11 +39,17 @@ class Link {
   readonly gauge = new DelayGauge();
   readonly delays = new SampleWindow();
   isDiskStalled = false;
+  unavailable: readonly number[] = [];
 
   constructor(
     readonly bootId: string | undefined,
     readonly measuredFrom: number,
   ) {}
+}
+
+function canCommit(replica: Replica | undefined): boolean {
+  if (!replica?.leader || !isServingPrimary(replica)) return false;
+  return hasQuorumMatching(replica.leader, ({ state, synced }) => synced && state === 'inSync');
 }
 
 export class HealthMonitor {
@@ -53,6 +64,9 @@ export class HealthMonitor {
   private readonly load = { disk: new SampleWindow(), network: new SampleWindow() };
   private readonly links = new Map<WorkerId, Link>();
   private totals = { cpuMs: 0, peerBytes: 0, loggedBytes: 0 };
+  /** The time since which this primary has been unable to commit, by partition. */
+  private readonly blockedSince = new Map<number, number>();
+  private unavailable: number[] = [];
   private sampledAt = -Infinity;
   private slowCount = 0;
   private isDiskProbeWanted = false;
@@ -66,6 +80,7 @@ export class HealthMonitor {
     if (now - this.sampledAt < sampleIntervalMs - limits.tickIntervalMs / 2) return false;
     this.sampleLoad();
     this.sampledAt = now;
+    this.samplePrimaries();
     this.samplePeers(this.sampleDisk());
     const { disk, network } = this.report();
     const before = this.slowCount;
@@ -91,10 +106,13 @@ export class HealthMonitor {
     };
   }
 
-  ping(from: WorkerId, { sentAt, disk }: PeerMessageOf<'ping'>): void {
+  ping(from: WorkerId, { sentAt, disk, unavailable }: PeerMessageOf<'ping'>): void {
     this.isDiskProbeWanted ||= disk !== 'normal';
     const link = this.links.get(from);
-    if (link !== undefined) link.isDiskStalled = disk === 'stalled';
+    if (link !== undefined) {
+      link.isDiskStalled = disk === 'stalled';
+      link.unavailable = unavailable;
+    }
     this.context.send(from, { type: 'pong', sentAt });
   }
 
@@ -114,6 +132,14 @@ export class HealthMonitor {
     // A write waits for the sync in progress, and then for its own.
     if (worker === self.id) return 2 * this.writeDelays.summarize().medianMs >= limits.requestDeadlineMs;
     return this.links.get(worker)?.isDiskStalled ?? false;
+  }
+
+  /** Returns whether the primary of a partition reports that it cannot commit, for example after a restart. */
+  isPrimaryBlocked(partition: number): boolean {
+    const { self, ring } = this.context;
+    const primary = ring?.partitions[partition]?.primary.id ?? '';
+    const unavailable = primary === self.id ? this.unavailable : this.links.get(primary)?.unavailable;
+    return unavailable?.includes(partition) ?? false;
   }
 
   degradedWorkers(): readonly DegradedWorker[] {
@@ -172,6 +198,20 @@ export class HealthMonitor {
     return isSlow;
   }
 
+  private samplePrimaries(): void {
+    const { now, ring, self, replicas } = this.context;
+    this.unavailable = [];
+    ring?.partitions.forEach(({ primary }, partition) => {
+      if (primary.id !== self.id || canCommit(replicas.get(partition)))
+        return void this.blockedSince.delete(partition);
+      const since = this.blockedSince.get(partition) ?? now;
+      this.blockedSince.set(partition, since);
+      // A restart ends the leadership, so there is no handover to wait for.
+      if (now - since >= unavailableAfterMs || primary.bootCount !== self.bootCount)
+        this.unavailable.push(partition);
+    });
+  }
+
   private samplePeers(isDiskSlow: boolean): void {
     const { now, ring, self, peers } = this.context;
     const slowness = this.isDiskStalled(self.id) ? 'stalled' : 'slow';
@@ -187,7 +227,8 @@ export class HealthMonitor {
       if (now < link.measuredFrom) continue;
       link.delays.add(link.gauge.take(now));
       if (!link.gauge.isWaiting) link.gauge.begin(now);
-      if (bootId !== undefined) this.context.send(id, { type: 'ping', sentAt: now, disk, padding });
+      if (bootId !== undefined)
+        this.context.send(id, { type: 'ping', sentAt: now, disk, unavailable: this.unavailable, padding });
     }
   }
 }

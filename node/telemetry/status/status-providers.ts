@@ -9,7 +9,7 @@ import {
   type LocalWorkerState,
   type StatusProviders,
 } from './status-view.js';
-import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
+import type { WorkerId } from '../../../core/ring/ring-record.js';
 import type { Worker } from '../../replica/worker.js';
 import type { TlsMode } from '../../../platform/configuration/tls-settings.js';
 import type { ClusterKeys } from '../../../platform/stream/cluster-keys.js';
@@ -35,8 +35,6 @@ export interface StatusSources extends WorkerTelemetrySources {
   tls: { readonly mode: TlsMode; readonly isCertificateMissing: boolean };
   /** The cluster keys that secure communication between processes. */
   keys: ClusterKeys;
-  /** Tracks the age of pending partition reconfigurations. It is updated with each new ring configuration. */
-  reconfigurations: PendingReconfigurations;
   activity: WorkerActivitySource;
 }
 
@@ -56,19 +54,18 @@ export function createStatusProviders(sources: StatusSources): StatusProviders {
 }
 
 function createLocalState(sources: StatusSources): LocalWorkerState {
-  const { id, worker, pidOf, reconfigurations, now, tls, rejected } = sources;
+  const { id, worker, pidOf, tls, rejected } = sources;
   return {
     id,
     pid: process.pid,
     pidOf,
     rejections: () => rejected.current(),
     isConnected: (peer) => pidOf(peer) !== null,
-    hasStore: (replica) => worker.identityOf(replica.id)?.storeId === replica.storeId,
-    hasRestarted: (primary) => worker.identityOf(primary.id)?.bootCount !== primary.bootCount,
+    hasStore: (replica) => worker.storeIdOf(replica.id) === replica.storeId,
     isDiskStalled: (member) => worker.isDiskStalled(member),
     isDiskFull: (member) => worker.isDiskFull(member),
     suspectOf: (member) => worker.degradedWorkers().find((one) => one.id === member)?.suspect,
-    reconfigurationAgeMs: (partition) => reconfigurations.ageMs(partition, now()),
+    isPrimaryBlocked: (partition) => worker.isPrimaryBlocked(partition),
     get isSecure() {
       return tls.mode === 'required';
     },
@@ -128,30 +125,5 @@ async function fetchExplanationFromPrimary(
     return seen.reportedBy === own.primary && seen.primary === own.primary ? seen : null;
   } catch {
     return null;
-  }
-}
-
-/**
- * Measures how long each partition has been in an unfinished reconfiguration (a change of its primary or
- * replicas), as seen in the ring configurations that this worker receives. The partition is unavailable
- * during that time, because the old primary has stopped serving and the new one has not started yet.
- */
-export class PendingReconfigurations {
-  /**
-   * The unfinished reconfigurations, by partition number. `epoch` is the partition's epoch before the
-   * reconfiguration, and `since` is the time at which this worker first saw it pending.
-   */
-  private readonly open = new Map<number, { epoch: number; since: number }>();
-
-  ringChanged({ partitions }: RingRecord, now: number): void {
-    partitions.forEach(({ epoch, attempt }, partition) => {
-      if (attempt <= epoch) this.open.delete(partition);
-      else if (this.open.get(partition)?.epoch !== epoch) this.open.set(partition, { epoch, since: now });
-    });
-  }
-
-  /** Returns the age of a partition's pending reconfiguration in milliseconds, or 0 if there is none. */
-  ageMs(partition: number, now: number): number {
-    return now - (this.open.get(partition)?.since ?? now);
   }
 }

@@ -119,14 +119,12 @@ export interface LocalWorkerState {
   isConnected(peer: WorkerId): boolean;
   /** Returns whether a reachable worker still has the local store of a replica, and not a new volume. */
   hasStore(replica: ReplicaIdentity): boolean;
-  /** Returns whether a reachable worker has restarted since it became the primary, which ends its leadership. */
-  hasRestarted(primary: PartitionRecord['primary']): boolean;
   isDiskStalled(worker: WorkerId): boolean;
   isDiskFull(worker: WorkerId): boolean;
   /** Returns the likely cause if the controller has declared the worker degraded. */
   suspectOf(worker: WorkerId): Suspect | undefined;
-  /** Returns the age of a partition's pending reconfiguration in milliseconds, or 0 if there is none. */
-  reconfigurationAgeMs(partition: number): number;
+  /** Returns whether the primary of a partition reports that it cannot commit. */
+  isPrimaryBlocked(partition: number): boolean;
   /**
    * Returns the number of entries that a voter lacks, or null if this worker is not the partition's primary.
    */
@@ -134,12 +132,6 @@ export interface LocalWorkerState {
   quarantine: QuarantineTotals;
   rejections?(): ConfigurationRejection[];
 }
-
-/**
- * If a change of a partition's primary or replicas has been pending for this many milliseconds, the status
- * reports the partition as having no quorum.
- */
-const reconfigurationMs = 10_000;
 
 const noPartitions: Readonly<PartitionStateCounts> = {
   total: 0,
@@ -185,13 +177,12 @@ export function buildStatusResponse(ring: RingRecord | null, localState: LocalWo
   return { ringVersion: ring.version, phase, workers: [...workers.values()], partitions, ...own };
 }
 
-/** Returns whether a partition can commit: it has a quorum and a working primary, and no election is stalled. */
+/** Returns whether a partition can commit: it has a quorum and a working primary. */
 function isAvailable(partition: number, record: PartitionRecord, localState: LocalWorkerState): boolean {
   const writable = writableVoters(record, localState);
   return (
-    localState.reconfigurationAgeMs(partition) < reconfigurationMs &&
+    !localState.isPrimaryBlocked(partition) &&
     writable.includes(record.primary.id) &&
-    !localState.hasRestarted(record.primary) &&
     writable.length >= commitQuorumSize(record.voters.length)
   );
 }

@@ -19,7 +19,7 @@ export class RunningApi {
   readonly store = new MemoryStore();
   readonly logLines: string[] = [];
   readonly api: Api;
-  reconfigurationAgeMs = 0;
+  isPrimaryBlocked = false;
   ring: RingRecord | null = buildRing(7, 3, 'a');
   readonly latency = new LatencyHistory();
   notReady: string | null = null;
@@ -29,9 +29,8 @@ export class RunningApi {
     const perspective = {
       ...{ id: 'a', pid: 42 },
       isConnected: (peer: string) => peer === 'b',
-      reconfigurationAgeMs: () => this.reconfigurationAgeMs,
+      isPrimaryBlocked: () => this.isPrimaryBlocked,
       hasStore: () => true,
-      hasRestarted: () => false,
       isDiskStalled: () => false,
       isDiskFull: () => false,
       suspectOf: () => undefined,

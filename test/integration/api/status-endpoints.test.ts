@@ -54,12 +54,12 @@ describe('status endpoints', () => {
     });
   });
 
-  it('count a partition as unavailable if its replica reconfiguration has been pending for too long', async () => {
+  it('count a partition as unavailable during a reconfiguration only if its primary is blocked', async () => {
     const [record] = api.ring?.partitions ?? [];
     if (record === undefined) throw new Error('no partition');
     record.attempt = record.epoch + 1;
     expect(await read('/v1/status')).toMatchObject({ partitions: { withoutQuorum: 0, moving: 1 } });
-    api.reconfigurationAgeMs = 60_000;
+    api.isPrimaryBlocked = true;
     expect(await read('/v1/status')).toMatchObject({
       phase: 'unavailable',
       partitions: { total: 1, fullyReplicated: 0, withoutQuorum: 1 },

@@ -122,3 +122,28 @@ it('takes a worker out of service without a controller only while it reaches no 
   run('heal', 'run 5000');
   expect(unfitReason(2)).toBeNull();
 });
+
+it.each([
+  ['the primary', '1', true],
+  ['one follower', '2', false],
+  ['both followers', '2 3', true],
+])(
+  'tells all workers whether writes fail after a restart of %s without a controller',
+  (_name, positions, isFailing) => {
+    scenario = new ScenarioCluster();
+    run('cluster workers=3 partitions=1', 'put 1 key early', 'run 15000');
+    const worker = (number: number) => present(node(number).run).worker;
+    const primary = Number(worker(1).ring()?.partitions[0]?.primary.id.slice(1));
+    const restarted = positions.replace(/\d/g, (position) =>
+      String(((primary + Number(position) - 2) % 3) + 1),
+    );
+    const observed = () => [
+      run('put 1 key late')[0]?.startsWith('applied') === false,
+      ...[1, 2, 3].map((number) => worker(number).isPrimaryBlocked(0)),
+    ];
+    run('controller stop', `crash ${restarted}`, `start ${restarted}`, 'run 5000');
+    expect(observed()).toEqual(Array(4).fill(isFailing));
+    run('controller start', 'recovered', 'run 1000');
+    expect(observed()).toEqual(Array(4).fill(false));
+  },
+);

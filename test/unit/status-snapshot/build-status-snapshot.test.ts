@@ -245,11 +245,10 @@ describe.each([
       pid: 1,
       isConnected: (peer) => peer !== id || isConnected,
       hasStore: () => true,
-      hasRestarted: () => false,
       isDiskStalled: () => false,
       isDiskFull: () => false,
       suspectOf: (worker) => (worker === id ? 'disk' : undefined),
-      reconfigurationAgeMs: () => 0,
+      isPrimaryBlocked: () => false,
       lag: () => null,
       quarantine: { count: 0, bytes: 0, retainedCount: 0, retainedBytes: 0 },
     });
@@ -258,7 +257,7 @@ describe.each([
   });
 });
 
-it.each<[Partial<Record<'emptied' | 'stalled' | 'down' | 'restarted', string>>, string]>([
+it.each<[Partial<Record<'emptied' | 'stalled' | 'down', string>>, string]>([
   [{}, 'ready'],
   [{ emptied: 'c' }, 'degraded'],
   [{ emptied: 'bc' }, 'unavailable'],
@@ -268,21 +267,18 @@ it.each<[Partial<Record<'emptied' | 'stalled' | 'down' | 'restarted', string>>, 
   [{ stalled: 'a' }, 'unavailable'],
   [{ down: 'c' }, 'degraded'],
   [{ down: 'a' }, 'unavailable'],
-  [{ restarted: 'c' }, 'ready'],
-  [{ restarted: 'a' }, 'unavailable'],
 ])('with primary a and the faults %j, a worker reports %s', (faults, phase) => {
-  const { emptied = '', stalled = '', down = '', restarted = '' } = faults;
+  const { emptied = '', stalled = '', down = '' } = faults;
   const ring = new PlannerFixture().view().record;
   const localState: LocalWorkerState = {
     id: 'b',
     pid: 1,
     isConnected: (id) => !down.includes(id),
     hasStore: ({ id }) => !emptied.includes(id),
-    hasRestarted: ({ id }) => restarted.includes(id),
     isDiskStalled: (id) => stalled.includes(id),
     isDiskFull: () => false,
     suspectOf: () => undefined,
-    reconfigurationAgeMs: () => 0,
+    isPrimaryBlocked: () => false,
     lag: () => null,
     quarantine: { count: 0, bytes: 0, retainedCount: 0, retainedBytes: 0 },
   };
