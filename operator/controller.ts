@@ -79,7 +79,12 @@ export class Controller implements ControllerInbox {
   constructor(private readonly options: ControllerOptions) {
     this.stats = options.stats ?? new OperatorStats();
     const { control } = this.stats;
-    this.machine = new ControllerStateMachine({ ...options, home: options.deploymentId, stats: control });
+    this.machine = new ControllerStateMachine({
+      ...options,
+      home: options.deploymentId,
+      stats: control,
+      archivedSeq: (partition) => this.log.archivedSeq(partition),
+    });
     const { clusterId, deploymentId, release = '', clock, connections, observe } = options;
     const shared = {
       ...{ clusterId, deploymentId, release, clock },

@@ -19,8 +19,6 @@ interface PartitionState {
    */
   readonly failed: Set<WorkerId>;
   retryAt: number;
-  /** Time until which no gap is accepted, because a former replica may still upload the missing entries. */
-  uploadDeadline: number;
 }
 
 export interface AssignedPartition {
@@ -38,14 +36,7 @@ export class LogArchiveAssignment {
 
   constructor(readonly partitionCount: number) {
     this.partitionStates = Array.from({ length: partitionCount }, () => {
-      return {
-        worker: null,
-        offeredTo: null,
-        lastOffer: null,
-        failed: new Set(),
-        retryAt: -Infinity,
-        uploadDeadline: -Infinity,
-      };
+      return { worker: null, offeredTo: null, lastOffer: null, failed: new Set(), retryAt: -Infinity };
     });
   }
 
@@ -62,15 +53,13 @@ export class LogArchiveAssignment {
     const candidates = new Map<number, readonly (readonly WorkerId[])[]>();
     const load = new Map<WorkerId, number>();
     const exhausted = new Set<number>();
-    this.partitionStates.forEach(({ worker, failed, retryAt, uploadDeadline }, partition) => {
+    this.partitionStates.forEach(({ worker, failed, retryAt }, partition) => {
       if (worker !== null) load.set(worker, (load.get(worker) ?? 0) + 1);
       if (worker !== null || now < retryAt) return;
       const groups = listBackupSourceWorkers(cluster, partition, false);
       const others = groups.map((group) => group.filter((id) => !failed.has(id)));
-      const hasOthers = others.some((group) => group.length > 0);
-      if (!hasOthers && now < uploadDeadline) failed.clear();
-      else if (!hasOthers) exhausted.add(partition);
-      const found = hasOthers ? others : groups;
+      if (!others.some((group) => group.length > 0)) exhausted.add(partition);
+      const found = exhausted.has(partition) ? groups : others;
       if (found.some((group) => group.length > 0)) candidates.set(partition, found);
     });
     return [...assignBackupSources(candidates, load)].map(([worker, partitions]) => {
@@ -116,11 +105,6 @@ export class LogArchiveAssignment {
     part.failed.add(worker);
     part.offeredTo = null;
     if (part.worker === worker) Object.assign(part, { worker: null, retryAt });
-  }
-
-  /** Keeps asking all replicas of the partition until `uploadDeadline`, instead of accepting a gap. */
-  awaitUpload(partition: number, uploadDeadline: number): void {
-    Object.assign(this.partitionStates[partition] ?? {}, { uploadDeadline });
   }
 
   releaseAll(worker: WorkerId, now: number): void {

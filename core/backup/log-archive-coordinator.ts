@@ -185,6 +185,11 @@ export class LogArchiveCoordinator {
     this.requests.made += 1;
   }
 
+  /** Returns the position through which a partition's log is stored on the target, or 0 if it is unknown. */
+  archivedSeq(partition: number): number {
+    return this.positions?.resumePosition(partition) ?? 0;
+  }
+
   get hasPendingRequest(): boolean {
     return this.requests.served < this.requests.made;
   }
@@ -233,7 +238,7 @@ export class LogArchiveCoordinator {
     const { cut } = this.options;
     switch (step.type) {
       case 'resting':
-        if (now < this.nextCutAt && this.requests.started === this.requests.made) return;
+        if (!this.isCutDue(now, cluster)) return;
         this.requests.started = this.requests.made;
         this.startedAt = now;
         this.step = { type: 'taking' };
@@ -245,6 +250,17 @@ export class LogArchiveCoordinator {
       case 'writing':
         return this.write(step, now, cluster);
     }
+  }
+
+  /** Returns whether to start a restore point. It starts early if a voter lacks entries that are not archived yet. */
+  private isCutDue(now: number, { record, workers }: BackupSourceSelectionInput): boolean {
+    if (now >= this.nextCutAt || this.requests.started < this.requests.made) return true;
+    if (now < this.startedAt + retryMs) return false;
+    return record.partitions.some(({ voters }, partition) =>
+      voters.some(
+        ({ id }) => (workers.get(id)?.replicas.get(partition)?.baseSeq ?? 0) > this.archivedSeq(partition),
+      ),
+    );
   }
 
   private takeOver(step: TakingOver, now: number, { record, workers }: BackupSourceSelectionInput): void {
@@ -406,12 +422,7 @@ export class LogArchiveCoordinator {
       case 'following':
         return this.handleFollowing(worker, report);
       case 'entriesCompacted':
-        for (const partition of report.partitions) {
-          this.assignment.release(partition, worker, now);
-          const hasMoved = cluster?.record.partitions[partition]?.voters.every(({ id }) => id !== worker);
-          if (hasMoved === true) this.assignment.awaitUpload(partition, now + stalledMs);
-        }
-        return;
+        return report.partitions.forEach((partition) => this.assignment.release(partition, worker, now));
       case 'stored':
         return this.handleStored(worker, report);
       case 'delayed':

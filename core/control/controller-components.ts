@@ -44,6 +44,8 @@ export interface ControllerMachineOptions extends ConfiguredTopology {
    * cluster.
    */
   restore?: string;
+  /** See `PlannerInput.archivedSeq`. By default, there is no log archive. */
+  archivedSeq?: (partition: number) => number;
   /** Stats to update. Defaults to a new instance. */
   stats?: ControllerStats;
 }
@@ -51,6 +53,7 @@ export interface ControllerMachineOptions extends ConfiguredTopology {
 export class ControllerComponents {
   readonly limits: Limits;
   readonly stats: ControllerStats;
+  readonly archivedSeq: (partition: number) => number;
   readonly schedule: PlanningScheduler;
   readonly workers = new WorkerDirectory();
   readonly stores: LocalStoreRegistry;
@@ -80,6 +83,7 @@ export class ControllerComponents {
     const { id, home, clusterId, limits, confirmedLossToken = () => '', restore = '' } = options;
     const { workers } = this;
     this.limits = limits;
+    this.archivedSeq = options.archivedSeq ?? (() => Infinity);
     this.stats = options.stats ?? new ControllerStats();
     this.schedule = new PlanningScheduler(limits.heartbeatIntervalMs);
     this.stores = new LocalStoreRegistry(id, home, workers, emit);

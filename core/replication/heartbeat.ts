@@ -35,6 +35,7 @@ export function buildReplicaReport(replica: Replica): ReplicaReport {
     partition: replica.partition,
     promisedEpoch: replica.promisedEpoch,
     syncedEpoch: replica.log.durable.syncedEpoch,
+    baseSeq: replica.log.durable.baseSeq,
     lastSeq: replica.log.durable.lastSeq,
     commitSeq: replica.log.commitSeq,
     appliedSeq: replica.log.appliedSeq,

@@ -78,6 +78,11 @@ export class LogArchiveRunner {
     return this.spec === null && this.running === null;
   }
 
+  /** Returns the position through which a partition's log is archived, or Infinity if archiving is disabled. */
+  archivedSeq(partition: number): number {
+    return this.spec === null ? Infinity : (this.running?.archive.archivedSeq(partition) ?? 0);
+  }
+
   /** Advances the log archive. Call it on every controller tick. */
   tick(): void {
     const { clock, view, stats } = this.options;

@@ -25,10 +25,11 @@ interface ArchivedEntry extends Version {
   partition: number;
 }
 
-const childMs = 5;
 const logger = createLogger({ level: 'silent', format: 'json', fields: {} });
 
 export class SimulatedLogArchive {
+  /** Time that the child process takes for each command. */
+  delayMs = 5;
   private readonly restorePoints: RestorePoint[] = [];
   /** The archived entries, by file name. */
   private readonly files = new Map<string, readonly ArchivedEntry[]>();
@@ -130,7 +131,7 @@ class SimulatedChild {
   ) {}
 
   send(message: LogArchiverCommand): void {
-    this.process.later(childMs, 'log child', () => {
+    this.process.later(this.log.delayMs, 'log child', () => {
       if (!this.isOver) this.take(message);
     });
   }

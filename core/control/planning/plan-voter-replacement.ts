@@ -32,6 +32,8 @@ export interface ReplacementPlan {
 
 /** Time after which a learner whose worker is down is removed. */
 const learnerDownMs = 5_000;
+/** Maximum time for which a planned move waits for the log archive. */
+const archiveWaitMs = 300_000;
 
 /**
  * Plans the next steps in moving replicas between workers: which learners (non-voting replicas) to add or
@@ -127,6 +129,7 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
     return { reason, lost: true, leaving: lost, joining: null };
   }
   const leaving = lost ?? leavingVoter(view, record, desired);
+  if (lost === undefined && leaving !== null && awaitsArchive(view, partition, record, leaving)) return null;
   const joining = joiningWorker(view, record, byFaultTolerance(view, record, desired, leaving), lost);
   if (joining !== null) {
     if (lost === undefined && (view.unsettled || !isPartitionHealthy(view, partition))) return null;
@@ -139,6 +142,22 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
   if (leaving === null || view.unsettled || record.voters.length <= view.record.replicationFactor)
     return null;
   return isPartitionHealthy(view, partition) ? { reason, lost: false, leaving, joining: null } : null;
+}
+
+/**
+ * Returns whether a voter must stay because it has the only copy of unarchived entries, as it does if the others
+ * were just built from snapshots. The move waits before it adds a learner, which would occupy a transfer slot.
+ */
+function awaitsArchive(
+  view: PlannerInput,
+  partition: number,
+  { voters }: PartitionRecord,
+  leaving: ReplicaIdentity,
+): boolean {
+  const baseSeq = ({ id }: ReplicaIdentity) => view.workers.get(id)?.replicas.get(partition)?.baseSeq ?? 0;
+  const neededAfter = Math.max(baseSeq(leaving), view.archivedSeq(partition));
+  const hasOnlyCopy = voters.every((voter) => voter === leaving || baseSeq(voter) > neededAfter);
+  return hasOnlyCopy && view.lastsMs(`archive ${partition}`) < archiveWaitMs;
 }
 
 /**

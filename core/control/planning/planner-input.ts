@@ -39,6 +39,8 @@ export interface PlannerInput {
    * of its voting replicas.
    */
   moveFailures(partition: number): number;
+  /** Returns the position through which the partition's log is archived, or Infinity without a log archive. */
+  archivedSeq(partition: number): number;
   /** Returns whether the partition is being reconfigured. */
   isBusy(partition: number): boolean;
   /**

@@ -137,6 +137,7 @@ export class Planner {
       unsettled: now - othersChanges.at < othersPauseMs || reserved.isStoreFailing || !role.hasLease,
       hasLoss: stores.hasLoss,
       moveFailures: (partition) => retries.moveFailures(partition),
+      archivedSeq: this.components.archivedSeq,
       isBusy: (partition) => reconfigurations.isReconfiguring(partition),
       isSettling: (partition) => health.settling.isSettling(partition, now),
       isAboutToServe: (partition) => health.settling.isAboutToServe(partition, now),

@@ -224,6 +224,8 @@ export const replicaReportCodec = struct({
   partition: u16,
   promisedEpoch: safeIntegerCodec,
   syncedEpoch: safeIntegerCodec,
+  /** The position after which the log starts. A snapshot causes a new report, but compaction does not. */
+  baseSeq: safeIntegerCodec,
   lastSeq: safeIntegerCodec,
   commitSeq: safeIntegerCodec,
   appliedSeq: safeIntegerCodec,

@@ -153,13 +153,9 @@ export class LogArchiveSession {
     if (this.isEnded) return;
     const hosted = readableLogs(this.replicas);
     const removed = this.committedFeed.partitions.filter((partition) => !hosted.has(partition));
-    if (removed.length > 0) {
-      // New replicas may start from a snapshot, which leaves the buffered entries as the only copy.
-      this.upload();
-      for (const partition of removed) this.committedFeed.unfollow(partition);
-      // A move is not a failure, so the controller can assign the partition to another replica at once.
-      this.report({ type: 'entriesCompacted', run: this.run, partitions: removed });
-    }
+    for (const partition of removed) this.committedFeed.unfollow(partition);
+    // A move is not a failure, so the controller can assign the partition to another replica at once.
+    if (removed.length > 0) this.report({ type: 'entriesCompacted', run: this.run, partitions: removed });
     this.committedFeed.poll();
     this.seal();
   }
@@ -181,10 +177,6 @@ export class LogArchiveSession {
       (this.committedFeed.readSeq(partition) ?? seq) < seq;
     if (this.pendingSeal === null || this.pendingSeal.some(isBehind)) return;
     this.pendingSeal = null;
-    this.upload();
-  }
-
-  private upload(): void {
     this.committedFeed.send();
     this.child.send({ type: 'seal' });
   }

@@ -48,6 +48,7 @@ export function buildSelectionInput(
         followers: isPrimary ? followers : [],
         corrupt: false,
         copying: false,
+        baseSeq: 0,
       };
       const report: ReplicaReport = { partition, ...positions, ...state };
       directory.get(id)?.replicas.set(partition, report);

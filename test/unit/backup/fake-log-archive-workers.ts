@@ -108,14 +108,6 @@ export class FakeLogArchiveWorker {
     this.commands.length = 0;
   }
 
-  /** Stops archiving all partitions and starts an upload, as when the replicas have moved. */
-  loseReplicas(): LogArchiveReport {
-    const partitions = [...this.followed.keys()];
-    this.followed.clear();
-    this.isStoring = this.ranges.length > 0;
-    return { type: 'entriesCompacted', run: this.run, partitions };
-  }
-
   /** Discards all state, as when the worker is killed. */
   forget(): void {
     this.leave();
@@ -172,13 +164,7 @@ export class FakeLogArchiveWorker {
   }
 
   private seal(): LogArchiveReport[] {
-    const ranges: Ranges = [];
-    // As in a real file, adjacent entries of a partition form one range.
-    for (const range of this.ranges) {
-      const last = ranges.findLast(({ partition }) => partition === range.partition);
-      if (last?.throughSeq === range.afterSeq) last.throughSeq = range.throughSeq;
-      else ranges.push({ ...range });
-    }
+    const { ranges } = this;
     if (ranges.length === 0) return [];
     this.isStoring = this.logs.isUnreachable || this.isCutOff;
     if (this.isStoring) return [{ type: 'delayed', run: this.run, reason: 'no answer' }];

@@ -24,16 +24,11 @@ class PlannerFixture {
   replicas = [{ partition: 0, log } as unknown as Replica];
   readonly children: Child[] = [];
   readonly reports: [controller: string, report: LogArchiveReport][] = [];
-  poll = (): void => undefined;
   readonly host = new LogArchiveSupervisor({
     worker: 'w',
     replicas: () => ({ inspect: () => this.replicas, readHistory: () => undefined }),
     report: (controller, report) => this.reports.push([controller, report]),
     logger: createLogger({ level: 'silent', format: 'json', fields: {} }),
-    repeat: (_intervalMs, poll) => {
-      this.poll = poll;
-      return () => undefined;
-    },
     startChild: (report, ended) => {
       const child: Child = { report, ended, sent: [], isOver: false };
       this.children.push(child);
@@ -103,16 +98,6 @@ it('a worker reports that it no longer archives its partitions when the archiver
   fixture.follow('first', 'one');
   expect(fixture.children).toHaveLength(2);
   fixture.host.handleCommand('first', { type: 'end', run: 'one' });
-});
-
-it('a worker uploads its buffered entries as soon as a replica has moved', () => {
-  const fixture = new PlannerFixture();
-  fixture.follow('first', 'one');
-  fixture.poll();
-  expect(fixture.children[0]?.sent).toEqual(['begin']);
-  fixture.replicas = [];
-  fixture.poll();
-  expect(fixture.children[0]?.sent).toEqual(['begin', 'seal']);
 });
 
 it('a worker gives up a partition whose replica was deleted, instead of waiting for its entries', () => {

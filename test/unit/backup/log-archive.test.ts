@@ -136,33 +136,6 @@ describe('the log archive', () => {
     },
   );
 
-  it.each([
-    ['waits for a slow upload', 40, false],
-    ['accepts a gap after a failed upload', 200, true],
-  ])('%s of entries that only a former replica has', (_name, steps, hasGap) => {
-    const scenario = new Scenario();
-    const { logs, input, archive } = scenario;
-    const former = scenario.workers.get('a') as FakeLogArchiveWorker;
-    scenario.goOn(20);
-    record.partitions.forEach((_, partition) => logs.write(partition, 5));
-    former.isCutOff = true;
-    for (const id of ids) scenario.work(id);
-    record.partitions.forEach((_, partition) => logs.trim(partition, 0));
-    const partitions = record.partitions.map((one) => ({
-      ...one,
-      voters: one.voters.filter(({ id }) => id !== 'a'),
-    }));
-    Object.assign(input, { record: { ...record, partitions } });
-    archive.handleReport('a', former.loseReplicas(), scenario.now, input);
-    const before = logs.restorePoints.length;
-    scenario.goOn(steps);
-    if (hasGap) scenario.lose('a');
-    former.isCutOff = false;
-    scenario.goOn(100);
-    expect(logs.restorePoints.length).toBeGreaterThan(before + 3);
-    expect([logs.fault(), archive.lossCount > 0]).toEqual(['', hasGap]);
-  });
-
   it('replaces a worker that does not recover from an outage of the target, and ignores its gaps', () => {
     const scenario = new Scenario();
     const { logs, workers, archive, input } = scenario;

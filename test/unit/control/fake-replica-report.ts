@@ -29,6 +29,7 @@ export function replicaReportOf(worker: FakeWorker, partition: number): ReplicaR
     serving,
     followers,
     copying: false,
+    baseSeq: 0,
     corrupt: worker.corrupt.has(partition),
   };
 }

@@ -127,6 +127,7 @@ export class PlannerFixture {
       hasLoss: this.hasLoss,
       moveFailures: () => 0,
       isBusy: () => false,
+      archivedSeq: () => Infinity,
       isSettling: () => false,
       isAboutToServe: () => this.aboutToServe,
       unavailableReason: () => this.unserved,
@@ -169,5 +170,6 @@ export function report(serving: boolean): ReplicaReport {
     followers: serving ? followers : [],
     corrupt: false,
     copying: false,
+    baseSeq: 0,
   };
 }

@@ -360,3 +360,19 @@ describe('handover', () => {
     for (const order of orders) expect(order.pauseFor?.id).toBe(target);
   });
 });
+
+it.each<[string, number, (fixture: PlannerFixture) => unknown, number]>([
+  ['waits for the archive', 9, () => undefined, 0],
+  ['starts once they are archived', 10, () => undefined, 1],
+  ['starts after five minutes', 9, (s) => (s.lasts = 300_000), 1],
+  ['starts if the voter is lost', 9, (s) => s.wiped('c'), 1],
+])('the move of a voter with the only copy of some entries %s', (_name, archivedSeq, change, learners) => {
+  const fixture = new PlannerFixture((s) => {
+    s.lasts = 0;
+    s.desired.voters = ['a', 'b', 'd'];
+    for (const id of ['a', 'b']) s.worker(id).replicas.set(0, { ...report(id === 'a'), baseSeq: 10 });
+    change(s);
+  });
+  const view = { ...fixture.view(), archivedSeq: () => archivedSeq };
+  expect(planReplacements(view, () => false, 0).changes).toHaveLength(learners);
+});
