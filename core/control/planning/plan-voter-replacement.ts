@@ -32,7 +32,7 @@ export interface ReplacementPlan {
 
 /** Time after which a learner whose worker is down is removed. */
 const learnerDownMs = 5_000;
-/** Maximum time for which a planned move waits for the log archive. */
+/** Time for which a planned move waits for the log archive. A reconfiguration restarts it. */
 const archiveWaitMs = 300_000;
 
 /**
@@ -129,7 +129,10 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
     return { reason, lost: true, leaving: lost, joining: null };
   }
   const leaving = lost ?? leavingVoter(view, record, desired);
-  if (lost === undefined && leaving !== null && awaitsArchive(view, partition, record, leaving)) return null;
+  // The move waits before it adds a learner, which would occupy a transfer slot.
+  const awaitsArchive =
+    lost === undefined && leaving !== null && hasOnlyUnarchivedCopy(view, partition, leaving.id);
+  if (awaitsArchive && view.lastsMs(`archive ${partition}`) < archiveWaitMs) return null;
   const joining = joiningWorker(view, record, byFaultTolerance(view, record, desired, leaving), lost);
   if (joining !== null) {
     if (lost === undefined && (view.unsettled || !isPartitionHealthy(view, partition))) return null;
@@ -145,19 +148,14 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
 }
 
 /**
- * Returns whether a voter must stay because it has the only copy of unarchived entries, as it does if the others
- * were just built from snapshots. The move waits before it adds a learner, which would occupy a transfer slot.
+ * Returns whether a voter has the only copy of entries that are not archived yet, as it does if the other voters
+ * were just built from snapshots.
  */
-function awaitsArchive(
-  view: PlannerInput,
-  partition: number,
-  { voters }: PartitionRecord,
-  leaving: ReplicaIdentity,
-): boolean {
-  const baseSeq = ({ id }: ReplicaIdentity) => view.workers.get(id)?.replicas.get(partition)?.baseSeq ?? 0;
-  const neededAfter = Math.max(baseSeq(leaving), view.archivedSeq(partition));
-  const hasOnlyCopy = voters.every((voter) => voter === leaving || baseSeq(voter) > neededAfter);
-  return hasOnlyCopy && view.lastsMs(`archive ${partition}`) < archiveWaitMs;
+export function hasOnlyUnarchivedCopy(view: PlannerInput, partition: number, worker: string): boolean {
+  const baseSeq = (id: string) => view.workers.get(id)?.replicas.get(partition)?.baseSeq;
+  const neededAfter = Math.max(baseSeq(worker) ?? Infinity, view.archivedSeq(partition));
+  const others = view.record.partitions[partition]?.voters.filter(({ id }) => id !== worker) ?? [];
+  return others.length > 0 && others.every(({ id }) => (baseSeq(id) ?? 0) > neededAfter);
 }
 
 /**

@@ -19,7 +19,7 @@ import {
 import type { FaultToleranceStatus } from '../../ring/fault-tolerance.js';
 import { assessFaultTolerance, noFaultTolerance } from './fault-tolerance-status.js';
 import { isFullyReplicated } from './out-of-sync-partitions.js';
-import { voterLossReason } from '../planning/plan-voter-replacement.js';
+import { hasOnlyUnarchivedCopy, voterLossReason } from '../planning/plan-voter-replacement.js';
 import {
   hasIntactQuorum,
   hasQuorum,
@@ -293,7 +293,13 @@ function phaseOf(
   const draining = workers.filter((worker) => worker.state === 'draining' && worker.replicas > 0);
   if (draining.length > 0) {
     const ids = draining.map((worker) => worker.id).join(', ');
-    return { phase, message: `draining ${ids}`, waitingFor: 'other workers with capacity for its replicas' };
+    const awaitsArchive = record.partitions.some((_, partition) =>
+      draining.some(({ id }) => hasOnlyUnarchivedCopy(view, partition, id)),
+    );
+    const waitingFor = awaitsArchive
+      ? 'its log to be archived'
+      : 'other workers with capacity for its replicas';
+    return { phase, message: `draining ${ids}`, waitingFor };
   }
   if (phase !== 'ready')
     return { phase, message: describeLowReplication(record.replicationFactor), waitingFor: null };

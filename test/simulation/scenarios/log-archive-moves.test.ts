@@ -22,6 +22,8 @@ it.each([1, 3])(
     scenario.cluster.logArchive.delayMs = 10_000;
     const former = voters();
     run('run 6000', ...former.map((id) => `remove ${id.slice(1)}`));
+    run('run 3000');
+    expect(controller().status().waitingFor).toBe('its log to be archived');
     const hasFormer = () => voters().some((id) => former.includes(id));
     for (let step = 0; step < 600 && hasFormer(); step += 1) run('run 100');
     expect(hasFormer()).toBe(false);
