@@ -162,6 +162,7 @@ async function report(own: DefaultInstallation, row: Row): Promise<void> {
 
 async function reinstall(own: DefaultInstallation, values: string[], row: Row): Promise<void> {
   const { issuer } = await statusOf(own, 'main');
+  await own.shell('kubectl kvorum backup --wait');
   await inPod(own, 'kvorum put carts/last written');
   await removeCluster(own.kubernetes);
   await own.install(values);
