@@ -15,15 +15,11 @@
 import { highestRingVersionOrEpoch } from '../ring/epoch-bounds.js';
 import type { RingRecord, WorkerId } from '../ring/ring-record.js';
 import type { ConsistentCutProvider } from './backup-machine.js';
+import { isOnTimeline, lacksUnarchivedEntries } from './archive-continuity.js';
 import { LogArchiveAssignment } from './log-archive-assignment.js';
 import { ArchivedPositionTracker, type RestorePointDraft } from './archived-positions.js';
 import { encodeRestorePoint, restorePointFormatVersion, type RestorePoint } from './restore-point.js';
-import type {
-  LogArchiveCommand,
-  LogArchiveReport,
-  LogArchiveReportOf,
-  LatestRestorePoint,
-} from './log-archive-message.js';
+import type { LogArchiveCommand, LogArchiveReport, LogArchiveReportOf } from './log-archive-message.js';
 import type { ConsistentCut } from './consistent-cut.js';
 import {
   avoidImpaired,
@@ -253,13 +249,11 @@ export class LogArchiveCoordinator {
   }
 
   /** Returns whether to start a restore point. It starts early if a voter lacks entries that are not archived yet. */
-  private isCutDue(now: number, { record, workers }: BackupSourceSelectionInput): boolean {
+  private isCutDue(now: number, cluster: BackupSourceSelectionInput): boolean {
     if (now >= this.nextCutAt || this.requests.started < this.requests.made) return true;
-    if (now < this.startedAt + retryMs) return false;
-    return record.partitions.some(({ voters }, partition) =>
-      voters.some(
-        ({ id }) => (workers.get(id)?.replicas.get(partition)?.baseSeq ?? 0) > this.archivedSeq(partition),
-      ),
+    return (
+      now >= this.startedAt + retryMs &&
+      lacksUnarchivedEntries(cluster, (partition) => this.archivedSeq(partition))
     );
   }
 
@@ -481,29 +475,10 @@ export class LogArchiveCoordinator {
       this.lookupAt = now + retryMs;
       return;
     }
-    const latest = newest !== null && this.isOnTimeline(newest, cluster) ? newest : null;
+    const latest = newest !== null && isOnTimeline(newest, cluster, this.options.branch) ? newest : null;
     this.range = { first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0, ...latest, number };
     this.positions = new ArchivedPositionTracker(this.assignment.partitionCount, latest?.partitions ?? null);
     this.step = { type: 'takingOver', requested: new Set(), completed: new Set(), until: now + handOverMs };
-  }
-
-  /**
-   * Returns whether log archiving can resume from an existing restore point. It cannot in these cases:
-   *
-   * - An administrator has confirmed a data loss since the restore point was written.
-   * - The restore point has a different number of partitions than the cluster.
-   * - A primary's log ends before the restore point, which means that the cluster was rolled back.
-   */
-  private isOnTimeline(
-    { branch, partitions }: LatestRestorePoint,
-    { record, workers }: BackupSourceSelectionInput,
-  ): boolean {
-    if (branch !== this.options.branch || partitions.length !== record.partitionCount) return false;
-    return partitions.every(({ seq }, partition) => {
-      const { primary } = record.partitions[partition] ?? {};
-      const replica = workers.get(primary?.id ?? '')?.replicas.get(partition);
-      return replica === undefined || seq <= replica.lastSeq;
-    });
   }
 
   private restorePointResult(

@@ -9,11 +9,11 @@ import {
   toKeyString,
   type Entry,
 } from '../../../core/protocol/wire/log-entry.js';
-import {
-  type HistoryResponse,
-  type HistoryRequest,
-  type HistoricalVersion,
-  type LogRangeReadOutcome,
+import type {
+  HistoryResponse,
+  HistoryRequest,
+  HistoricalVersion,
+  LogRangeReadOutcome,
 } from '../../../core/protocol/messages/history-message.js';
 import type { Version } from '../../../core/protocol/model/operation.js';
 import type { LocalReplicas } from '../../ports.js';

@@ -61,7 +61,7 @@ interface PartitionFeed {
   source: WorkerId;
   /** The workers that could not provide the entries after `position`, starting with the primary. */
   tried: WorkerId[];
-  /** The worker that last provided entries. Among the followers, it is asked first. */
+  /** The worker that last provided entries. Among the followers, it is queried first. */
   provider?: WorkerId;
   retryAt: number;
 }

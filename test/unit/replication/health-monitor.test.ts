@@ -13,7 +13,7 @@ function measure(
   const self = { id: 'a', storeId: 'store', bootCount: 1, bootId: 'run', deploymentId: '' };
   const context = new ReplicaContext(self, 'cluster', defaultLimits, () => 0);
   context.resourceUsage = () => ({ cpuMs: 0, peerBytes: 0, lagMs: 0, ...usage(context.now) });
-  context.ring = { members } as RingRecord;
+  context.ring = { members, partitions: [] } as unknown as RingRecord;
   const monitor = new HealthMonitor(context);
   const { logWrites } = monitor.disk;
   let syncs = 0;
