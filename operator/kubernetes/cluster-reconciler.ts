@@ -37,6 +37,7 @@ import type { ClusterContext } from './api/api-transport.js';
 import { ReconcileScheduler } from './reconcile-scheduler.js';
 
 export interface ClusterReconcilerOptions extends ClusterContext {
+  identity: string;
   defaultImage: string | null;
   clusterKey: ClusterKeySecret;
   certificate: ServingCertificate;
@@ -143,6 +144,8 @@ export class ClusterReconciler {
       claims: watches.claims.all(),
       pvcServers: watches.pvcServers.all(),
       pvcServerPods: watches.pvcServerPods.all(),
+      operatorPods: watches.operatorPods.all(),
+      identity: this.options.identity,
       services: watches.services.synced ? watches.services.all() : null,
       budgets: watches.budgets.synced ? watches.budgets.all() : null,
       findings: this.inspector.findings,

@@ -32,6 +32,8 @@ export class ClusterWatches {
   readonly budgets: ListWatch<DisruptionBudget>;
   /** Watch cache of the KvorumAccess objects. `synced` does not wait for this cache. */
   readonly accesses: ListWatch<ApiObject>;
+  /** Watch cache of the operator's own pods. `synced` does not wait for this cache. */
+  readonly operatorPods: ListWatch<Pod>;
   /** Watch cache of the nodes. The permission to read them is optional. */
   readonly nodes: ListWatch<Node>;
 
@@ -49,19 +51,24 @@ export class ClusterWatches {
     this.services = this.watch('services', { labelSelector: formatLabelSelector(managedLabels(cluster)) });
     this.budgets = this.watch('poddisruptionbudgets', named(clusterObjectNames(cluster).workers));
     this.accesses = this.watch('kvorumaccesses', {});
+    const operators = { ...workerSelector(cluster), 'app.kubernetes.io/component': 'operator' };
+    this.operatorPods = this.watch('pods', { labelSelector: formatLabelSelector(operators) });
     const failed = (reason: string) =>
       options.warn('cannot list nodes; zones are unknown, and workers are not moved', { reason });
     this.nodes = new ListWatch({ ...options, path: nodesPath, failed }, trimNode);
   }
 
   get synced(): boolean {
-    const all = [this.clusters, this.statefulSets, this.pods, this.claims];
-    return (this.nodes.synced || this.nodes.problem !== '') && all.every((watch) => watch.synced);
+    return (this.nodes.synced || this.nodes.problem !== '') && this.required.every((watch) => watch.synced);
+  }
+
+  private get required() {
+    return [this.clusters, this.statefulSets, this.pods, this.claims];
   }
 
   private get all() {
     const supporting = [this.pvcServers, this.pvcServerPods, this.services, this.budgets, this.nodes];
-    return [this.clusters, this.statefulSets, this.pods, this.claims, this.accesses, ...supporting];
+    return [...this.required, ...supporting, this.accesses, this.operatorPods];
   }
 
   start(): void {

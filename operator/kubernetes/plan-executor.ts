@@ -33,6 +33,8 @@ const reapplyMs = 300_000;
 /** Minimum time before a modified object is applied again, in case another controller keeps changing it. */
 const revertMs = 1_000;
 const expansionRetryMs = 15_000;
+/** Bounds of the backoff between moves of a standby operator, which the scheduler may put back on the same node. */
+const standbyRetryMs = { min: 30_000, max: 3_600_000 };
 
 export class PlanExecutor {
   private readonly applied = new Map<string, Applied>();
@@ -41,6 +43,7 @@ export class PlanExecutor {
   /** The rejections during the current or last execution, by the object that was written. */
   private rejected = new Map<string, string>();
   private previouslyRejected = new Map<string, string>();
+  private lastStandbyMove = { at: -Infinity, retryMs: 0 };
   private readonly pvcLabeler: PvcLabeler;
 
   constructor(
@@ -80,6 +83,7 @@ export class PlanExecutor {
       async () =>
         (await this.applyStatefulSet(plan, observation)) && mayDelete && this.replacePods(plan, observation),
       () => this.updateVolumes(plan),
+      () => this.moveStandby(plan),
     ];
     let succeeded = isBudgetApplied;
     for (const stage of stages) succeeded = this.options.isActive() && (await stage()) && succeeded;
@@ -203,6 +207,21 @@ export class PlanExecutor {
       }
     }
     return succeeded;
+  }
+
+  private async moveStandby({ standbyMove: move }: ClusterPlan): Promise<boolean> {
+    const now = this.options.timers.now();
+    const { at, retryMs } = this.lastStandbyMove;
+    if (move === null || now - at < retryMs) return true;
+    const outcome = await this.actions.deletePod(move);
+    if (outcome.type === 'done') {
+      const isRepeat = now - at < 2 * retryMs;
+      const { min, max } = standbyRetryMs;
+      this.lastStandbyMove = { at: now, retryMs: isRepeat ? Math.min(2 * retryMs, max) : min };
+      const note = `Rescheduling ${move.name}: all operators share ${move.domain}`;
+      this.options.events.emit('Warning', 'OperatorsColocated', note);
+    }
+    return this.check(outcome, `Pod ${move.name}`);
   }
 
   /** Returns whether `object` was applied, and has been neither modified nor deleted since. */

@@ -6,7 +6,7 @@ import { isReady, type Kubernetes } from './kubernetes.js';
 
 /**
  * Waits until all voters are on ready pods and, with at least three nodes and replicas, no partition depends on
- * one node for its quorum. Does nothing if the release is not installed.
+ * one node for its quorum or its failover. Does nothing if the release is not installed.
  */
 export async function checkPlacement(kubernetes: Kubernetes): Promise<void> {
   const { release } = kubernetes;
@@ -25,6 +25,9 @@ export async function checkPlacement(kubernetes: Kubernetes): Promise<void> {
       if (nodes.includes('no node') || (canSpread && nodes.some(isCritical)))
         throw new Error(`the replicas of partition ${partition} are on ${nodes.join(', ')}`);
     }
+    const operators = (await kubernetes.pods('operator')).map((pod) => isReady(pod) && pod.spec.nodeName);
+    if (canSpread && operators.length > 1 && new Set(operators.filter(Boolean)).size < 2)
+      throw new Error('fewer than two nodes have a ready operator');
     return true;
   };
   await waitFor('a placement that tolerates the loss of any node', 300_000, probe, 2_000);

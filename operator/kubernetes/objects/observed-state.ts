@@ -68,6 +68,9 @@ export interface ObservedState {
   /** StatefulSets whose pods serve backup volumes. */
   pvcServers: readonly StatefulSet[];
   pvcServerPods: readonly Pod[];
+  operatorPods: readonly Pod[];
+  /** The name of this operator's pod. */
+  identity: string;
   /** The Services that the operator has created; null if they cannot be listed. */
   services: readonly ApiObject[] | null;
   /** The PodDisruptionBudgets that the operator has created; null if they cannot be listed. */

@@ -24,6 +24,7 @@ import {
 } from './plan-replacement.js';
 import { planRollout, type RolloutPlan } from './plan-rollout.js';
 import { planScale, type ScalePlan } from './plan-scale.js';
+import { planStandbyMove, type StandbyMove } from './plan-standby-move.js';
 import { planLostVolumes } from './plan-lost-volumes.js';
 import { planNotReadyPods, type PodNotReadyUpdate } from './plan-pod-readiness.js';
 import { planVolumeExpansion, type VolumeExpansion } from './plan-volume-expansion.js';
@@ -45,6 +46,7 @@ export interface ClusterPlan {
   isHibernating: boolean;
   unusedPvcs: UnusedPvc[];
   stuckServerPods: { name: string; uid: string }[];
+  standbyMove: StandbyMove | null;
   inspections: Inspection[];
   notReadyMarks: PodNotReadyUpdate[];
   expected: ExpectedWorker[];
@@ -102,6 +104,7 @@ export function planCluster(observation: ObservedState): ClusterPlan {
     isHibernating: hibernate && statefulSet?.spec?.replicas === 0,
     unusedPvcs: keepsPods ? [] : planUnusedPvcs(observation, view),
     stuckServerPods: frozen ? [] : planStuckServerPods(observation),
+    standbyMove: frozen ? null : planStandbyMove(observation),
     inspections: planInspections(observation, view),
     // This is part of failover, so it continues while other changes are frozen.
     notReadyMarks: planNotReadyPods(observation, view),

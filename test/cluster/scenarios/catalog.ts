@@ -29,7 +29,13 @@ import { readmeInstall } from './readme-install.js';
 import { helmTemplate, namespaceAdministrator, subchart } from './installation-methods.js';
 import { restrictedPlatform } from './restricted-platform.js';
 import { apiOutage } from './api-outage.js';
-import { networkPartition, permanentNodeLoss, powerLoss, powerLossWithOperator } from './node-loss.js';
+import {
+  colocatedOperators,
+  networkPartition,
+  permanentNodeLoss,
+  powerLoss,
+  powerLossWithOperator,
+} from './node-loss.js';
 import {
   concurrentDrains,
   drainEach,
@@ -95,6 +101,7 @@ export const scenarios: Scenario[] = [
   { name: 'operators-killed', needs: ['NODE_EXEC'], run: operatorsKilled },
   { name: 'power-loss', needs: ['NODE_KILL', 'NODE_START'], run: powerLoss, isRepeated: true },
   { name: 'power-loss-with-operator', needs: ['NODE_KILL', 'NODE_START'], run: powerLossWithOperator },
+  { name: 'colocated-operators', needs: ['NODE_KILL', 'NODE_START'], run: colocatedOperators },
   { name: 'network-partition', needs: ['NODE_CUT', 'NODE_HEAL'], run: networkPartition, isRepeated: true },
   { name: 'stalled-disk', needs: ['NODE_EXEC'], run: stalledDisk },
   { name: 'broken-pair', needs: ['NODE_EXEC'], run: brokenPair },

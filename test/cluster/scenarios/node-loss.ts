@@ -1,8 +1,10 @@
 /** Scenarios for node failures: power loss, network partition, and permanent loss. */
 import { injectFault, pause, waitFor } from '../commands.js';
 import { selectWorker, selectTargetNode, waitForNode } from '../fault-targets.js';
+import { isReady } from '../kubernetes.js';
 import { isSuccessful, type LoadCall } from '../load-history.js';
 import { Load } from '../load.js';
+import { checkPlacement } from '../placement-check.js';
 import type { Trial } from '../trial.js';
 
 const nodeLossMsMax = 5_000;
@@ -15,6 +17,31 @@ export function powerLoss(trial: Trial): Promise<void> {
 export function powerLossWithOperator(trial: Trial): Promise<void> {
   const expectation = { unavailableMsMax: nodeLossMsMax };
   return trial.underLoad('node power loss, with active operator', expectation, () => losePower(trial, true));
+}
+
+/** Starts all operators while only one node is schedulable. That node fails after the others have returned. */
+export async function colocatedOperators(trial: Trial): Promise<void> {
+  const { kubernetes } = trial;
+  const node = await selectTargetNode(trial, false);
+  const others = (await kubernetes.nodeNames()).filter((name) => name !== node);
+  await kubernetes.kubectl(['cordon', ...others]);
+  try {
+    const names = (await kubernetes.pods('operator')).map(({ metadata }) => metadata.name);
+    await kubernetes.kubectl(['delete', 'pod', ...names]);
+    await waitFor(`two operators on ${node}`, 120_000, async () => {
+      const pods = (await kubernetes.pods('operator')).filter(isReady);
+      if (pods.filter(({ spec }) => spec.nodeName === node).length < 2) throw new Error('not ready');
+      return true;
+    });
+  } finally {
+    await kubernetes.kubectl(['uncordon', ...others]);
+  }
+  await kubernetes.waitUntilSettled(120_000);
+  await checkPlacement(kubernetes);
+  const expectation = { unavailableMsMax: nodeLossMsMax };
+  await trial.underLoad('power loss of the node that had all operators', expectation, () =>
+    losePower(trial, true),
+  );
 }
 
 export async function losePower(trial: Trial, withOperator = false) {

@@ -80,6 +80,7 @@ export function buildObservedState(overrides: StateDescription): ObservedState {
     pods: workers.flatMap((worker, ordinal) => podOf(worker, ordinal)),
     claims: overrides.claims ?? [],
     pvcServers: overrides.claimServers ?? [],
+    ...{ operatorPods: [], identity: 'operator-1' },
     ...{ pvcServerPods: [], services: null, budgets: null, findings: new Map() },
     backup: overrides.backup ?? noBackup,
     certificateProblem: '',

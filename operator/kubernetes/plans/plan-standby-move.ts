@@ -1,0 +1,37 @@
+/**
+ * Keeps the operator pods in different failure domains. Their anti-affinity is only a preference, and Kubernetes
+ * never reconsiders it, so pods that were created while a single node was available would stay together.
+ */
+import { isTerminating, nameOf, uidOf, type Pod } from '../api/api-objects.js';
+import { isEligible, locateNode } from '../objects/nodes.js';
+import type { ObservedState } from '../objects/observed-state.js';
+
+export interface StandbyMove {
+  name: string;
+  uid: string;
+  /** The failure domain that all operators share, such as `node a`. */
+  domain: string;
+}
+
+/** Returns a standby pod to delete if all operators share a node or a zone although another one is eligible. */
+export function planStandbyMove({ operatorPods, identity, nodes }: ObservedState): StandbyMove | null {
+  const pods = operatorPods.filter((pod) => !isTerminating(pod));
+  const own = pods.find((pod) => nameOf(pod) === identity);
+  const standby = pods.find((pod) => pod !== own);
+  if (nodes === null || own === undefined || standby === undefined) return null;
+  const isRollingOut = pods.some((pod) => templateOf(pod) !== templateOf(own));
+  if (isRollingOut) return null;
+  const locate = (pod: Pod) => locateNode(nodes.get(pod.spec?.nodeName ?? '') ?? {});
+  for (const level of ['node', 'zone'] as const) {
+    const shared = locate(own)[level];
+    if (shared === '' || pods.some((pod) => locate(pod)[level] !== shared)) continue;
+    const others = [...nodes.values()].filter((node) => ![shared, ''].includes(locateNode(node)[level]));
+    if (others.some((node) => isEligible(node, standby.spec)))
+      return { name: nameOf(standby), uid: uidOf(standby), domain: `${level} ${shared}` };
+  }
+  return null;
+}
+
+function templateOf(pod: Pod): string | undefined {
+  return pod.metadata?.labels?.['pod-template-hash'];
+}
