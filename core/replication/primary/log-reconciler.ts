@@ -163,7 +163,10 @@ export class LogReconciler {
     job.bytes += bytes;
     this.context.stats.catchUpBytesSent += bytes;
     const last = job.sentSeq >= job.throughSeq;
-    leader.progress += 1;
+    if (job.sentSeq > progress.sentSyncSeq) {
+      progress.sentSyncSeq = job.sentSeq;
+      leader.progress += 1;
+    }
     progress.sentAt = this.context.now;
     this.context.send(progress.id, {
       type: 'sync',

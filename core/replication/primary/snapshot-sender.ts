@@ -108,6 +108,7 @@ export class SnapshotSender {
         Object.assign(snapshot, { rows, last, resent: 0, usedAt: this.context.now });
         if (snapshot.chunk >= progress.sentChunks) {
           progress.sentChunks = snapshot.chunk + 1;
+          progress.sentSyncSeq = -1;
           leader.progress += 1;
         }
         this.sendChunk(progress, snapshot);

@@ -113,6 +113,11 @@ export interface FollowerProgress {
    * the chunks up to this number are repeats and are not reported as progress.
    */
   sentChunks: number;
+  /**
+   * The highest log position sent to this follower in any log sync since the last new snapshot chunk, or -1. If a
+   * sync restarts, the segments up to this position are repeats and are not reported as progress.
+   */
+  sentSyncSeq: number;
   /** Earliest time at which another snapshot is offered to the follower while its disk is full. */
   reofferAt: number;
   /** Monotonic time at which the follower last declined a snapshot offer for lack of disk space. */
@@ -245,7 +250,7 @@ export interface LeaderState {
   origin: { controller: string; requestId: number };
   /**
    * Number of log batches and snapshot chunks that this leader has sent to bring followers up to date. The
-   * controller keeps waiting for a reconfiguration as long as this number increases.
+   * controller keeps waiting for a reconfiguration as long as this number increases, so repeats must not count.
    */
   progress: number;
 }
@@ -280,6 +285,7 @@ export function createFollowerProgress(
     nextPart: null,
     snapshot: null,
     sentChunks: 0,
+    sentSyncSeq: -1,
     reofferAt: -Infinity,
     snapshotDeclinedAt: -Infinity,
     isReplaying: false,
