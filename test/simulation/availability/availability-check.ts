@@ -172,8 +172,8 @@ export class AvailabilityCheck {
       blamed.run?.worker.unfitReason() === null
     )
       this.fail('eviction', `${blamed.id} reports that it is ready`);
-    if (this.world.controllers[1]?.run?.controller.isActing === true)
-      this.fail('standby', 'two controllers are acting');
+    const acting = this.actingControllers().length;
+    if (acting > 1) this.fail('standby', `${acting} controllers are acting`);
     if (second !== undefined) this.fail('false eviction', 'both ends of the link are evicted');
     const mayLead = definition.reports.includes('healthy') && this.chosen.fault !== 'crashLoop';
     const led = healthy.find((partition) => this.partitions()[partition]?.primary.id === blamed.id);
@@ -210,8 +210,15 @@ export class AvailabilityCheck {
     this.world.coverage.count('availability: worker returned');
   }
 
+  private actingControllers() {
+    return this.world.controllers.flatMap(({ run }) =>
+      run?.controller.isActing === true ? run.controller : [],
+    );
+  }
+
+  /** The controller whose diagnosis takes effect. During an outage, that can be the standby. */
   private get controller() {
-    return present(this.world.controllers[0]?.run?.controller);
+    return present(this.actingControllers()[0] ?? this.world.controllers[0]?.run?.controller);
   }
 
   private partitions() {

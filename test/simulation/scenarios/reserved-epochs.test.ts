@@ -87,6 +87,18 @@ it.each(['up', 'down'])(
   },
 );
 
+it('leaves failovers to the standby if the ring store fails before the Lease holder reads its reservation', () => {
+  start();
+  const version = (index: number) => controller(index).ring()?.version ?? 0;
+  scenario.cluster.controllers[1]?.stop();
+  scenario.cluster.controllers[1]?.start();
+  for (let step = 0; step < 15_000 && version(1) <= version(0); step += 1) run('run 1');
+  run('store down', 'crash 1');
+  expectAvailable(2);
+  run('run 10000');
+  expect([controller(0).isActing, controller(1).isActing]).toEqual([false, true]);
+});
+
 it('keeps a standby passive on the minority side of a network partition', () => {
   start('workers=3 partitions=4');
   for (const id of ['w2', 'w3']) scenario.cluster.network.block(id, 'c2');
