@@ -214,10 +214,11 @@ export class PlanExecutor {
     const { at, retryMs } = this.lastStandbyMove;
     if (move === null || now - at < retryMs) return true;
     const outcome = await this.actions.deletePod(move);
+    if (outcome.type === 'retry') return false;
+    const isRepeat = now - at < 2 * retryMs;
+    const { min, max } = standbyRetryMs;
+    this.lastStandbyMove = { at: now, retryMs: isRepeat ? Math.min(2 * retryMs, max) : min };
     if (outcome.type === 'done') {
-      const isRepeat = now - at < 2 * retryMs;
-      const { min, max } = standbyRetryMs;
-      this.lastStandbyMove = { at: now, retryMs: isRepeat ? Math.min(2 * retryMs, max) : min };
       const note = `Rescheduling ${move.name}: all operators share ${move.domain}`;
       this.options.events.emit('Warning', 'OperatorsColocated', note);
     }

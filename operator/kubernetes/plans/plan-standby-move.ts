@@ -14,13 +14,18 @@ export interface StandbyMove {
 }
 
 /** Returns a standby pod to delete if all operators share a node or a zone although another one is eligible. */
-export function planStandbyMove({ operatorPods, identity, nodes }: ObservedState): StandbyMove | null {
-  const pods = operatorPods.filter((pod) => !isTerminating(pod));
+export function planStandbyMove(observation: ObservedState): StandbyMove | null {
+  const { operatorPods, identity, nodes } = observation;
+  const pods = operatorPods.filter(
+    (pod) => !isTerminating(pod) && !['Failed', 'Succeeded'].includes(pod.status?.phase ?? ''),
+  );
   const own = pods.find((pod) => nameOf(pod) === identity);
   const standby = pods.find((pod) => pod !== own);
   if (nodes === null || own === undefined || standby === undefined) return null;
   const isRollingOut = pods.some((pod) => templateOf(pod) !== templateOf(own));
-  if (isRollingOut) return null;
+  const isSpreadRequested =
+    (standby.spec?.affinity?.podAntiAffinity ?? standby.spec?.topologySpreadConstraints) !== undefined;
+  if (isRollingOut || !isSpreadRequested || !canRunAlone(observation, own)) return null;
   const locate = (pod: Pod) => locateNode(nodes.get(pod.spec?.nodeName ?? '') ?? {});
   for (const level of ['node', 'zone'] as const) {
     const shared = locate(own)[level];
@@ -30,6 +35,14 @@ export function planStandbyMove({ operatorPods, identity, nodes }: ObservedState
       return { name: nameOf(standby), uid: uidOf(standby), domain: `${level} ${shared}` };
   }
   return null;
+}
+
+/** Returns whether this operator reaches most workers, and its node is neither failing nor being drained. */
+function canRunAlone({ controller, nodes }: ObservedState, own: Pod): boolean {
+  const node = nodes?.get(own.spec?.nodeName ?? '');
+  if (controller?.settled !== true || node === undefined || !isEligible(node, own.spec)) return false;
+  const { workers } = controller.status;
+  return 2 * workers.filter(({ state }) => state === 'ready').length > workers.length;
 }
 
 function templateOf(pod: Pod): string | undefined {

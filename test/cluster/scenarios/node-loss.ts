@@ -19,7 +19,7 @@ export function powerLossWithOperator(trial: Trial): Promise<void> {
   return trial.underLoad('node power loss, with active operator', expectation, () => losePower(trial, true));
 }
 
-/** Starts all operators while only one node is schedulable. That node fails after the others have returned. */
+/** Starts all operators while only one node is schedulable. Later, the active operator's node fails. */
 export async function colocatedOperators(trial: Trial): Promise<void> {
   const { kubernetes } = trial;
   const node = await selectTargetNode(trial, false);
@@ -39,7 +39,7 @@ export async function colocatedOperators(trial: Trial): Promise<void> {
   await kubernetes.waitUntilSettled(120_000);
   await checkPlacement(kubernetes);
   const expectation = { unavailableMsMax: nodeLossMsMax };
-  await trial.underLoad('power loss of the node that had all operators', expectation, () =>
+  await trial.underLoad('node power loss after the operators shared a node', expectation, () =>
     losePower(trial, true),
   );
 }

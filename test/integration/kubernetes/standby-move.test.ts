@@ -11,7 +11,12 @@ async function start(spec: object = {}) {
   const addPod = (name: string, podSpec: object, template = '1') => {
     const own = { 'app.kubernetes.io/component': 'operator', 'pod-template-hash': template };
     const metadata = { name, labels: { ...workerSelector('kv'), ...own } };
-    const body = { apiVersion: 'v1', kind: 'Pod', metadata, spec: podSpec };
+    const body = {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata,
+      spec: { affinity: { podAntiAffinity: {} }, ...podSpec },
+    };
     const path = `/api/v1/namespaces/${namespace}/pods`;
     expect(cluster.api.handle({ method: 'POST', path, query: {}, body }).status).toBe(201);
   };
@@ -28,7 +33,7 @@ async function start(spec: object = {}) {
   cluster.startOperator();
   await cluster.time.run(20_000);
   addPod('operator-1', { nodeName: 'a' });
-  return { addPod, updateNodes, operatorsAfter };
+  return { cluster, addPod, updateNodes, operatorsAfter };
 }
 
 it('deletes a standby on its own node once another node is eligible', async () => {
@@ -55,12 +60,37 @@ it('deletes a standby in its own zone once another zone has a node', async () =>
 it.each([
   ['on another node', {}, { nodeName: 'b' }, '1'],
   ['whose node selector matches no other node', {}, { nodeName: 'a', nodeSelector: { pool: 'system' } }, '1'],
+  ['without an anti-affinity', {}, { nodeName: 'a', affinity: {} }, '1'],
   ['during a rollout', {}, { nodeName: 'a' }, '2'],
   ['while the cluster is paused', { paused: true }, { nodeName: 'a' }, '1'],
 ])('keeps a standby %s', async (_title, spec, podSpec, template) => {
   const { addPod, operatorsAfter } = await start(spec);
   addPod('operator-2', podSpec, template);
   expect(await operatorsAfter(10_000)).toHaveLength(2);
+});
+
+it('keeps a standby while a drain may evict the active operator', async () => {
+  const { addPod, updateNodes, operatorsAfter } = await start();
+  updateNodes(['a'], (node) => (node.spec = { unschedulable: true }));
+  addPod('operator-2', { nodeName: 'a' });
+  expect(await operatorsAfter(10_000)).toHaveLength(2);
+});
+
+it('keeps a standby while the active operator receives nothing from the workers', async () => {
+  const { cluster, addPod, operatorsAfter } = await start();
+  cluster.controllers.clear();
+  await cluster.time.run(10_000);
+  addPod('operator-2', { nodeName: 'a' });
+  expect(await operatorsAfter(10_000)).toHaveLength(2);
+});
+
+it('does not count a failed pod on another node as a standby', async () => {
+  const { cluster, addPod, operatorsAfter } = await start();
+  addPod('evicted', { nodeName: 'b' });
+  for (const pod of cluster.pods().filter(({ metadata }) => metadata.name === 'evicted'))
+    cluster.api.update(pod, (copy) => (copy.status = { phase: 'Failed' }));
+  addPod('operator-2', { nodeName: 'a' });
+  expect(await operatorsAfter(1_000)).toEqual(['operator-1']);
 });
 
 it('backs off if the scheduler keeps selecting the same node', async () => {
