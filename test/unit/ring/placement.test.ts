@@ -78,6 +78,23 @@ function expectValid(placement: readonly PartitionPlacement[], cluster: Cluster)
   expect(Math.max(...primaries) - Math.min(...primaries)).toBeLessThanOrEqual(spread);
 }
 
+/** Expects each worker to have 70% of the mean number of replicas, or its share of its zone's limit if that is less. */
+function expectMinimumLoad(
+  placement: readonly PartitionPlacement[],
+  cluster: Cluster,
+  workers = cluster.members,
+): void {
+  const { members, partitionCount } = cluster;
+  const zoneSizes = countBy(members.map(({ zone }) => zone));
+  const zoneLimit = Math.ceil(votersPerPartition(cluster) / zoneSizes.size) * partitionCount;
+  const mean = (votersPerPartition(cluster) * partitionCount) / members.length;
+  const counts = countReplicas(placement);
+  for (const { id, zone } of workers) {
+    const least = Math.min(0.7 * mean, zoneLimit / (zoneSizes.get(zone) ?? 1));
+    expect(counts.get(id) ?? 0).toBeGreaterThanOrEqual(Math.floor(least));
+  }
+}
+
 function join(cluster: Cluster, zone: string): Cluster {
   const id = `worker-${Math.max(...cluster.members.map((member) => Number(member.id.slice(7)))) + 1}`;
   return { ...cluster, members: [...cluster.members, { id, zone, node: id }] };
@@ -127,15 +144,11 @@ describe('a new replica placement', () => {
   });
 
   it(
-    'gives every worker at least 70% of the mean number of replicas',
+    'gives every worker at least 70% of the mean number of replicas, as far as its zone allows',
     () => {
       fc.assert(
         fc.property(evenClusters, (cluster) => {
-          const mean = (votersPerPartition(cluster) * cluster.partitionCount) / cluster.members.length;
-          const counts = countReplicas(planPlacement(cluster));
-          for (const { id } of cluster.members) {
-            expect(counts.get(id) ?? 0).toBeGreaterThanOrEqual(Math.floor(0.7 * mean));
-          }
+          expectMinimumLoad(planPlacement(cluster), cluster);
         }),
       );
     },
@@ -221,15 +234,7 @@ describe('a replica placement derived from the current one', () => {
           expectValid(after, grown);
           fc.pre(votersPerPartition(grown) === votersPerPartition(cluster));
           expect(countMoved(before, after)).toBeLessThanOrEqual(Math.ceil(movementBoundOf(cluster) * share));
-          const joined = grown.members.at(-1)?.id ?? '';
-          // The workers of a zone together cannot exceed the per-zone replica limit.
-          const zone = grown.members.at(-1)?.zone;
-          const inZone = grown.members.filter((member) => member.zone === zone).length;
-          const perZone = Math.ceil(
-            votersPerPartition(grown) / new Set(grown.members.map((m) => m.zone)).size,
-          );
-          const least = Math.min(0.7 * share, (perZone * grown.partitionCount) / inZone);
-          expect(countReplicas(after).get(joined) ?? 0).toBeGreaterThanOrEqual(Math.floor(least));
+          expectMinimumLoad(after, grown, grown.members.slice(-1));
         }),
       );
     },
