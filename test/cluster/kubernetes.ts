@@ -1,4 +1,6 @@
-/** Accesses the Kubernetes objects of the cluster under test through kubectl, in the test run's namespace. */
+/** Accesses the Kubernetes objects of the cluster under test, in the test run's namespace. */
+import { KubeConfig } from '@kubernetes/client-node';
+import { ClientTransport } from '../../operator/kubernetes/api/client-transport.js';
 import { run, waitFor } from './commands.js';
 
 export interface Condition {
@@ -48,6 +50,8 @@ export function isReady(pod: PodView): boolean {
 }
 
 export class Kubernetes {
+  private transport: ClientTransport | undefined;
+
   constructor(
     readonly namespace: string,
     /** Helm release name. It is also the name of the KvorumCluster and of the client Service. */
@@ -62,8 +66,17 @@ export class Kubernetes {
     return JSON.parse(await this.kubectl(['get', ...what, '--output=json', '--request-timeout=5s'])) as T;
   }
 
-  cluster(): Promise<KvorumClusterView> {
-    return this.get<KvorumClusterView>('kvorumcluster', this.release);
+  /** Returns the KvorumCluster. Polling it with kubectl would take the CPU from the workers of a small host. */
+  async cluster(): Promise<KvorumClusterView> {
+    if (this.transport === undefined) {
+      const config = new KubeConfig();
+      config.loadFromDefault();
+      this.transport = new ClientTransport(config);
+    }
+    const path = `/apis/kvorum.dev/v1alpha1/namespaces/${this.namespace}/kvorumclusters/${this.release}`;
+    const response = await this.transport.request({ method: 'GET', path, timeoutMs: 5_000 });
+    if (response.type !== 'done') throw new Error(`Cannot read ${path}: ${JSON.stringify(response)}`);
+    return response.body as KvorumClusterView;
   }
 
   async condition(type: string): Promise<Condition | undefined> {
