@@ -23,11 +23,9 @@ export function planStandbyMove(observation: ObservedState): StandbyMove | null 
   const standby = pods.find((pod) => pod !== own);
   if (nodes === null || own === undefined || standby === undefined) return null;
   const isRollingOut = pods.some((pod) => templateOf(pod) !== templateOf(own));
-  const isSpreadRequested =
-    (standby.spec?.affinity?.podAntiAffinity ?? standby.spec?.topologySpreadConstraints) !== undefined;
-  if (isRollingOut || !isSpreadRequested || !canRunAlone(observation, own)) return null;
+  if (isRollingOut || !canRunAlone(observation, own)) return null;
   const locate = (pod: Pod) => locateNode(nodes.get(pod.spec?.nodeName ?? '') ?? {});
-  for (const level of ['node', 'zone'] as const) {
+  for (const level of spreadLevelsOf(standby)) {
     const shared = locate(own)[level];
     if (shared === '' || pods.some((pod) => locate(pod)[level] !== shared)) continue;
     const others = [...nodes.values()].filter((node) => ![shared, ''].includes(locateNode(node)[level]));
@@ -35,6 +33,20 @@ export function planStandbyMove(observation: ObservedState): StandbyMove | null 
       return { name: nameOf(standby), uid: uidOf(standby), domain: `${level} ${shared}` };
   }
   return null;
+}
+
+/** Returns the levels at which the scheduler would separate a new pod from the others. */
+function spreadLevelsOf({ spec }: Pod): ('node' | 'zone')[] {
+  const rules = spec?.affinity?.podAntiAffinity;
+  const terms = [
+    ...(rules?.requiredDuringSchedulingIgnoredDuringExecution ?? []),
+    ...(rules?.preferredDuringSchedulingIgnoredDuringExecution ?? []).map((rule) => rule.podAffinityTerm),
+    ...(spec?.topologySpreadConstraints ?? []),
+  ];
+  const labels = { node: 'kubernetes.io/hostname', zone: 'topology.kubernetes.io/zone' };
+  return (['node', 'zone'] as const).filter((level) =>
+    terms.some((term) => term?.topologyKey === labels[level]),
+  );
 }
 
 /** Returns whether this operator reaches most workers, and its node is neither failing nor being drained. */

@@ -6,6 +6,13 @@ import { ModelCluster, namespace } from './model-cluster.js';
 
 jest.setTimeout(120_000);
 
+const [hostLabel, zoneLabel] = ['kubernetes.io/hostname', 'topology.kubernetes.io/zone'];
+
+function antiAffinity(...labels: string[]) {
+  const terms = labels.map((topologyKey) => ({ weight: 1, podAffinityTerm: { topologyKey } }));
+  return { affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: terms } } };
+}
+
 async function start(spec: object = {}) {
   const cluster = new ModelCluster(['a', 'b', 'c']);
   const addPod = (name: string, podSpec: object, template = '1') => {
@@ -15,7 +22,7 @@ async function start(spec: object = {}) {
       apiVersion: 'v1',
       kind: 'Pod',
       metadata,
-      spec: { affinity: { podAntiAffinity: {} }, ...podSpec },
+      spec: { ...antiAffinity(hostLabel, zoneLabel), ...podSpec },
     };
     const path = `/api/v1/namespaces/${namespace}/pods`;
     expect(cluster.api.handle({ method: 'POST', path, query: {}, body }).status).toBe(201);
@@ -46,15 +53,19 @@ it('deletes a standby on its own node once another node is eligible', async () =
   expect(await operatorsAfter(1_000)).toEqual(['operator-1']);
 });
 
-it('deletes a standby in its own zone once another zone has a node', async () => {
+it.each([
+  ['deletes', 'an anti-affinity for zones', {}, []],
+  ['deletes', 'a zone spread', { affinity: {}, topologySpreadConstraints: [{ topologyKey: zoneLabel }] }, []],
+  ['keeps', 'an anti-affinity for nodes only', antiAffinity(hostLabel), ['operator-2']],
+])('%s a standby with %s in its own zone once another zone has a node', async (_verb, _rule, spec, kept) => {
   const { addPod, updateNodes, operatorsAfter } = await start();
   const setZone = (names: string[], zone: string) =>
-    updateNodes(names, (node) => (node.metadata.labels = { 'topology.kubernetes.io/zone': zone }));
+    updateNodes(names, (node) => (node.metadata.labels = { [zoneLabel]: zone }));
   setZone(['a', 'b'], 'east');
-  addPod('operator-2', { nodeName: 'b' });
+  addPod('operator-2', { nodeName: 'b', ...spec });
   expect(await operatorsAfter(10_000)).toHaveLength(2);
   setZone(['c'], 'west');
-  expect(await operatorsAfter(1_000)).toEqual(['operator-1']);
+  expect(await operatorsAfter(1_000)).toEqual(['operator-1', ...kept]);
 });
 
 it.each([
