@@ -171,7 +171,8 @@ export interface Collection<Value> {
   /**
    * Starts a session with read-your-writes and monotonic reads per key. Any replica may serve its `get`
    * calls, so they are cheaper and can succeed while a primary is down, but they may miss other clients'
-   * recent writes.
+   * recent writes. After a call that can involve several keys, such as a listing, a batch or a queue operation,
+   * the next `get` of each key goes to the primary.
    *
    * @returns A collection of the same keys that never reads an older version than it has written or seen.
    * @example

@@ -45,8 +45,7 @@ export class HttpCollection<Value> implements Collection<Value> {
       ? `&version=${encodeURIComponent(pastVersion)}`
       : this.consistencyQuery(keyTarget, { consistency, minVersion });
     const call = { ...callOptions, method: 'GET', target: keyTarget + query } as const;
-    // Reading an earlier version must not update the session.
-    const { status, version = '', body } = await (isPast ? this.transport : this).send(call);
+    const { status, version = '', body } = await (isPast ? this.send(call) : this.sendForKey(call));
     if (status === 404) return undefined;
     return { key, value: await this.decodeValue(body, key), version };
   }
@@ -56,14 +55,14 @@ export class HttpCollection<Value> implements Collection<Value> {
     const call = this.buildWriteCall('PUT', key, options);
     call.body = await this.encodeValue(value);
     call.headers = { 'Content-Type': this.codec.contentType, ...call.headers };
-    const { version = '' } = await this.send(call);
+    const { version = '' } = await this.sendForKey(call);
     return { key, version };
   }
 
   async delete(key: string, options: DeleteOptions = {}): Promise<WriteResult | undefined> {
     checkArguments(arguments, { key: 'string', options: deleteOptionTypes });
     const call = this.buildWriteCall('DELETE', key, options);
-    const { status, version = '' } = await this.send(call);
+    const { status, version = '' } = await this.sendForKey(call);
     if (status === 404) return undefined;
     return { key, version };
   }
@@ -112,13 +111,21 @@ export class HttpCollection<Value> implements Collection<Value> {
   }
 
   /**
-   * Sends a request for a single key.
+   * Sends a request that may read or write any keys. In a session, the next read of each key then goes to the
+   * primary, even if the request failed.
+   */
+  send(call: TransportCall): Promise<ParsedResponse> {
+    return this.transport.send(call).finally(() => this.sessionVersions?.invalidate());
+  }
+
+  /**
+   * Sends a request that reads or writes only the current version of the key in its target.
    *
    * If this collection is a read-your-writes session, the key's version in the response is recorded for later
    * reads. A failed write may still have been applied with an unknown version, so the next read of that key
    * is sent to the primary.
    */
-  async send(call: TransportCall): Promise<ParsedResponse> {
+  async sendForKey(call: TransportCall): Promise<ParsedResponse> {
     // Strip the query parameters that follow the key.
     const key = this.sessionVersions === undefined ? '' : call.target.replace(/&.*/, '');
     const startedAt = this.sessionVersions?.clock ?? 0;

@@ -1,12 +1,7 @@
 /** Sends operations to `/v1/batch`, split into as many requests as the server's limits require. */
 import type { WriteOptions } from '../collection.js';
 import { KvorumError, UnknownOutcomeError } from '../errors.js';
-import {
-  requestJsonWrite,
-  unrecordedRetry,
-  type JsonRequest,
-  type JsonRow,
-} from '../transport/json-request.js';
+import { requestJson, unrecordedRetry, type JsonRequest, type JsonRow } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -39,13 +34,11 @@ export async function* executeBatchRows(
 ): AsyncGenerator<BatchResultRow, void, undefined> {
   for (let from = 0; from < rows.length;) {
     const content = takeRequestRows(rows.slice(from, from + maxOperations));
-    const keys = content.map(({ key }) => key.slice(store.prefix.length));
     const isRead = content.every(({ op }) => op === 'get');
     const request = { method: 'POST', isRead, target: '/v1/batch', field: 'results', content } as const;
     const call = { ...callOptions, ...request, review: reviewDeletions(content) };
-    const extractVersions = ({ results }: ResponseBody) => results.map(({ version }) => version);
     try {
-      yield* (await requestJsonWrite<ResponseBody>(store, keys, call, extractVersions)).results;
+      yield* (await requestJson<ResponseBody>(store, call)).results;
     } catch (error) {
       if (from === 0 || !(error instanceof KvorumError)) throw error;
       // Earlier requests succeeded, so the batch has been partly applied.

@@ -52,6 +52,6 @@ export async function increment(
     .filter(([, number]) => number !== undefined)
     .map((pair) => `&${pair.join('=')}`);
   const target = store.keyTarget(key) + parameters.join('');
-  const { body } = await store.send({ ...callOptions, method: 'POST', target });
+  const { body } = await store.sendForKey({ ...callOptions, method: 'POST', target });
   return (JSON.parse(new TextDecoder().decode(body)) as { value: number }).value;
 }

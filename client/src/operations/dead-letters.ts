@@ -101,7 +101,7 @@ export async function redrive(
   const move = async (key: string) => {
     try {
       const target = buildRequestTarget('/v1/redrive', { key: store.prefix + key });
-      const { status } = await store.transport.send({ ...callOptions, method: 'POST', target });
+      const { status } = await store.send({ ...callOptions, method: 'POST', target });
       if (status !== 404) redriven += 1;
     } catch (error) {
       if (!(error instanceof ConflictError)) throw error;

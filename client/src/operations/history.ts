@@ -156,7 +156,7 @@ async function restoreValue(
   const call = store.buildWriteCall('PUT', key, { ...options, ...condition, ...expiry });
   if (contentType !== undefined) call.headers = { ...call.headers, 'Content-Type': contentType };
   call.body = rowValueBytes(row);
-  return (await store.send(call)).version ?? '';
+  return (await store.sendForKey(call)).version ?? '';
 }
 
 /** Returns up to `range.limit` versions of a key with their values, latest first. */

@@ -3,7 +3,7 @@ import { callOptionTypes, checkArguments } from '../arguments.js';
 import type { Collection } from '../collection.js';
 import { KvorumError, UnknownOutcomeError } from '../errors.js';
 import { invalidLineError, readExport, type ExportLine, type ExportSource } from './export-format.js';
-import { requestJsonWrite, asHttpCollection, buildRequestTarget } from '../transport/json-request.js';
+import { requestJson, asHttpCollection, buildRequestTarget } from '../transport/json-request.js';
 import type { ParsedResponse } from '../transport/response.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
@@ -167,16 +167,10 @@ class ImportRun {
       dryRun: dryRun === true ? 'true' : undefined,
     });
     const body = lines.map(({ text }) => `${text}\n`).join('');
-    const keys = lines.map(({ row }) => row.key.slice(this.store.prefix.length));
     const call = { method: 'POST', target, lines: body, field: 'rows', signal, timeoutMs } as const;
     this.inFlight = lines;
     const review = reviewResponse.bind(undefined, lines);
-    const response = await requestJsonWrite<Partial<ImportResult>>(
-      this.store,
-      keys,
-      { ...call, review },
-      () => [],
-    );
+    const response = await requestJson<Partial<ImportResult>>(this.store, { ...call, review });
     this.inFlight = [];
     for (const name of summedFields) this.result[name] += response[name] ?? 0;
     const { sampleKeys } = this.result;

@@ -64,8 +64,7 @@ export async function inspect<Value>(
   const query =
     pastVersion === undefined ? '&includeTtl=true' : `&version=${encodeURIComponent(pastVersion)}`;
   const call = { ...callOptions, method: 'GET', target: store.keyTarget(key) + query } as const;
-  // An earlier version must not lower the version that a session has seen.
-  const response = await (pastVersion === undefined ? store : store.transport).send(call);
+  const response = await (pastVersion === undefined ? store.sendForKey(call) : store.send(call));
   if (response.status === 404) return undefined;
   const { version = '', contentType = 'application/octet-stream', expiresIn } = response;
   return { key, value: await store.decodeValue(response.body, key), version, contentType, expiresIn };

@@ -151,7 +151,7 @@ export async function enqueue<Value>(
   const target = `${store.keyTarget(queue)}&enqueue${delay === 0 ? '' : `&delay=${encodeURIComponent(delay)}`}`;
   const headers = { 'Content-Type': store.codec.contentType };
   const body = await store.encodeValue(value);
-  const response = await store.transport.send({ ...callOptions, method: 'POST', target, headers, body });
+  const response = await store.send({ ...callOptions, method: 'POST', target, headers, body });
   const { key, version } = parseJob(response);
   return { key: key.slice(store.prefix.length), version };
 }
@@ -227,7 +227,7 @@ export async function release(
   const target = `${store.keyTarget(job.key)}&release=${mode}${count}`;
   const headers = { 'If-Match': `"${job.version}"` };
   const call = { ...callOptions, method: 'POST', target, headers, hasVersionCondition: true } as const;
-  const { key, version, deadLettered = false } = parseJob(await store.transport.send(call));
+  const { key, version, deadLettered = false } = parseJob(await store.send(call));
   return { key: key.slice(store.prefix.length), version, deadLettered };
 }
 
@@ -261,7 +261,8 @@ export function sendClaimRequest(
   queue: string,
   { signal, waitMs = 0, timeoutMs, ...options }: ClaimOptions,
 ): Promise<RawClaimedJob | undefined> {
-  const { prefix, transport } = asHttpCollection(collection);
+  const store = asHttpCollection(collection);
+  const { prefix, transport } = store;
   if (waitMs < 0 || waitMs > maxClaimWaitMs) rejectArgument(`waitMs must be from 0 to ${maxClaimWaitMs}`);
   const seconds = Math.ceil(waitMs / 1_000);
   const target = buildRequestTarget('/v1/claim', {
@@ -278,7 +279,7 @@ export function sendClaimRequest(
   };
   const send = async (signal: AbortSignal | undefined): Promise<RawClaimedJob | undefined> => {
     const sentAt = readClocks();
-    const response = await transport.send({ ...callOptions, method: 'POST', target, signal, read });
+    const response = await store.send({ ...callOptions, method: 'POST', target, signal, read });
     if (response.status === 204) return undefined;
     const { attempt = 1, ...row } = parseJob(response);
     const job = { key: row.key.slice(prefix.length), version: row.version, attempt };

@@ -38,7 +38,7 @@ export async function renew(
   });
   const { ifMatch, ...callOptions } = options;
   const store = asHttpCollection(collection);
-  const { version = '' } = await store.send({
+  const { version = '' } = await store.sendForKey({
     ...callOptions,
     method: 'POST',
     target: `${store.keyTarget(key)}&renew=${seconds}`,

@@ -29,7 +29,7 @@ export async function snapshot<Value>(
   for (const key of keys) store.keyTarget(key);
   if (keys.length === 0) return [];
   const content = { read: keys.map((key) => store.prefix + key) };
-  const { rows } = await sendTransaction(store, { ...callOptions, content, sessionKeys: keys });
+  const { rows } = await sendTransaction(store, { ...callOptions, content });
   return Promise.all(
     keys.map(async (key, at) => {
       const row = rows[at];

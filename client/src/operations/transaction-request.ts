@@ -1,6 +1,6 @@
 /** Requests to `/v1/txn`. */
 import type { HttpCollection } from '../http-collection.js';
-import { requestJsonWrite, unrecordedRetry, type JsonRow } from '../transport/json-request.js';
+import { requestJson, unrecordedRetry, type JsonRow } from '../transport/json-request.js';
 import type { ParsedResponse } from '../transport/response.js';
 import type { CallOptions } from '../transport/transport.js';
 
@@ -43,8 +43,6 @@ interface TransactionCall extends CallOptions {
   idempotencyKey?: string | undefined;
   /** Whether an unmet condition proves that no earlier attempt of the request can be applied. */
   hasVersionCondition?: boolean;
-  /** The keys whose versions a session records, without the prefix: the first keys of `do`, or else of `read`. */
-  sessionKeys?: readonly string[];
 }
 
 /**
@@ -53,7 +51,7 @@ interface TransactionCall extends CallOptions {
  */
 export function sendTransaction(
   store: HttpCollection<unknown>,
-  { sessionKeys = [], idempotencyKey, ...call }: TransactionCall,
+  { idempotencyKey, ...call }: TransactionCall,
 ): Promise<TransactionResponse> {
   const isRead = (call.content.do ?? []).length === 0;
   const review = (response: ParsedResponse, body: Partial<TransactionResponse>, isUncertain: boolean) => {
@@ -64,13 +62,8 @@ export function sendTransaction(
   };
   const headers: Record<string, string> =
     isRead || idempotencyKey === undefined ? {} : { 'Idempotency-Key': idempotencyKey };
-  return requestJsonWrite<TransactionResponse>(
-    store,
-    sessionKeys,
-    { ...call, method: 'POST', target: '/v1/txn', field: 'rows', headers, isRead, review },
-    ({ version, versions, rows }) =>
-      sessionKeys.map((_, at) => (isRead ? rows[at]?.version : (versions?.[at] ?? version))),
-  );
+  const request = { method: 'POST', target: '/v1/txn', field: 'rows', headers, isRead, review } as const;
+  return requestJson(store, { ...call, ...request });
 }
 
 /**

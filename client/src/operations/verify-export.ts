@@ -130,6 +130,6 @@ async function isPermanent(
   callOptions: CallOptions,
 ): Promise<boolean> {
   const target = buildRequestTarget('/v1/kv', { key, includeTtl: 'true' });
-  const response = await store.transport.send({ ...callOptions, method: 'GET', target });
+  const response = await store.send({ ...callOptions, method: 'GET', target });
   return response.status !== notFoundStatus && response.expiresIn === undefined;
 }

@@ -1,7 +1,7 @@
 /** Sends the conditional renewals and deletions of a lease in batches, and reports the result of each key. */
 import type { HttpCollection } from '../http-collection.js';
 import type { BatchResultRow } from '../operations/batch-requests.js';
-import { requestJsonWrite, type JsonRequest } from '../transport/json-request.js';
+import { requestJson, type JsonRequest } from '../transport/json-request.js';
 import { createTimeoutCountdown, type CallOptions } from '../transport/transport.js';
 import type { WriteResult } from '../collection.js';
 
@@ -38,12 +38,11 @@ export async function applyIfUnchanged<Entry extends WriteResult>(
       ifMatch: version,
     }));
     const request = { method: 'POST', target: '/v1/batch', field: 'results', content, review } as const;
-    const { results } = await requestJsonWrite<{ results: BatchResultRow[] }>(
-      store,
-      part.map(({ key }) => key),
-      { ...request, signal, timeoutMs: Math.max(0, remainingMs()) },
-      (body) => body.results.map(({ version }) => version),
-    );
+    const { results } = await requestJson<{ results: BatchResultRow[] }>(store, {
+      ...request,
+      signal,
+      timeoutMs: Math.max(0, remainingMs()),
+    });
     for (const [at, entry] of part.entries()) {
       const result = results[at];
       if (result !== undefined && isFinal(result)) onResult(entry, result.status < 300);

@@ -170,7 +170,6 @@ export class Attempt {
       // A conflict does not rule out an earlier attempt if the unmet condition can be met again later.
       hasVersionCondition:
         !this.keepsTtl && conditions.length > 0 && conditions.every((each) => 'version' in each),
-      sessionKeys: [...this.writes.keys()],
       idempotencyKey,
     });
     for (const [index, { key, writes, operation, values }] of prepared.entries()) {

@@ -69,7 +69,7 @@ export function buildRequestTarget(path: string, parameters: Query): string {
 
 /** Sends a request and returns the parsed JSON response. Throws a `KvorumError` on failure. */
 export async function requestJson<Answer>(
-  { transport }: HttpCollection<unknown>,
+  store: HttpCollection<unknown>,
   { content, lines, field, review, ...call }: JsonRequest,
 ): Promise<Answer> {
   let parsed: Record<string, unknown> = {};
@@ -90,7 +90,7 @@ export async function requestJson<Answer>(
   const type = lines === undefined ? 'application/json' : 'application/x-ndjson';
   const body = lines ?? (content && JSON.stringify(content));
   const sent = body === undefined ? {} : { body, headers: { 'Content-Type': type, ...call.headers } };
-  await transport.send({ ...call, ...sent, read });
+  await store.send({ ...call, ...sent, read });
   return parsed as Answer;
 }
 
@@ -120,33 +120,6 @@ export async function* fetchPaginatedRows<Item>(
     yield* page[field] as Item[];
     after = page.nextAfter as string | undefined;
   } while (after !== undefined);
-}
-
-/**
- * Sends a request that writes or reads several keys, and returns the parsed JSON response.
- *
- * In a read-your-writes session, it also records the new version of each key for later reads. If a key's new
- * version is unknown, for example because the call failed, the next read of that key is sent to the primary.
- *
- * @param extractVersions - Returns the new versions from the response, in the order of `keys`.
- */
-export async function requestJsonWrite<Answer>(
-  store: HttpCollection<unknown>,
-  keys: readonly string[],
-  call: JsonRequest,
-  extractVersions: (parsed: Answer) => readonly (string | undefined)[],
-): Promise<Answer> {
-  const { sessionVersions } = store;
-  const startedAt = sessionVersions?.clock ?? 0;
-  let versions: readonly (string | undefined)[] = [];
-  try {
-    const parsed = await requestJson<Answer>(store, call);
-    versions = extractVersions(parsed);
-    return parsed;
-  } finally {
-    for (const [at, key] of keys.entries())
-      sessionVersions?.record(store.keyTarget(key), versions[at] ?? '', startedAt);
-  }
 }
 
 function parseObject(body: Uint8Array): Record<string, unknown> {

@@ -2,8 +2,8 @@
  * Version tracking for read-your-writes sessions. A session records the latest version of each key that it
  * has written or read, and requires at least that version in later reads.
  *
- * At most 1,000 keys are tracked. Once that limit has been exceeded, any untracked key may have been seen
- * before, so all untracked keys are read from the primary.
+ * Only single-key requests are tracked, for at most 1,000 keys. After any other request, or beyond that limit,
+ * any untracked key may have been seen before, so it is read from the primary.
  */
 
 const maxKeys = 1_000;
@@ -21,7 +21,7 @@ interface TrackedVersion {
 
 export class SessionVersionTracker {
   private readonly keys = new Map<string, TrackedVersion>();
-  private evicted: TrackedVersion | undefined;
+  private untracked: TrackedVersion | undefined;
   /**
    * A counter that is incremented each time a key's version is recorded.
    *
@@ -55,11 +55,17 @@ export class SessionVersionTracker {
     const [oldest] = this.keys;
     if (this.keys.size <= maxKeys || oldest === undefined) return;
     this.keys.delete(oldest[0]);
-    this.evicted = { version: '', recordedAt: oldest[1].recordedAt };
+    this.untracked = { version: '', recordedAt: oldest[1].recordedAt };
+  }
+
+  /** Sends the next read of every key to the primary. */
+  invalidate(): void {
+    this.keys.clear();
+    this.untracked = { version: '', recordedAt: (this.clock += 1) };
   }
 
   private known(key: string): TrackedVersion | undefined {
-    return this.keys.get(key) ?? this.evicted;
+    return this.keys.get(key) ?? this.untracked;
   }
 }
 

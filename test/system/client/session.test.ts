@@ -3,6 +3,7 @@
  * has seen.
  */
 import { describe, expect, it } from '@jest/globals';
+import * as client from '@kvorum/client';
 import { connect, ConflictError, UnknownOutcomeError, type Fetch } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
 
@@ -127,5 +128,61 @@ describe('a client session with read-your-writes consistency', () => {
     await session.get('key 0');
     await session.get('another');
     expect(reads).toEqual([primary, primary]);
+  });
+});
+
+describe('a client session after a call that can involve several keys', () => {
+  const queue = '{jobs}/';
+  const first = (items: AsyncIterable<unknown>) => items[Symbol.asyncIterator]().next();
+  const calls: Record<
+    string,
+    (session: client.Collection<string>, others: client.Collection<string>) => Promise<unknown>
+  > = {
+    list: (session) => first(client.list(session)),
+    listKeys: (session) => first(client.listKeys(session)),
+    history: (session) => first(client.history(session, 'key')),
+    exportKeys: (session) => first(client.exportKeys(session)),
+    importKeys: (session, others) => client.importKeys(session, client.exportKeys(others, { prefix: 'k' })),
+    watch: async (session, others) => {
+      const changes = client.watch(session);
+      await changes.ready;
+      await session.get('key');
+      await others.put('key', 'new');
+      await first(changes);
+    },
+    deleteKeys: (session) => client.deleteKeys(session, { prefix: 'k' }),
+    batch: (session) => client.batch(session, [{ op: 'put', key: 'key', value: 'new' }]),
+    snapshot: (session) => client.snapshot(session, ['key']),
+    transaction: (session) => client.transaction(session, (t) => void t.put('key', 'new')),
+    enqueue: (session) => client.enqueue(session, queue, 'job'),
+    claim: (session) => client.claim(session, queue),
+    release: async (session, others) => {
+      const job = await client.claim(others, queue);
+      if (job !== undefined) await client.release(session, job);
+    },
+  };
+
+  it.each(Object.entries(calls))('reads each key from the primary once after %s', async (_name, call) => {
+    const { session, others, reads } = storeOf();
+    await session.put('key', 'old');
+    await client.enqueue(others, queue, 'job');
+    const { version } = await others.put('unseen', 'value');
+    await call(session, others);
+    reads.length = 0;
+    for (const key of ['key', 'unseen', 'unseen']) await session.get(key);
+    expect(reads).toEqual([primary, primary, `minVersion=${version}`]);
+  });
+
+  it('reads from the primary if the call failed, even if the response to an older read arrives later', async () => {
+    const { session, reads, instead, store } = storeOf();
+    await session.put('key', 'old');
+    const { fetch, give } = delayed(store);
+    instead.push(fetch, () => Promise.resolve(new Response('', { status: 400 })));
+    const early = session.get('key');
+    await expect(client.deleteKeys(session, { prefix: 'k' })).rejects.toThrow(client.KvorumError);
+    give();
+    await early;
+    await session.get('key');
+    expect(reads.at(-1)).toBe(primary);
   });
 });

@@ -1,6 +1,6 @@
 /** Transactions whose reads are overtaken by another writer. */
 import { describe, expect, it } from '@jest/globals';
-import { connect, InvalidValueError, json, snapshot, transaction, type Fetch } from '@kvorum/client';
+import { connect, InvalidValueError, json, transaction } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
 
 async function accounts() {
@@ -91,25 +91,6 @@ describe('a transaction whose reads are overtaken', () => {
       t.put('done', 'yes');
     });
     expect([(await kv.get('done'))?.value, runs]).toEqual(['yes', 2]);
-  });
-});
-
-describe('a session', () => {
-  it('requires the version of each key that a transaction wrote or a snapshot read', async () => {
-    const store = new MemoryStore();
-    const required: (string | null)[] = [];
-    const fetch: Fetch = (url, init) => {
-      if (init.method === 'GET') required.push(new URL(url).searchParams.get('minVersion'));
-      return store.fetch(url, init);
-    };
-    const kv = connect('http://store', { fetch, autoBatch: false }).collection('prefix/');
-    const session = kv.session();
-    await kv.put('read', '');
-    await snapshot(session, ['read']);
-    await transaction(session, (t) => ['a', 'b'].forEach((key) => t.put(key, '')));
-    const versions = [];
-    for (const key of ['read', 'a', 'b']) versions.push((await session.get(key))?.version);
-    expect([required, new Set(versions).size]).toEqual([versions, 3]);
   });
 });
 
