@@ -3,69 +3,56 @@
  * has written or read, and requires at least that version in later reads.
  *
  * Only single-key requests are tracked, for at most 1,000 keys. After any other request, or beyond that limit,
- * any untracked key may have been seen before, so it is read from the primary.
+ * the next read of each key goes to the primary.
  */
 
-const maxKeys = 1_000;
-
-interface TrackedVersion {
-  /**
-   * The latest version of the key that this client session has read or written. An empty string means that
-   * the version is unknown, because the key was absent or a write to it failed. The next read of the key must
-   * then go to the primary.
-   */
+/** What a session knows about a key. Each field only grows, so the order of responses does not matter. */
+interface TrackedKey {
+  /** The highest version that a response has reported, or an empty string. */
   version: string;
-  /** The value of `SessionVersionTracker.clock` when this version was recorded. */
-  recordedAt: number;
+  /** When the session last may have seen a state of the key without learning its version. */
+  unknownAt: number;
+  /** The latest start of a request that reported a version. `version` covers all that was seen before. */
+  confirmedAt: number;
 }
 
 export class SessionVersionTracker {
-  private readonly keys = new Map<string, TrackedVersion>();
-  private untracked: TrackedVersion | undefined;
-  /**
-   * A counter that is incremented each time a key's version is recorded.
-   *
-   * Callers read the counter before sending a request, and pass that value to `record` as `startedAt`. This
-   * lets `record` detect that the key was recorded again while the request was in flight.
-   */
+  private readonly keys = new Map<string, TrackedKey>();
+  private invalidatedAt = 0;
+  /** Logical time. Callers read it before sending a request, and pass it to `record` as `startedAt`. */
   clock = 0;
+
+  constructor(private readonly maxKeys = 1_000) {}
 
   /**
    * Returns the oldest version of `key` that a read may return. An empty string means that the read must go
    * to the primary, and undefined means that any version is acceptable.
    */
   versionOf(key: string): string | undefined {
-    return this.known(key)?.version;
+    const known = this.keys.get(key);
+    if (known === undefined) return this.invalidatedAt === 0 ? undefined : '';
+    return known.confirmedAt >= known.unknownAt ? known.version : '';
   }
 
   /**
-   * Records the version of `key` that a response reported. Responses can arrive out of order, so the version
-   * is ignored if newer information about the key is already recorded.
+   * Records the version of `key` that a response reported.
    *
+   * @param version - An empty string if it is unknown, because the key was absent or a write failed.
    * @param startedAt - The value of `clock` when the request was sent.
    */
   record(key: string, version: string, startedAt: number): void {
-    const known = this.known(key);
-    if (known !== undefined && version !== '') {
-      if (known.version === '' ? known.recordedAt > startedAt : isNewerVersion(known.version, version))
-        return;
-    }
-    this.keys.delete(key);
-    this.keys.set(key, { version, recordedAt: (this.clock += 1) });
-    const [oldest] = this.keys;
-    if (this.keys.size <= maxKeys || oldest === undefined) return;
-    this.keys.delete(oldest[0]);
-    this.untracked = { version: '', recordedAt: oldest[1].recordedAt };
+    const known = this.keys.get(key) ?? { version, unknownAt: this.invalidatedAt, confirmedAt: 0 };
+    if (version === '') known.unknownAt = this.clock += 1;
+    else known.confirmedAt = Math.max(known.confirmedAt, startedAt);
+    if (isNewerVersion(version, known.version)) known.version = version;
+    this.keys.set(key, known);
+    if (this.keys.size > this.maxKeys) this.invalidate();
   }
 
   /** Sends the next read of every key to the primary. */
   invalidate(): void {
     this.keys.clear();
-    this.untracked = { version: '', recordedAt: (this.clock += 1) };
-  }
-
-  private known(key: string): TrackedVersion | undefined {
-    return this.keys.get(key) ?? this.untracked;
+    this.invalidatedAt = this.clock += 1;
   }
 }
 
