@@ -18,8 +18,9 @@ class Model {
     const { tracker, seen } = this;
     const [startedAt, minimum = '1-1'] = [tracker.clock, tracker.versionOf('key')];
     yield;
-    if (kind === 'unrelated listing') return tracker.invalidate();
-    if (kind === 'other keys') return ['a', 'b', 'c'].forEach((key) => tracker.record(key, '1-1', startedAt));
+    if (kind === 'unrelated listing') tracker.invalidate();
+    if (kind === 'other keys') for (const key of ['a', 'b', 'c']) tracker.record(key, '1-1', startedAt);
+    if (kind === 'unrelated listing' || kind === 'other keys') return;
     if (kind !== 'get') this.stored += 1;
     const isFollowerRead = kind === 'get' && minimum !== '';
     const seq = isFollowerRead ? Number(minimum.slice(2)) : this.stored;
