@@ -15,5 +15,8 @@ function mayLoseVoter(world: World, node: WorkerNode, partition: number, record:
     ({ id, storeId }) => id !== node.id && world.isLost(id, storeId, partition),
   ).length;
   const isVoter = record.voters.some(({ id }) => id === node.id);
-  return !isVoter || lost + 1 <= record.voters.length - fenceQuorumSize(record.voters.length);
+  // A pending reconfiguration may already have decided to remove a surplus voter.
+  const isPending = record.attempt !== record.epoch;
+  const voters = Math.min(record.voters.length, isPending ? world.profile.replicationFactor : Infinity);
+  return !isVoter || lost + 1 <= voters - fenceQuorumSize(voters);
 }
