@@ -6,13 +6,13 @@
  * the next read of each key goes to the primary.
  */
 
-/** What a session knows about a key. Each field only grows, so the order of responses does not matter. */
+/** The tracked state of a key. Each field only grows, so the order of responses does not matter. */
 interface TrackedKey {
   /** The highest version that a response has reported, or an empty string. */
   version: string;
   /** When the session last may have seen a state of the key without learning its version. */
   unknownAt: number;
-  /** The latest start of a request that reported a version. `version` covers all that was seen before. */
+  /** The latest start time of a request that reported a version. */
   confirmedAt: number;
 }
 
