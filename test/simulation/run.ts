@@ -113,8 +113,7 @@ class SeedRun {
     coverage.count(`storage: ${profile.storage}`);
     if (profile.faultless) coverage.count('run without faults');
     if (profile.controllers > 1) coverage.count('two controllers');
-    world.start();
-    await this.waitForRecovery('startup', startBoundMs);
+    await this.startCluster();
     this.mutate?.();
     await (profile.availability === undefined ? this.chaos() : this.holdFault(profile.availability));
     await this.probeWatchers();
@@ -138,6 +137,24 @@ class SeedRun {
     // A clock checkpoint can still be in flight, and it leaves no row that the previous wait would see.
     await this.waitForRecovery('the last checkpoint', healBoundMs);
     this.check();
+  }
+
+  /**
+   * Starts the cluster and waits until it is ready. An unreliable ring store can fail any number of updates in a
+   * row, so its faults are suspended after `startBoundMs`, and the bound applies from then on.
+   */
+  private async startCluster(): Promise<void> {
+    const { world } = this;
+    const { profile } = world.ringStore;
+    const { unknownChance, conflictChance } = profile;
+    const unreliableMs = unknownChance + conflictChance > 0 ? startBoundMs : 0;
+    world.start();
+    await this.waitForRecovery('startup', unreliableMs + startBoundMs, () => {
+      if (world.scheduler.now >= unreliableMs)
+        Object.assign(profile, { unknownChance: 0, conflictChance: 0 });
+      return findRecoveryObstacle(world);
+    });
+    Object.assign(profile, { unknownChance, conflictChance });
   }
 
   /** Runs the clients under faults, and then ends the faults and waits until the cluster has recovered. */

@@ -18,3 +18,18 @@ it.each([15_385, 15_464])(
     expect(events).toEqual(['healed', 'disks abandoned', 'completed recovery']);
   },
 );
+
+it('starts a cluster after the ring store has rejected every update for 20 seconds', async () => {
+  const lines: string[] = [];
+  const { failure } = await runSeed({
+    seed: 3,
+    adapt: (profile) => {
+      profile.ringStore.conflictChance = 1;
+      profile.chaosMs = 1_000;
+    },
+    trace: (line) => lines.push(line),
+  });
+  expect(failure).toBeNull();
+  const startedAtMs = Number.parseFloat(lines.find((line) => line.endsWith('completed startup')) ?? '');
+  expect(startedAtMs).toBeGreaterThan(20_000);
+});
