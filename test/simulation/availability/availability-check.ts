@@ -30,6 +30,8 @@ export class AvailabilityCheck {
   private readonly earlier: PermanentFaultInjector | null;
   private beganAt = Infinity;
   private isProbing = true;
+  /** Total time for which two controllers were acting while the diagnosis was checked. */
+  private contestedMs = 0;
 
   constructor(
     private readonly world: World,
@@ -172,8 +174,10 @@ export class AvailabilityCheck {
       blamed.run?.worker.unfitReason() === null
     )
       this.fail('eviction', `${blamed.id} reports that it is ready`);
-    const acting = this.actingControllers().length;
-    if (acting > 1) this.fail('standby', `${acting} controllers are acting`);
+    // Controllers that start acting at the same time learn of each other only through the next heartbeats.
+    if (this.actingControllers().length > 1) this.contestedMs += stepMs;
+    if (this.contestedMs > this.world.profile.limits.heartbeatTimeoutMs)
+      this.fail('standby', `two controllers have been acting for ${this.contestedMs} ms`);
     if (second !== undefined) this.fail('false eviction', 'both ends of the link are evicted');
     const mayLead = definition.reports.includes('healthy') && this.chosen.fault !== 'crashLoop';
     const led = healthy.find((partition) => this.partitions()[partition]?.primary.id === blamed.id);

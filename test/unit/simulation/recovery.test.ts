@@ -1,4 +1,5 @@
 import { expect, it } from '@jest/globals';
+import { availabilityProfile } from '../../simulation/availability/availability-profile.js';
 import { runSeed } from '../../simulation/run.js';
 import { transactionWorkload } from '../../simulation/transaction-profile.js';
 
@@ -32,4 +33,16 @@ it('starts a cluster after the ring store has rejected every update for 20 secon
   expect(failure).toBeNull();
   const startedAtMs = Number.parseFloat(lines.find((line) => line.endsWith('completed startup')) ?? '');
   expect(startedAtMs).toBeGreaterThan(20_000);
+});
+
+it('lets one of two controllers yield after both have started to act at the same time', async () => {
+  const lines: string[] = [];
+  const { failure } = await runSeed({
+    seed: 43_860_154,
+    adapt: availabilityProfile(),
+    trace: (line) => lines.push(line),
+  });
+  expect(failure).toBeNull();
+  const changes = lines.flatMap((line) => /(running|leaving) failovers/.exec(line)?.[1] ?? []);
+  expect(changes.slice(-3)).toEqual(['running', 'running', 'leaving']);
 });
