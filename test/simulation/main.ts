@@ -87,7 +87,7 @@ async function runFaultProfiles(options: Options): Promise<boolean> {
   const jobs = distinctFaultProfiles().flatMap((rule) =>
     Array.from({ length: seeds }, (_, index) => ({
       seed: from + index,
-      mutation: { rule, site: null },
+      mutation: findMutations().find((mutation) => mutation.rule === rule) ?? null,
       isApplied: false,
     })),
   );
