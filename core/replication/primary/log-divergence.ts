@@ -27,3 +27,14 @@ export function findLastCommonPosition(leader: LogEpochSummary, receiver: LogEpo
   }
   return null;
 }
+
+/**
+ * Returns the position up to which the leader's data can replace the receiver's.
+ *
+ * Logs without a common epoch differ at every position whose epoch the leader still records. A receiver that has
+ * discarded its log records no epochs, so only the lengths can be compared.
+ */
+export function findLastCoveredPosition(leader: LogEpochSummary, receiver: LogEpochSummary): number {
+  if (receiver.epochStarts.length === 0) return leader.lastSeq;
+  return findLastCommonPosition(leader, receiver) ?? (leader.epochStarts[0]?.firstSeq ?? 1) - 1;
+}

@@ -7,7 +7,7 @@ import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import type { SnapshotSender } from './snapshot-sender.js';
 import type { ReplicaContext } from '../state/replica-context.js';
-import { findLastCommonPosition } from './log-divergence.js';
+import { findLastCommonPosition, findLastCoveredPosition } from './log-divergence.js';
 import type { LeaderState, FollowerProgress } from '../state/leader.js';
 import { maxRetainedEpochStarts } from '../state/partition-log.js';
 import { sumEntryBytesUpToSeq, takeEntriesUpToBytes, type Replica } from '../state/replica.js';
@@ -78,13 +78,9 @@ export class LogReconciler {
     });
   }
 
-  /**
-   * Compares a replica's log with the leader's, and sends the replica the last position at which they match.
-   * If the logs have no epoch in common, the position of the leader's last entry is sent instead.
-   */
+  /** Sends a replica the position up to which the leader has its data, so that it retains anything beyond. */
   compare(from: WorkerId, message: PeerMessageOf<'report' | 'leftOut'>, { partition, log }: Replica): void {
-    const { durable } = log;
-    const throughSeq = findLastCommonPosition(durable, message) ?? durable.lastSeq;
+    const throughSeq = findLastCoveredPosition(log.durable, message);
     const { epoch, lastSeq } = message;
     this.context.send(from, { type: 'shared', partition, epoch, lastSeq, throughSeq });
   }

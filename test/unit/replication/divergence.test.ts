@@ -3,7 +3,10 @@
  * first.
  */
 import { afterEach, expect, it } from '@jest/globals';
-import { findLastCommonPosition } from '../../../core/replication/primary/log-divergence.js';
+import {
+  findLastCommonPosition,
+  findLastCoveredPosition,
+} from '../../../core/replication/primary/log-divergence.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 
 /** Builds a log summary from a map of each epoch to its first sequence number. */
@@ -30,3 +33,12 @@ it('a follower wrongly keeps entries that the leader never had when the safety r
 });
 
 afterEach(enableAllRules);
+
+it.each([
+  ['a common epoch', log({ 1: 1, 5: 4 }, 20), log({ 1: 1 }, 6), 3],
+  ['a partition that restarted empty', log({ 5: 1 }, 20), log({ 1: 1 }, 6), 0],
+  ['a leader that no longer records its first epochs', log({ 5: 10 }, 20), log({ 1: 1 }, 6), 9],
+  ['a receiver that has discarded its log', log({ 5: 1 }, 20), log({}, 0), 20],
+])('finds the last position that the leader covers for %s', (_, leader, receiver, covered) => {
+  expect(findLastCoveredPosition(leader, receiver)).toBe(covered);
+});
