@@ -222,7 +222,13 @@ export class LocalStoreRegistry {
     for (const worker of this.workers.all()) {
       const { store } = worker;
       worker.isOfAnotherCluster = store !== null && this.isOfAnotherCluster(worker, store.report, record);
-      if (store === null || store.report.votes || store.report.distrustReason !== '') continue;
+      if (store?.report.distrustReason !== '') continue;
+      if (store.report.votes) {
+        // A worker that returns without a restart must also learn of the data losses that it has missed.
+        if (worker.distrustReason === '' && this.hasAbandonedReplica(worker, record))
+          this.sendVerdict(worker, store.report);
+        continue;
+      }
       if (readAt < store.lastSeenAt) continue;
       // Wait until an unknown store has reported all its replicas.
       if (!worker.complete && this.isUnknownStore(worker.id, worker.storeId, record)) continue;
@@ -230,11 +236,23 @@ export class LocalStoreRegistry {
       if (this.isLeftOver(worker, record) && !isConfirmedByVoters(record, this.workers)) continue;
       if (worker.distrustReason === '') this.verify(worker, store.report, record);
       worker.isOfAnotherCluster = this.isOfAnotherCluster(worker, store.report, record);
-      const { storeId, bootId } = store.report;
-      const { distrustReason, isOfAnotherCluster } = worker;
-      const result = { storeId, bootId, distrustReason, isOfAnotherCluster, losses: this.recentLosses() };
-      this.emit({ type: 'send', worker: worker.id, via: null, request: { type: 'compared', ...result } });
+      this.sendVerdict(worker, store.report);
     }
+  }
+
+  private sendVerdict(worker: WorkerRecord, { storeId, bootId }: StoreReport): void {
+    const { distrustReason, isOfAnotherCluster } = worker;
+    const result = { storeId, bootId, distrustReason, isOfAnotherCluster, losses: this.recentLosses() };
+    this.emit({ type: 'send', worker: worker.id, via: null, request: { type: 'compared', ...result } });
+  }
+
+  /** Returns whether a live worker has a replica that was left out when a data loss was confirmed. */
+  private hasAbandonedReplica(worker: WorkerRecord, { partitions }: RingRecord): boolean {
+    if (worker.liveness !== 'alive') return false;
+    return this.recentLosses().some(({ partition, epoch }) => {
+      const synced = worker.replicas.get(partition)?.syncedEpoch ?? 0;
+      return synced > 0 && synced <= epoch && !includesReplica(partitions[partition]?.voters ?? [], worker);
+    });
   }
 
   /** Adopts the Lease holder's verdicts as the workers report them. A standby calls this instead of `compare`. */

@@ -13,6 +13,7 @@ import type { PeerMessageOf } from '../../protocol/messages/peer-message.js';
 import { WireError } from '../../protocol/wire/wire.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
+import { findLastCoveredPosition } from '../primary/log-divergence.js';
 import type { LogEntryApplier } from '../table/log-entry-applier.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import { resetLogTimeFromEntry, resetLogTime } from '../state/partition-clock.js';
@@ -217,7 +218,9 @@ export class FollowerCatchUp {
     const mayCut = !within || !isRuleEnabled('no-truncation-in-synced-epoch');
     if (snapshot === null && (!mayCut || cutTo > replica.log.lastSeq || cutTo < replica.log.durable.baseSeq))
       return;
-    const keptThrough = snapshot === null ? cutTo : cutTo + receiver.buffered.length;
+    const incoming = { epochStarts: leaderStarts, lastSeq: cutTo + receiver.buffered.length };
+    const covered = Math.min(incoming.lastSeq, findLastCoveredPosition(incoming, replica.log.durable));
+    const keptThrough = snapshot === null ? cutTo : covered;
     if (!within && this.context.eligibility.wouldLose(replica, keptThrough)) return;
     const ownLog =
       within && snapshot !== null ? this.ownLogAfter(replica, snapshot, receiver.buffered) : null;
