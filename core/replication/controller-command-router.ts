@@ -45,7 +45,7 @@ export class ControllerCommandRouter {
         return ringReconciler.reviewAll();
       case 'quarantine':
         if (!context.eligibility.isAddressed(request)) return undefined;
-        return context.eligibility.quarantine(request.reason);
+        return context.eligibility.quarantine(request);
       case 'remove':
         if (!context.eligibility.isAddressed(request)) return undefined;
         return ringReconciler.deleteOrdered(request.items);

@@ -46,6 +46,10 @@ export interface ConfirmedDataLoss {
    * synced in this epoch or earlier may still hold lost entries.
    */
   epoch: number;
+  /** Synced epoch of the replica from which the partition resumed, or 0 if it restarted empty. */
+  syncedEpoch: number;
+  /** Last log position of that replica. */
+  lastSeq: number;
 }
 
 const storesMax = 4_096;
@@ -76,6 +80,6 @@ function isKnownStore(value: unknown): value is WorkerDiskRecord {
 
 function isLoss(value: unknown): value is ConfirmedDataLoss {
   if (typeof value !== 'object' || value === null) return false;
-  const { partition, code, epoch } = value as Record<string, unknown>;
-  return typeof code === 'string' && Number.isSafeInteger(partition) && Number.isSafeInteger(epoch);
+  const { partition, code, epoch, syncedEpoch, lastSeq } = value as Record<string, unknown>;
+  return typeof code === 'string' && [partition, epoch, syncedEpoch, lastSeq].every(Number.isSafeInteger);
 }

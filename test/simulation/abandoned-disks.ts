@@ -71,7 +71,7 @@ export class AbandonedDisks {
     for (const { partition, result } of lost) {
       if (result.type !== 'applied') continue;
       const holders = this.disks.filter(({ logs }) => holds(logs[partition], result.version));
-      if (holders.length > 0 && !holders.some(({ storeId }) => this.world.retainedStores.has(storeId)))
+      if (!holders.every(({ storeId }) => this.world.retainedStores.has(storeId)))
         return `partition ${partition}: ${formatVersion(result.version)} was deleted from a disk that had returned`;
     }
     return undefined;

@@ -17,7 +17,12 @@ import {
 } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import { servingPrimaryReport, type PlannerInput } from './planner-input.js';
-import { isWorkerUp, isLocalStoreVerified, type WorkerRecord } from '../workers/worker-directory.js';
+import {
+  isWorkerUp,
+  isLocalStoreVerified,
+  mayBeOnlyCopy,
+  type WorkerRecord,
+} from '../workers/worker-directory.js';
 
 type CleanupRequest = ControlRequestOf<'remove' | 'compared' | 'quarantine' | 'deleteQuarantined'>;
 
@@ -43,8 +48,7 @@ function planRevocation(view: PlannerInput): StorageCleanupCommand[] {
     .find((one) => isDispensable(view, one));
   if (worker === undefined) return [];
   const { id, storeId, bootId, retirement: distrustReason } = worker;
-  const request = { storeId, bootId, distrustReason, isOfAnotherCluster: false, losses: [] };
-  return [{ worker: id, request: { type: 'compared', ...request } }];
+  return [{ worker: id, request: { type: 'compared', storeId, bootId, distrustReason } }];
 }
 
 function planDeletions(view: PlannerInput): StorageCleanupCommand[] {
@@ -61,6 +65,7 @@ function planDeletions(view: PlannerInput): StorageCleanupCommand[] {
 }
 
 function planReplicaRemoval(view: PlannerInput, worker: WorkerRecord): CleanupRequest | null {
+  if (mayBeOnlyCopy(worker)) return null;
   const { storeId, bootId, replicas } = worker;
   const items = [...replicas.values()].flatMap((replica) => {
     const { partition, promisedEpoch, syncedEpoch, lastSeq, corrupt } = replica;
@@ -75,8 +80,10 @@ function planReplicaRemoval(view: PlannerInput, worker: WorkerRecord): CleanupRe
 }
 
 function planQuarantine(view: PlannerInput, worker: WorkerRecord): CleanupRequest | null {
-  const { storeId, bootId, distrustReason } = worker;
-  return isDispensable(view, worker) ? { type: 'quarantine', storeId, bootId, reason: distrustReason } : null;
+  // Whether the files must be retained depends on all of their replicas.
+  if (!worker.complete || !isDispensable(view, worker)) return null;
+  const { storeId, bootId, distrustReason: reason } = worker;
+  return { type: 'quarantine', storeId, bootId, reason, mayBeOnlyCopy: mayBeOnlyCopy(worker) };
 }
 
 /**

@@ -15,9 +15,9 @@ import {
 } from '../../ring/ring-record.js';
 import {
   canAcceptReplicaRole,
+  hasDiscardedLog,
   isWorkerUp,
   type WorkerDirectory,
-  type WorkerRecord,
 } from '../workers/worker-directory.js';
 
 export interface PlannerInput {
@@ -95,15 +95,6 @@ export function liveVoters(view: PlannerInput, record: PartitionRecord): Replica
  */
 export function hasQuorum(view: PlannerInput, record: PartitionRecord): boolean {
   return liveVoters(view, record).length >= commitQuorumSize(record.voters.length);
-}
-
-/**
- * Returns whether a worker has discarded its log of the partition as corrupt. Such a replica does not vote in a
- * failover, and only a primary can rebuild it.
- */
-export function hasDiscardedLog(worker: WorkerRecord | undefined, partition: number): boolean {
-  const replica = worker?.replicas.get(partition);
-  return replica?.corrupt === true && replica.syncedEpoch === 0;
 }
 
 /**

@@ -3,9 +3,14 @@
  * as alive, but it cannot commit. If the followers can reach each other, one of them should lead.
  */
 import { commitQuorumSize, type PartitionRecord, type WorkerId } from '../../ring/ring-record.js';
-import { hasDiscardedLog, liveVoters, type PlannerInput } from './planner-input.js';
+import { liveVoters, type PlannerInput } from './planner-input.js';
 import { HealthComparison } from '../workers/health-comparison.js';
-import { isLocalStoreVerified, isWorkerUp, severityOf } from '../workers/worker-directory.js';
+import {
+  hasDiscardedLog,
+  isLocalStoreVerified,
+  isWorkerUp,
+  severityOf,
+} from '../workers/worker-directory.js';
 
 /**
  * Returns whether worker `from` reports a connection to worker `to`. Returns true if there is no report, so

@@ -21,13 +21,15 @@ import {
 import { isRuleEnabled } from '../../safety-rules.js';
 import {
   canAcceptReplicaRole,
+  hasDiscardedLog,
+  isLocalStoreVerified,
   isWorkerUp,
   type WorkerDirectory,
   type WorkerRecord,
 } from '../workers/worker-directory.js';
 import { isSamePartitionConfig } from '../reconfiguration/partition-reconfiguration.js';
 import { voterLossReason } from './plan-voter-replacement.js';
-import { hasDiscardedLog, type PlannerInput } from './planner-input.js';
+import type { PlannerInput } from './planner-input.js';
 
 export interface LostPartition {
   partition: number;
@@ -128,12 +130,19 @@ function isLost(view: PlannerInput, partition: number): boolean {
 }
 
 /**
- * Returns the identities of the surviving replicas, with at most one per worker, because each worker has only
- * one vote.
+ * Selects the voters with which a partition resumes, most up-to-date first and at most one per worker.
+ *
+ * All were synced in the same epoch, so their logs are prefixes of one log. Any other survivor may have the writes
+ * of an earlier data loss, which becoming a voter would overwrite. It can rejoin as a learner.
  */
-function distinct(survivors: readonly Survivor[]): ReplicaIdentity[] {
-  const stores = new Map(survivors.map(({ voter: { id, storeId } }) => [id, { id, storeId }]));
-  return [...stores.values()];
+export function selectResumingVoters(
+  survivors: readonly Survivor[],
+  { replicationFactor }: RingRecord,
+): ReplicaIdentity[] {
+  const sorted = [...survivors].sort(byContent);
+  const latest = sorted.filter(({ syncedEpoch }) => syncedEpoch === sorted[0]?.syncedEpoch);
+  const stores = new Map(latest.map(({ voter: { id, storeId } }) => [id, { id, storeId }]));
+  return [...stores.values()].slice(0, Math.max(1, replicationFactor));
 }
 
 /**
@@ -159,7 +168,8 @@ function planPartitionRecovery(
   survivors.unshift(...others.filter((other) => best === undefined || byContent(other, best) < 0));
   // A stale disk may vote again only if no unaffected partition would have to trust it too.
   const usable = survivors.filter(
-    ({ voter, distrustReason }) => distrustReason === '' || isNeededByNoOther(view.record, voter, lost),
+    ({ voter }) =>
+      view.workers.get(voter.id)?.distrustReason === '' || isNeededByNoOther(view.record, voter, lost),
   );
   // Never discard data that a reachable disk has: the most up-to-date replica must be among the voters.
   const [most] = survivors;
@@ -167,7 +177,7 @@ function planPartitionRecovery(
     ({ syncedEpoch, lastSeq }) => syncedEpoch === most?.syncedEpoch && lastSeq === most.lastSeq,
   );
   if (most !== undefined && !isKept) return null;
-  const voters = distinct(usable).slice(0, Math.max(1, view.record.replicationFactor));
+  const voters = selectResumingVoters(usable, view.record);
   if (voters.length > 0) return { partition, record, voters, isEmpty: false };
   const fresh = freshVoters(view, partition);
   return fresh.length === 0 ? null : { partition, record, voters: fresh, isEmpty: true };
@@ -175,7 +185,6 @@ function planPartitionRecovery(
 
 interface Survivor extends Pick<ReplicaReport, 'syncedEpoch' | 'lastSeq'> {
   voter: ReplicaIdentity;
-  distrustReason: string;
 }
 
 /** Comparator that sorts the most up-to-date replica first: by highest synced epoch, then by longest log. */
@@ -193,18 +202,21 @@ function listSurvivors(
     const replica = hasReported(worker, voter) ? worker.replicas.get(partition) : undefined;
     if (replica === undefined || (replica.syncedEpoch === 0 && replica.lastSeq === 0)) return [];
     const { syncedEpoch, lastSeq } = replica;
-    return [{ voter, distrustReason: worker?.distrustReason ?? '', syncedEpoch, lastSeq }];
+    return [{ voter, syncedEpoch, lastSeq }];
   });
   return survivors.sort(byContent);
 }
 
 /**
- * Returns the workers that are not voters of the given partition, but host a replica of some other partition.
- * Workers whose database is untrusted are excluded.
+ * Returns the workers that are not voters of the given partition, but have a trusted database of this cluster.
+ * They are sorted by ID, so that every controller selects the same ones.
  */
 function listNonVoters(view: PlannerInput, { voters }: PartitionRecord): ReplicaIdentity[] {
   const trusted = view.workers.all().filter(({ distrustReason }) => distrustReason === '');
-  return trusted.filter((worker) => hostsAnyReplica(view.record, worker) && !includesReplica(voters, worker));
+  return trusted
+    .filter((worker) => hostsAnyReplica(view.record, worker) || isLocalStoreVerified(worker))
+    .filter((worker) => !includesReplica(voters, worker))
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 function isNeededByNoOther(
@@ -233,20 +245,25 @@ function freshVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
  * Computes the token that an administrator must supply to accept a data loss. It is a short hash of the
  * affected partitions, the state of their replicas, and the strings in `others`. If any of these changes, an
  * earlier token is no longer valid.
+ *
+ * The token survives a controller restart, so it omits the desired placement and the last state of unreachable workers.
  */
 export function dataLossConfirmationToken(
   workers: WorkerDirectory,
   partitions: readonly LostPartition[],
   ...others: string[]
 ): string {
-  const lines = partitions.map(({ partition, record, voters }) => {
+  const lines = partitions.map(({ partition, record, voters, isEmpty }) => {
     const stores = (list: readonly ReplicaIdentity[]) =>
       list.map(({ id, storeId }) => {
         const found = workers.get(id);
-        const replica = found?.replicas.get(partition);
-        return [id, storeId, found?.storeId, replica?.syncedEpoch, replica?.lastSeq].join(' ');
+        if (found?.liveness !== 'alive') return `${id} ${storeId}`;
+        const { syncedEpoch = 0, lastSeq = 0 } = found.replicas.get(partition) ?? {};
+        return [id, storeId, found.storeId, syncedEpoch, lastSeq].join(' ');
       });
-    return [partition, record.epoch, ...stores(record.voters), '|', ...stores(voters)].join(' ');
+    return [partition, record.epoch, ...stores(record.voters), '|', ...stores(isEmpty ? [] : voters)].join(
+      ' ',
+    );
   });
   const text = [...lines, ...others].join('\n');
   const { high } = hashKey(Uint8Array.from(text, (character) => character.charCodeAt(0)));

@@ -25,6 +25,8 @@ type Edit = 'members' | 'loss' | 'format' | number;
 export class RingEditor {
   private readonly pending = new Set<Edit>();
   private isSavingMetadata = false;
+  /** Token of the data loss that the last planning pass found, if any. */
+  private lossToken: string | undefined;
 
   constructor(
     private readonly components: ControllerComponents,
@@ -53,11 +55,20 @@ export class RingEditor {
    * nothing unless an administrator has supplied the confirmation token that matches the current data loss.
    */
   acceptLoss(view: PlannerInput): void {
-    const { updater } = this.components;
-    const loss = this.pending.has('loss') || updater.unreadable !== '' ? null : findUnconfirmedDataLoss(view);
-    if (loss === null || !matchesDataLossToken(loss, this.confirmedLossToken())) return;
+    const { updater, requests } = this.components;
+    const loss = findUnconfirmedDataLoss(view);
+    // Incremental heartbeats omit the growth of a log, on which the token and the choice of survivors depend.
+    if (loss !== null && loss.code !== this.lossToken)
+      for (const worker of view.workers.all())
+        if (worker.connected) requests.requestFullReport(worker, view.now);
+    this.lossToken = loss?.code;
+    if (loss === null || this.pending.has('loss') || updater.unreadable !== '') return;
+    if (!matchesDataLossToken(loss, this.confirmedLossToken())) return;
     updater.assumeLatest();
-    this.queue('loss', (current) => applyConfirmedDataLoss(current, loss), dataLossConfirmedEvent(loss));
+    // The missing disks may return while the edit waits for the ring store.
+    const apply = (current: RingRecord) =>
+      this.lossToken === loss.code ? applyConfirmedDataLoss(current, loss) : null;
+    this.queue('loss', apply, dataLossConfirmedEvent(loss));
   }
 
   /** Enables the latest data format. Afterwards workers write data that the previous release cannot read. */

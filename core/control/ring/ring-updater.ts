@@ -12,6 +12,7 @@
 import type { Limits } from '../../limits.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import { mergeElections } from '../../ring/elections.js';
+import type { RingMetadata } from '../../ring/ring-metadata.js';
 import type { PartitionRecord, RingRecord } from '../../ring/ring-record.js';
 import type { LocalStoreRegistry } from '../workers/local-store-registry.js';
 import type { WorkerRecord } from '../workers/worker-directory.js';
@@ -39,6 +40,7 @@ interface Swap {
   startedAt: number;
   changes: RingChange[];
   record: RingRecord;
+  notes: RingMetadata;
   giveUpAt: number;
 }
 
@@ -363,7 +365,7 @@ export class RingUpdater {
     this.setStored(swap.record);
     this.revision = outcome.revision;
     this.confirmedAt = swap.startedAt;
-    this.metadata.saved(now);
+    this.metadata.saved(swap.notes, now);
     this.finish(swap.changes, 'swapped', now);
     this.pump(now);
   }
@@ -400,8 +402,8 @@ export class RingUpdater {
     this.token += 1;
     // Allow a small margin, so that a response sent just within the limit still arrives.
     const giveUpAt = now + this.timeoutFactor * this.limits.ringUpdateTimeoutMs + 50;
-    this.swapping = { token: this.token, startedAt: now, changes, record, giveUpAt };
     const notes = this.metadata.buildMetadata(record);
+    this.swapping = { token: this.token, startedAt: now, changes, record, notes, giveUpAt };
     this.emit({ type: 'swap', token: this.token, expected, record, notes });
   }
 

@@ -8,6 +8,7 @@
  */
 import {
   dataLossConfirmationToken,
+  selectResumingVoters,
   type UnconfirmedDataLoss,
   type LostPartition,
 } from '../planning/unsafe-recovery.js';
@@ -74,10 +75,10 @@ function planPartitionRecovery(
     const replica = replicas.get(partition);
     if (replica === undefined || isDistrusted || replica.corrupt) return [];
     const { syncedEpoch, lastSeq } = replica;
-    return syncedEpoch === 0 && lastSeq === 0 ? [] : [{ id, storeId, syncedEpoch, lastSeq }];
+    return syncedEpoch === 0 && lastSeq === 0 ? [] : [{ voter: { id, storeId }, syncedEpoch, lastSeq }];
   });
   if (survivors.length === 0) return null;
-  survivors.sort((a, b) => b.syncedEpoch - a.syncedEpoch || b.lastSeq - a.lastSeq);
-  const voters = survivors.map(({ id, storeId }) => ({ id, storeId }));
-  return { partition, record, voters: voters.slice(0, Math.max(1, ring.replicationFactor)), isEmpty: false };
+  // Workers respond in any order, which must not affect the token.
+  survivors.sort((a, b) => (a.voter.id < b.voter.id ? -1 : 1));
+  return { partition, record, voters: selectResumingVoters(survivors, ring), isEmpty: false };
 }

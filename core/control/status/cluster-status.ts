@@ -40,6 +40,8 @@ export interface WorkerStatus extends WorkerOverview {
   ringVersion: number;
   /** Quarantined local stores on this worker. */
   quarantine: QuarantineTotals;
+  /** Whether the worker's volume may have the only copy of some data, or null if that is not known. */
+  needsReview: boolean | null;
 }
 
 export interface PartitionCounts extends PartitionStateCounts {
@@ -121,6 +123,7 @@ function workerStatuses(record: RingRecord | null, workers: WorkerDirectory): Wo
       ...(counts.get(id) ?? { primaries: 0, replicas: 0, learners: 0 }),
       diskFull: state !== 'unreachable' && worker?.diskFull === true,
       quarantine: sumQuarantinedStores(worker?.store?.report.quarantined ?? []),
+      needsReview: worker?.needsReview ?? null,
     };
   });
 }

@@ -24,7 +24,13 @@ import {
   type RingRecord,
 } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { arePromisedEpochsVerified, type WorkerDirectory, type WorkerRecord } from './worker-directory.js';
+import { hasAbandonedWrites } from './abandoned-writes.js';
+import {
+  arePromisedEpochsVerified,
+  mayBeOnlyCopy,
+  type WorkerDirectory,
+  type WorkerRecord,
+} from './worker-directory.js';
 
 type StoreReport = WorkerReportOf<'store'>;
 
@@ -51,8 +57,8 @@ export class LocalStoreRegistry {
    * loaded or a new one assigned.
    */
   life = '';
-  /** Confirmed data losses, by partition. */
-  private readonly losses = new Map<number, ConfirmedDataLoss>();
+  /** Persisted data losses, oldest first. A disk can return after several losses of its partition. */
+  private losses: ConfirmedDataLoss[] = [];
   private epochsAbove = 0;
   private isSaved = true;
   private savedAt = -Infinity;
@@ -73,7 +79,7 @@ export class LocalStoreRegistry {
     this.life = metadata?.life ?? this.life;
     this.epochsAbove = metadata?.epochsAbove ?? this.epochsAbove;
     this.knowsDeployments ||= metadata !== null;
-    for (const loss of metadata?.losses ?? []) this.losses.set(loss.partition, loss);
+    this.losses = this.withLosses(metadata?.losses ?? []);
     for (const home of metadata?.homes ?? []) if (!this.homes.includes(home)) this.homes.push(home);
     for (const store of metadata?.stores ?? []) {
       const known = this.find(store.id, store.storeId);
@@ -95,31 +101,34 @@ export class LocalStoreRegistry {
 
   /** Returns the metadata to persist with the next change of the ring. */
   buildMetadata({ version, partitions }: RingRecord): RingMetadata {
-    partitions.forEach((partition, index) => this.recordLoss(index, partition));
     const isNewDeployment = this.home !== '' && !this.homes.includes(this.home);
     if (isNewDeployment) this.homes.push(this.home);
     if (isNewDeployment || this.life === '') this.life = `${this.controller}-${version}`;
     const stores = this.stores.map((store) => ({ ...store }));
     const { life, epochsAbove } = this;
     const metadata = { life, epochsAbove, homes: [...this.homes], stores };
-    return this.hasLoss ? { ...metadata, losses: this.recentLosses() } : metadata;
+    const losses = this.withLosses(
+      partitions.flatMap((record, index) => this.describeLoss(index, record) ?? []),
+    );
+    return losses.length > 0 ? { ...metadata, losses } : metadata;
   }
 
-  private recentLosses(): ConfirmedDataLoss[] {
-    return [...this.losses.values()].slice(-maxRecordedDataLosses);
+  /** Returns the known losses, followed by those of `added` that are new. */
+  private withLosses(added: readonly ConfirmedDataLoss[]): ConfirmedDataLoss[] {
+    const keyOf = ({ partition, code }: ConfirmedDataLoss) => `${partition} ${code}`;
+    const known = new Set(this.losses.map(keyOf));
+    return [...this.losses, ...added.filter((loss) => !known.has(keyOf(loss)))].slice(-maxRecordedDataLosses);
   }
 
   /**
-   * Adds a partition to `losses` if its record shows that an administrator has confirmed a data loss. The
-   * entry stores `record.attempt`, an upper bound on the partition's earlier epochs.
-   *
-   * Call this in the ring update that confirms the loss, because later updates overwrite `record.attempt`
-   * with a higher epoch.
+   * Returns the data loss that a partition's record confirms, or null. The result is exact only in the ring update
+   * that confirms the loss, because later updates overwrite `record.attempt` with a higher epoch.
    */
-  private recordLoss(partition: number, record: PartitionRecord): void {
-    const code = record.primary.storeId;
-    if (isDataLossConfirmed(record) && this.losses.get(partition)?.code !== code)
-      this.losses.set(partition, { partition, code, epoch: record.attempt });
+  private describeLoss(partition: number, record: PartitionRecord): ConfirmedDataLoss | null {
+    if (!isDataLossConfirmed(record)) return null;
+    const { id, storeId: code } = record.primary;
+    const { syncedEpoch = 0, lastSeq = 0 } = this.workers.get(id)?.replicas.get(partition) ?? {};
+    return { partition, code, epoch: record.attempt, syncedEpoch, lastSeq };
   }
 
   /**
@@ -127,14 +136,16 @@ export class LocalStoreRegistry {
    * Point-in-time recovery cannot replay writes of the current timeline onto a backup from an earlier one.
    */
   get branch(): number {
-    return [...this.losses.values()].reduce((sum, { epoch }) => sum + epoch + 1, 0);
+    return this.losses.reduce((sum, { epoch }) => sum + epoch + 1, 0);
   }
 
   get hasLoss(): boolean {
-    return this.losses.size > 0;
+    return this.losses.length > 0;
   }
 
-  saved(now: number): void {
+  /** Records that `metadata` was persisted. Its data losses take effect only now, because the write could fail. */
+  saved(metadata: RingMetadata, now: number): void {
+    this.losses = metadata.losses ?? [];
     this.knowsDeployments = true;
     this.isSaved = true;
     this.savedAt = now;
@@ -157,7 +168,6 @@ export class LocalStoreRegistry {
     if (!isFirst && (report.position < before.report.position || hadVote)) return false;
     worker.store = { report, lastSeenAt: isFirst ? now : before.lastSeenAt };
     if (report.distrustReason !== '') worker.distrustReason = report.distrustReason;
-    else if (report.retirement !== '') worker.retirement = report.retirement;
     if (report.votes) this.rememberReported(worker.id, report);
     else this.trackUnverified(worker.id, report);
     return isFirst && !report.votes;
@@ -222,13 +232,9 @@ export class LocalStoreRegistry {
     for (const worker of this.workers.all()) {
       const { store } = worker;
       worker.isOfAnotherCluster = store !== null && this.isOfAnotherCluster(worker, store.report, record);
-      if (store?.report.distrustReason !== '') continue;
-      if (store.report.votes) {
-        // A worker that returns without a restart must also learn of the data losses that it has missed.
-        if (worker.distrustReason === '' && this.hasAbandonedReplica(worker, record))
-          this.sendVerdict(worker, store.report);
-        continue;
-      }
+      this.updateRetirement(worker, record);
+      worker.needsReview = this.needsReview(worker);
+      if (store === null || store.report.votes || store.report.distrustReason !== '') continue;
       if (readAt < store.lastSeenAt) continue;
       // Wait until an unknown store has reported all its replicas.
       if (!worker.complete && this.isUnknownStore(worker.id, worker.storeId, record)) continue;
@@ -236,23 +242,33 @@ export class LocalStoreRegistry {
       if (this.isLeftOver(worker, record) && !isConfirmedByVoters(record, this.workers)) continue;
       if (worker.distrustReason === '') this.verify(worker, store.report, record);
       worker.isOfAnotherCluster = this.isOfAnotherCluster(worker, store.report, record);
-      this.sendVerdict(worker, store.report);
+      const { storeId, bootId } = store.report;
+      const request = { type: 'compared', storeId, bootId, distrustReason: worker.distrustReason } as const;
+      this.emit({ type: 'send', worker: worker.id, via: null, request });
     }
   }
 
-  private sendVerdict(worker: WorkerRecord, { storeId, bootId }: StoreReport): void {
-    const { distrustReason, isOfAnotherCluster } = worker;
-    const result = { storeId, bootId, distrustReason, isOfAnotherCluster, losses: this.recentLosses() };
-    this.emit({ type: 'send', worker: worker.id, via: null, request: { type: 'compared', ...result } });
+  /** Determines whether a worker's local store must be replaced because it has writes that the cluster lost. */
+  private updateRetirement(worker: WorkerRecord, record: RingRecord): void {
+    const loss = this.losses.find((one) => hasAbandonedWrites(worker, one, record));
+    const reason =
+      loss === undefined
+        ? (worker.store?.report.retirement ?? '')
+        : `it may have writes to partition ${loss.partition} that the other replicas lost`;
+    if (reason !== '' && worker.retirement === '') {
+      const fields = { event: 'store_replacement_required', worker: worker.id, reason } as const;
+      this.emit({ type: 'logEvent', message: 'local store must be replaced', fields });
+    }
+    worker.retirement = reason;
   }
 
-  /** Returns whether a live worker has a replica that was left out when a data loss was confirmed. */
-  private hasAbandonedReplica(worker: WorkerRecord, { partitions }: RingRecord): boolean {
-    if (worker.liveness !== 'alive') return false;
-    return this.recentLosses().some(({ partition, epoch }) => {
-      const synced = worker.replicas.get(partition)?.syncedEpoch ?? 0;
-      return synced > 0 && synced <= epoch && !includesReplica(partitions[partition]?.voters ?? [], worker);
-    });
+  private needsReview(worker: WorkerRecord): boolean | null {
+    const report = worker.store?.report;
+    // After a data loss, even a store that was quarantined as unreadable may have the lost writes.
+    const hasRetainedFiles =
+      report?.quarantined.some(({ isRetained }) => isRetained || this.hasLoss) === true;
+    if (hasRetainedFiles || mayBeOnlyCopy(worker)) return true;
+    return worker.complete && report?.votes === true ? false : null;
   }
 
   /** Adopts the Lease holder's verdicts as the workers report them. A standby calls this instead of `compare`. */

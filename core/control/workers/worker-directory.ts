@@ -66,12 +66,14 @@ class BootState {
    */
   distrustReason = '';
   /**
-   * Reason why this worker's database files are scheduled for replacement, or '' if they are not. Unlike
+   * Reason why this worker's database files must be replaced and retained for review, or ''. Unlike
    * `distrustReason`, it does not stop the worker's replicas from voting in the meantime.
    */
   retirement = '';
   /** Whether the store belongs to a clone of this cluster or to an earlier cluster. */
   isOfAnotherCluster = false;
+  /** Whether the current or a quarantined store may have the only copy of some data. Null without full reports. */
+  needsReview: boolean | null = null;
   leaving = false;
   diskFull = false;
 }
@@ -296,6 +298,20 @@ export function isWorkerStable(worker: WorkerRecord): boolean {
  */
 export function isLocalStoreVerified({ store, distrustReason }: WorkerRecord): boolean {
   return distrustReason === '' && store?.report.votes === true;
+}
+
+/**
+ * Returns whether a worker has discarded its log of the partition as corrupt. Such a replica does not vote in a
+ * failover, and only a primary can rebuild it.
+ */
+export function hasDiscardedLog(worker: WorkerRecord | undefined, partition: number): boolean {
+  const replica = worker?.replicas.get(partition);
+  return replica?.corrupt === true && replica.syncedEpoch === 0;
+}
+
+/** Returns whether the worker's local store may have data that this cluster lacks, and must be retained for review. */
+export function mayBeOnlyCopy(worker: WorkerRecord): boolean {
+  return worker.isOfAnotherCluster || worker.retirement !== '';
 }
 
 export function severityOf(worker: WorkerRecord | undefined): number {

@@ -7,7 +7,6 @@ import { consistentCutReportCodec, consistentCutRequestCodec } from '../../backu
 import { restoreReportCodec, restoreRequestCodec } from '../../backup/restore-message.js';
 import { backupCommandCodec, backupReportCodec } from '../../backup/backup-message.js';
 import { keyRestoreCommandCodec, keyRestoreReportCodec } from '../../backup/key-restore-message.js';
-import { maxRecordedDataLosses } from '../../ring/ring-metadata.js';
 import { serializedPolicyCodec } from './access-policy-message.js';
 import { configurationKinds } from '../model/configuration-kind.js';
 import { suspects } from '../model/degradation.js';
@@ -138,19 +137,17 @@ const compared = struct({
   ...addressedBoot,
   /** Why the local store may not vote, or '' if it may. */
   distrustReason: ascii(256),
-  /** True if the local store never belonged to this cluster. It may hold the only copy of its data. */
-  isOfAnotherCluster: boolean,
-  /**
-   * The partitions that were reinitialized after an administrator confirmed a data loss. `epoch` is the
-   * partition's last epoch before it was reinitialized.
-   */
-  losses: list(struct({ partition: u16, epoch: safeIntegerCodec }), maxRecordedDataLosses),
 });
 /**
  * Controller command that makes a worker quarantine its untrusted database files (move them aside) and start
  * over with empty ones. Sent only when every partition has a quorum of in-sync replicas on other workers.
  */
-const quarantine = struct({ ...addressedBoot, reason: ascii(256) });
+const quarantine = struct({
+  ...addressedBoot,
+  reason: ascii(256),
+  /** True if the files may have data that the cluster lacks. They are then retained for review. */
+  mayBeOnlyCopy: boolean,
+});
 /**
  * Controller command to delete a worker's replicas of the listed partitions. Each item's `epoch` identifies
  * the partition configuration that removed the replica.

@@ -55,13 +55,6 @@ export class VoteEligibility {
    * replacement is needed.
    */
   private retirement = '';
-  /**
-   * True if the local store may have the only copy of some data. If the store is quarantined, its files are
-   * then never deleted automatically.
-   */
-  private mayBeOnlyCopy = false;
-  /** For each partition that was reset by an unsafe recovery, the last epoch before the reset. */
-  private readonly losses = new Map<number, number>();
 
   constructor(
     private readonly context: ReplicaContext,
@@ -118,8 +111,6 @@ export class VoteEligibility {
 
   comparedByController(answer: ControlRequestOf<'compared'>): void {
     if (!this.isAddressed(answer)) return;
-    this.mayBeOnlyCopy ||= answer.isOfAnotherCluster;
-    for (const { partition, epoch } of answer.losses) this.losses.set(partition, epoch);
     if (answer.distrustReason === '') this.confirm();
     else this.distrust(answer.distrustReason);
   }
@@ -189,7 +180,8 @@ export class VoteEligibility {
   }
 
   /**
-   * Returns whether truncating this replica's log to match the leader's would delete committed entries.
+   * Returns whether truncating this replica's log to match the leader's would delete entries that it knows to be
+   * committed. This protects them even if the controller has no record of a data loss (see `abandoned-writes.ts`).
    *
    * If so, this also requests that the worker's database files be replaced and kept for manual review. The
    * worker keeps voting until the controller revokes its vote, because other partitions may need it for their
@@ -198,10 +190,8 @@ export class VoteEligibility {
    * @param keptThrough - The last log position at which the two logs match.
    */
   wouldLose(replica: Replica, keptThrough: number): boolean {
-    const known = this.predatesRecovery(replica) ? replica.log.durable.lastSeq : replica.log.durableCommitSeq;
-    const committed = Math.max(replica.log.applyingSeq, replica.leftSeq, known);
+    const committed = Math.max(replica.log.applyingSeq, replica.leftSeq, replica.log.durableCommitSeq);
     if (keptThrough >= committed || !isRuleEnabled('committed-never-truncated')) return false;
-    this.mayBeOnlyCopy = true;
     const { partition } = replica;
     this.retire(`it has committed entries of partition ${partition} that the other replicas lost`);
     return true;
@@ -217,19 +207,9 @@ export class VoteEligibility {
     this.context.logEvent('local store must be replaced', { event: 'store_replacement_required', reason });
   }
 
-  /**
-   * Returns whether the replica's log is left over from before a data loss, after which its partition was
-   * reinitialized. Callers must assume that every entry of such a log was committed, because a replica does
-   * not know its exact commit position after a restart.
-   */
-  private predatesRecovery({ partition, log }: Replica): boolean {
-    const isConfigured = (this.context.ring?.partitions[partition]?.epoch ?? 0) > 0;
-    return isConfigured && log.syncedEpoch <= (this.losses.get(partition) ?? 0);
-  }
-
   /** Quarantines the local store and stops the worker, on the controller's command. */
-  quarantine(reason: string): void {
-    const isRetained = this.mayBeOnlyCopy || this.isFromOtherDeployment;
+  quarantine({ reason, mayBeOnlyCopy }: ControlRequestOf<'quarantine'>): void {
+    const isRetained = mayBeOnlyCopy || this.retirement !== '' || this.isFromOtherDeployment;
     this.context.stop(`the controller requested quarantine of the local store: ${reason}`, isRetained);
   }
 

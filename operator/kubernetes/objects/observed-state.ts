@@ -284,7 +284,7 @@ export function mayHaveOnlyCopy(
   { cluster }: ObservedState,
   { worker, podReady, claim }: ObservedWorker,
 ): boolean {
-  if ((worker?.quarantine.retainedCount ?? 0) > 0) return true;
-  if (podReady && (worker?.state === 'ready' || worker?.state === 'draining')) return false;
+  if (worker?.needsReview === true) return true;
+  if (podReady && worker?.needsReview === false) return false;
   return cluster.spec.acceptDataLoss !== '' || claim?.metadata?.annotations?.[reviewAnnotation] === 'true';
 }

@@ -48,7 +48,7 @@ function answerTo(
   );
   return response === undefined
     ? null
-    : { distrustReason: response.distrustReason, isOfAnotherCluster: response.isOfAnotherCluster };
+    : { distrustReason: response.distrustReason, isOfAnotherCluster: fixture.worker('c').isOfAnotherCluster };
 }
 
 const served = (fixture: PlannerFixture) => fixture.worker('c').replicas.set(0, report(false));

@@ -160,7 +160,7 @@ describe('the controller’s metadata about the local stores of workers', () => 
 
   it('is saved at most once a minute, and only after a change', () => {
     register.inherit(notesOf({}));
-    register.saved(0);
+    register.saved(register.buildMetadata(record), 0);
     expect(register.isDue(60_000)).toBe(false);
     receiveReport(reportOf(3, { votes: true, position: 30 }), 100);
     expect([59_999, 60_000].map((now) => register.isDue(now))).toEqual([false, true]);
@@ -182,17 +182,16 @@ describe('the controller’s metadata about the local stores of workers', () => 
       partitions: record.partitions.map((partition) => ({ ...partition, ...change })),
     });
     const primary = { id: 'a', storeId: 'code', bootCount: 0 };
-    register.buildMetadata(changed({ epoch: 0, attempt: 7, primary }));
-    register.buildMetadata(changed({ epoch: 0, attempt: 8, primary }));
+    // This write fails.
+    register.buildMetadata(changed({ epoch: 0, attempt: 6, primary }));
+    expect(register.hasLoss).toBe(false);
+    for (const attempt of [7, 8])
+      register.saved(register.buildMetadata(changed({ epoch: 0, attempt, primary })), 0);
     const notes = parseRingMetadata(JSON.parse(JSON.stringify(register.buildMetadata(record))));
-    const losses = [{ partition: 0, code: 'code', epoch: 7 }];
+    const losses = [{ partition: 0, code: 'code', epoch: 7, syncedEpoch: 0, lastSeq: 0 }];
     expect(notes?.losses).toEqual(losses);
     const next = new LocalStoreRegistry('next', 'here', workers, (effect) => effects.push(effect));
     next.inherit(notes);
     expect([next.hasLoss, next.buildMetadata(record).losses]).toEqual([true, losses]);
-    register = next;
-    receiveReport(reportOf(3), 100);
-    register.compare(record, 100);
-    expect(effects).toMatchObject([{ request: { type: 'compared', distrustReason: '', losses } }]);
   });
 });

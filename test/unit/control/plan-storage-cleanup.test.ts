@@ -123,7 +123,13 @@ describe('a local store that the controller distrusts because its disk was rolle
   };
 
   it('is quarantined only if other replicas have all of its data', () => {
-    const order = { type: 'quarantine', storeId: 'sc', bootId: 'run-c', reason: 'stale disk' };
+    const order = {
+      type: 'quarantine',
+      storeId: 'sc',
+      bootId: 'run-c',
+      reason: 'stale disk',
+      mayBeOnlyCopy: false,
+    };
     expect(ordersFor(distrusted, report)).toEqual([{ worker: 'c', request: order }]);
     expect(ordersFor(apart, report)).toEqual([]);
     disableRule('discard-needs-quorum');

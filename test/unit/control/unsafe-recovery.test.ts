@@ -142,6 +142,23 @@ it('the confirmation code for accepting data loss changes whenever the affected 
   expect(new Set(codes).size).toBe(others.length);
 });
 
+it.each<[string, (fixture: PlannerFixture) => void]>([
+  ['the desired placement', (fixture) => (fixture.desired = { voters: ['d', 'b'], primary: 'd' })],
+  [
+    'the last report of an unreachable worker',
+    (fixture) => fixture.worker('c').replicas.set(0, report(false)),
+  ],
+])('keeps the token regardless of %s, which a new controller does not share', (_what, change) => {
+  const fixture = new PlannerFixture();
+  for (const id of ['a', 'b']) fixture.wiped(id);
+  fixture.dead('c', 600_000);
+  fixture.unserved = 'its primary has another store';
+  const token = findUnconfirmedDataLoss(fixture.view())?.code;
+  expect(token).toBeDefined();
+  change(fixture);
+  expect(findUnconfirmedDataLoss(fixture.view())?.code).toBe(token);
+});
+
 describe('a voter with a corrupt replica', () => {
   const discardedLog = { ...report(false), syncedEpoch: 0, lastSeq: 0, corrupt: true };
 
@@ -207,10 +224,10 @@ describe('a voter with a corrupt replica', () => {
 
 describe('recovery of a partition after all its voters have lost their disks', () => {
   /** Returns the recovery plan when all three voters have new disks and `d` is a learner with data. */
-  function allWiped(change: Partial<WorkerRecord> = {}) {
+  function allWiped(change: Partial<WorkerRecord> = {}, isLearner = true) {
     const fixture = new PlannerFixture((changed) => {
       for (const id of ['a', 'b', 'c']) changed.wiped(id);
-      changed.partition.learners.push({ id: 'd', storeId: 'sd' });
+      if (isLearner) changed.partition.learners.push({ id: 'd', storeId: 'sd' });
       changed.worker('d').replicas.set(0, { ...report(false), syncedEpoch: 5, lastSeq: 40 });
       changed.unserved = 'its primary has another store';
       Object.assign(changed.worker('d'), change);
@@ -220,6 +237,10 @@ describe('recovery of a partition after all its voters have lost their disks', (
 
   it('uses the data of a learner if there is one, instead of restarting empty', () => {
     expect(allWiped()).toMatchObject({ isEmpty: false, voters: [{ id: 'd', storeId: 'sd' }] });
+  });
+
+  it('uses a former replica on a worker that the ring no longer lists', () => {
+    expect(allWiped({}, false)).toMatchObject({ isEmpty: false, voters: [{ id: 'd', storeId: 'sd' }] });
   });
 
   it('never uses data from a clone of the cluster', () => {

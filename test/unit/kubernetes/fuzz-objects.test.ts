@@ -99,7 +99,7 @@ it('fuzzed ring metadata is either discarded or parsed into a form that can be w
     epochsAbove: 0,
     homes: ['a'],
     stores,
-    losses: [{ partition: 0, code: 'a', epoch: 1 }],
+    losses: [{ partition: 0, code: 'a', epoch: 1, syncedEpoch: 1, lastSeq: 1 }],
   };
   const failures = await failedMutations(notes, (text) => {
     const parsed = parseRingMetadata(JSON.parse(text));

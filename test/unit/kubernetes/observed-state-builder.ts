@@ -197,6 +197,7 @@ function statusOf({ state = 'ready', primaries = 1 }: WorkerDescription, ordinal
     learners: 0,
     diskFull: false,
     quarantine: { count: 0, bytes: 0, retainedCount: 0, retainedBytes: 0 },
+    needsReview: false,
   };
 }
 

@@ -204,32 +204,30 @@ describe('volumes', () => {
 describe('a volume that may have the only copy of some writes', () => {
   const review = { 'kvorum.dev/needs-review': 'true' };
   /** Plans for workers on the nodes a, b, a and a, while node c is empty. The arguments describe the last worker. */
-  function plan(
-    retainedCount: number,
-    annotations: Record<string, string>,
-    state: 'ready' | 'starting' = 'ready',
-  ) {
-    const workers = [{ node: 'a' }, { node: 'b' }, { node: 'a' }, { node: 'a', holds: false, state }];
+  function plan(needsReview: boolean | null, annotations: Record<string, string>) {
+    const workers = [{ node: 'a' }, { node: 'b' }, { node: 'a' }, { node: 'a', holds: false }];
     const claims = [claim(2), { metadata: { name: 'data-kv-worker-3', annotations } }].map((one) => ({
       ...one,
       spec: { volumeName: 'local' },
     }));
     const observation = buildObservedState({ workers, claims, zones: { a: '', b: '', c: '' } });
-    Object.assign(observation.controller?.status.workers[3]?.quarantine ?? {}, { retainedCount });
+    Object.assign(observation.controller?.status.workers[3] ?? {}, { needsReview });
     const volume = { spec: { nodeAffinity: { required: { nodeSelectorTerms: [] } } } };
     return planCluster({ ...observation, volumes: new Map([['local', volume]]) });
   }
 
   it('is not selected for a move, even while its worker does not report', () => {
-    expect(plan(1, {}).pvcMetadata.at(-1)?.metadata.annotations).toEqual(review);
-    expect(plan(1, {}).replacement.vacating).toEqual(['kv-worker-2']);
-    expect(plan(0, review, 'starting').replacement.vacating).toEqual(['kv-worker-2']);
-    expect(plan(0, review).replacement.vacating).toEqual(['kv-worker-3']);
+    expect(plan(true, {}).pvcMetadata.at(-1)?.metadata.annotations).toEqual(review);
+    expect(plan(true, {}).replacement.vacating).toEqual(['kv-worker-2']);
+    expect(plan(null, review).replacement.vacating).toEqual(['kv-worker-2']);
+    expect(plan(false, review).replacement.vacating).toEqual(['kv-worker-3']);
   });
 
   it('blocks its requested replacement, but no other move', () => {
-    expect(plan(1, { 'kvorum.dev/replace': 'true' }).replacement.vacating).toEqual(['kv-worker-2']);
-    expect(plan(1, { 'kvorum.dev/replace': 'true' }).replacement.message).toContain('waiting for a review');
+    expect(plan(true, { 'kvorum.dev/replace': 'true' }).replacement.vacating).toEqual(['kv-worker-2']);
+    expect(plan(true, { 'kvorum.dev/replace': 'true' }).replacement.message).toContain(
+      'waiting for a review',
+    );
   });
 });
 

@@ -51,21 +51,23 @@ describe('a replica that is removed from the ring configuration', () => {
     a.settle();
     expect(a.dropped).toEqual([]);
     const reason = 'it holds entries';
-    a.worker.controllerRequest('c', { type: 'quarantine', storeId: 'store-a', bootId: 'run', reason });
+    a.worker.controllerRequest('c', {
+      type: 'quarantine',
+      storeId: 'store-a',
+      bootId: 'run',
+      reason,
+      mayBeOnlyCopy: false,
+    });
     expect(a.stops).toEqual([expect.stringContaining('(kept)')]);
   });
 
-  it.each([
-    ['is kept if it was down when data loss was accepted, as its whole log may be committed', 1, []],
-    ['is deleted despite unacknowledged entries if it was synced after the accepted loss', 0, [0]],
-  ])('%s', (_title, epoch, dropped) => {
+  it('is deleted if the primary lacks only its uncommitted entries', () => {
     const a = leftOut(1);
-    a.compared('', [{ partition: 0, epoch }]);
     a.from('b', { type: 'shared', partition: 0, epoch: 2, lastSeq: 3, throughSeq: 2 });
     const item = { type: 'remove', storeId: 'store-a', items: [{ partition: 0, epoch: 2 }] } as const;
     a.worker.controllerRequest('c', { ...item, items: [...item.items], bootId: 'run' });
     a.settle();
-    expect(a.dropped).toEqual(dropped);
+    expect(a.dropped).toEqual([0]);
   });
 
   it('can ask the primary for the last position at which their logs match', () => {

@@ -168,14 +168,12 @@ export class ScriptedWorker {
   }
 
   /** Delivers the controller's `compared` message. `distrustReason` is the reason to suspect a stale disk, if any. */
-  compared(distrustReason: string, losses: ControlRequestOf<'compared'>['losses'] = []): void {
+  compared(distrustReason: string): void {
     const run = { storeId: 'store-a', bootId: 'run' };
     this.worker.controllerRequest('c', {
       type: 'compared',
       ...run,
       distrustReason,
-      isOfAnotherCluster: false,
-      losses,
     });
   }
 

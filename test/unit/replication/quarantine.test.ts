@@ -38,11 +38,11 @@ describe('a worker with quarantined local stores', () => {
 
 describe('quarantining a local store', () => {
   const compared = { type: 'compared', ...self, distrustReason: 'its disk is stale' } as const;
-  const giveUp = { type: 'quarantine', ...self, reason: 'its disk is stale' } as const;
+  const giveUp = { type: 'quarantine', ...self, reason: 'its disk is stale', mayBeOnlyCopy: false } as const;
 
   it('does not protect it from later deletion if it belongs to this cluster and no data was lost', () => {
     const a = new ScriptedWorker();
-    a.worker.controllerRequest('c', { ...compared, isOfAnotherCluster: false, losses: [] });
+    a.worker.controllerRequest('c', compared);
     a.worker.controllerRequest('c', giveUp);
     expect(a.stops).toEqual([expect.not.stringContaining('(kept)')]);
   });
@@ -55,14 +55,13 @@ describe('quarantining a local store', () => {
     const distrustReason = 'its table file is corrupt';
     expect(a.storeReports.at(-1)).toMatchObject({ votes: true, distrustReason });
     expect(a.stops).toEqual([]);
-    a.worker.controllerRequest('c', { type: 'quarantine', ...self, reason: distrustReason });
+    a.worker.controllerRequest('c', { ...giveUp, reason: distrustReason });
     expect(a.stops).toEqual([expect.stringContaining(distrustReason)]);
   });
 
-  it('protects it from automatic deletion if it belongs to another cluster', () => {
+  it('protects it from automatic deletion if the controller reports that it may be the only copy', () => {
     const a = new ScriptedWorker();
-    a.worker.controllerRequest('c', { ...compared, isOfAnotherCluster: true, losses: [] });
-    a.worker.controllerRequest('c', giveUp);
+    a.worker.controllerRequest('c', { ...giveUp, mayBeOnlyCopy: true });
     expect(a.stops).toEqual([expect.stringContaining('(kept)')]);
   });
 });
@@ -77,8 +76,6 @@ describe('a local store whose disk was rolled back to an earlier state', () => {
       type: 'compared',
       ...self,
       distrustReason,
-      isOfAnotherCluster: false,
-      losses: [],
     });
     a.pass(1_000);
     expect(a.storeReports.at(-1)?.distrustReason).toBe(distrustReason);

@@ -140,9 +140,8 @@ it('a worker persists its deployment ID once the controller has verified its dis
     type: 'compared',
     storeId,
     bootId,
-    isOfAnotherCluster: false,
     distrustReason: '',
   } as const;
-  context.eligibility.comparedByController({ ...response, losses: [] });
+  context.eligibility.comparedByController(response);
   expect(context.takeEffects()).toMatchObject([{ type: 'log', command: { type: 'home', home: 'here' } }]);
 });
