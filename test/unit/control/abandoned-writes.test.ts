@@ -73,3 +73,11 @@ it('clears a volume for deletion only if its worker has reported, and has no qua
       .map(({ needsReview }) => needsReview),
   ).toEqual([false, null, null, true]);
 });
+
+it('retains the original of a disk whose older snapshot has become a voter', () => {
+  const fixture = new PlannerFixture();
+  fixture.worker('c').replicas.set(0, { ...report(false), syncedEpoch: 2, lastSeq: 11 });
+  expect(commands(assessed(fixture))).toEqual([]);
+  fixture.worker('c').distrustReason = 'its disk is stale';
+  expect(commands(assessed(fixture))).toMatchObject([{ type: 'quarantine', mayBeOnlyCopy: true }]);
+});
