@@ -10,7 +10,10 @@ import { canAttach, isEligible, locateNode } from '../objects/nodes.js';
 import { mayHaveOnlyCopy, type ObservedState, type ObservedWorker } from '../objects/observed-state.js';
 import { unreadyMs } from '../objects/pod-failure-reason.js';
 
-/** Annotation on the StatefulSet: `<worker>/<pod UID>/<goal>/<digest of the nodes>/<first>/<last attempt>`. */
+/**
+ * Annotation on the StatefulSet: `<worker>/<pod UID>/<goal>/<digest of the nodes>/<first>/<last attempt>/<full>`.
+ * `<full>` lists the zones or nodes in which another worker would not have raised the fault tolerance.
+ */
 export const moveAnnotation = 'kvorum.dev/last-move';
 /** Initial time between unsuccessful moves, in milliseconds. It doubles if an autoscaler keeps adding nodes. */
 const retryMs = 600_000;
@@ -63,23 +66,31 @@ export function toleranceOf(workers: readonly ObservedWorker[], factor: number) 
 export function planMove(observation: ObservedState, workers: ObservedWorker[], factor: number): MovePlan {
   const { statefulSet, cluster, wallMs } = observation;
   const last = statefulSet?.metadata?.annotations?.[moveAnnotation] ?? null;
-  const [lastWorker, lastPod, goal, lastDigest, firstAt = wallMs, lastAt] = last?.split('/') ?? [];
+  const [lastWorker, lastPod, goal, lastDigest, firstAt = wallMs, lastAt, full] = last?.split('/') ?? [];
   if (goal === 'zone' || goal === 'node') {
     const placed = workers.filter(isPlaced);
     const moved = placed.find(({ id, uid }) => id === lastWorker && uid !== lastPod);
-    const hasHelped = moved !== undefined && countAt(placed, moved.location, goal) <= spareReplicas(factor);
+    // A drain can send other workers to the same node at the same time. The move itself has then still succeeded.
+    const hasHelped =
+      moved !== undefined &&
+      (full?.split(',').includes(moved.location[goal]) === false ||
+        countAt(placed, moved.location, goal) <= spareReplicas(factor));
     if (hasHelped || !isLessTolerant(toleranceOf(placed, factor), goal)) return { move: null, record: null };
   }
   const move = findMove(observation, workers, factor);
-  if (move === null || move.worker.uid === lastPod) return { move, record: last };
+  if (move === null) return { move, record: last };
   const { id, uid } = move.worker;
   const situation = [cluster.generation, ...move.eligible.map(nameOf).sort()].join();
   const digest = createHash('sha256').update(situation).digest('hex').slice(0, 16);
+  const recordAt = (at: number) => [id, uid, move.goal, digest, firstAt, at, move.full.join()].join('/');
+  // An attempt whose pod has not been deleted yet has not failed.
+  if (uid === lastPod || workers.some((worker) => worker.uid === lastPod && !worker.terminating))
+    return { move, record: recordAt(Number(lastAt)) };
   const retryAt = Number(lastAt) + retryMs + (Number(lastAt) - Number(firstAt));
   // A move creates a new PVC, so it cannot have stranded a pod on an older one, or on a node that failed.
   const isExempt = move.worker.isOnFailedNode || (!isPlaced(move.worker) && !hasNewClaim(move.worker));
   if (!isExempt && (digest === lastDigest || wallMs < retryAt)) return { move: null, record: last };
-  return { move, record: [id, uid, move.goal, digest, firstAt, wallMs].join('/') };
+  return { move, record: recordAt(wallMs) };
 }
 
 /** Returns the number of a partition's replicas that can fail together. */
@@ -129,5 +140,9 @@ function findMove(observation: ObservedState, workers: ObservedWorker[], factor:
   const volume = worker?.volume;
   if (worker === undefined || !volume || targets.length === 0) return null;
   const keepsVolume = !worker.isOnFailedNode && targets.some((node) => canAttach(node, volume));
-  return { worker, keepsVolume, eligible, goal, reason: `the cluster cannot tolerate the loss of a ${goal}` };
+  const full = [
+    ...new Set(locations.filter((at) => countAt(placed, at, goal) >= spare).map((at) => at[goal])),
+  ];
+  const reason = `the cluster cannot tolerate the loss of a ${goal}`;
+  return { worker, keepsVolume, eligible, goal, full, reason };
 }

@@ -295,3 +295,29 @@ it('a cluster of the largest size can have a temporary worker', () => {
   const workers = Array.from({ length: 65 }, () => ({}));
   expect(planCluster(buildObservedState({ workers, spec: { workers: 64 } })).expected).toHaveLength(65);
 });
+
+describe('with two workers on each of the nodes a and b', () => {
+  /** Returns the change of the move annotation, given an attempt that was recorded just now. */
+  function plan(pod: string, full: string) {
+    const state = buildObservedState({
+      workers: ['a', 'a', 'b', 'b'].map((node) => ({ node })),
+      claims: [{ ...claim(3), spec: { volumeName: 'pv' } }],
+      zones: { a: '', b: '', c: '' },
+    });
+    const last = `kv-worker-1/${pod}/node/digest/${state.wallMs}/${state.wallMs}/${full}`;
+    Object.assign(state.statefulSet?.metadata ?? {}, { annotations: { 'kvorum.dev/last-move': last } });
+    return planCluster({ ...state, volumes: new Map([['pv', {}]]) }).replacement.record;
+  }
+
+  it('a move that ended on an occupied node delays the next one', () => {
+    expect(plan('deleted', 'a,b')).toBeUndefined();
+  });
+
+  it('a move to a free node has succeeded, although another worker has followed', () => {
+    expect(plan('deleted', 'b,c')).toBeNull();
+  });
+
+  it('a move that never started does not delay the move of another worker', () => {
+    expect(plan('pod-1', 'a,c')).toMatch(/^kv-worker-3\/pod-3\/node\/.*\/a,b$/);
+  });
+});
