@@ -53,6 +53,11 @@ export interface ExpectedWorker extends Omit<RingMember, 'state'> {
    * - `remove`: it will leave the cluster, so the controller moves all its replicas to other workers.
    */
   desiredState: 'stay' | 'restart' | 'remove';
+  /**
+   * Whether the platform may stop the worker at any time, because no quorum is known to depend on it. The
+   * controller then gives it the votes of failed replicas only. Defaults to false.
+   */
+  isEvictable?: boolean;
 }
 
 export type PeerAddress = Pick<RingMember, 'host' | 'peerPort'>;

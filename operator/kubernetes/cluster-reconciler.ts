@@ -195,7 +195,8 @@ export class ClusterReconciler {
     this.observed = cluster;
     this.reportSuspension();
     const problems = { keyProblem: clusterKey.problem, certificateProblem: certificate.problem };
-    const plan = planCluster({ ...observation, ...problems });
+    // The ring may have changed during the requests above, and evictions must be planned for its current voters.
+    const plan = planCluster({ ...observation, ...problems, controller: host.observe() });
     if (plan.isHibernating) await this.stopController();
     const runnable =
       clusterKey.canConnect && !plan.isHibernating ? await this.controllerSettings(cluster) : null;

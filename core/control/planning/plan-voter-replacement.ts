@@ -136,6 +136,7 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
   const joining = joiningWorker(view, record, byFaultTolerance(view, record, desired, leaving), lost);
   if (joining !== null) {
     if (lost === undefined && (view.unsettled || !isPartitionHealthy(view, partition))) return null;
+    if (lost === undefined && isEvictable(view, joining)) return null;
     if (leaving === null && !mayGrow(view, record)) return null;
     // A stranded replica must be deleted before it is rebuilt.
     if (leaving === null && storesReplica(view, partition, joining.id)) return null;
@@ -144,7 +145,13 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
   // Without a joining worker, remove a voter only if there are more than the replication factor.
   if (leaving === null || view.unsettled || record.voters.length <= view.record.replicationFactor)
     return null;
+  if (record.voters.some((voter) => voter !== leaving && isEvictable(view, voter))) return null;
   return isPartitionHealthy(view, partition) ? { reason, lost: false, leaving, joining: null } : null;
+}
+
+/** Returns whether a replica's worker may stop at any time. A planned change must not make a quorum depend on it. */
+function isEvictable(view: PlannerInput, { id }: ReplicaIdentity): boolean {
+  return view.workers.get(id)?.expected?.isEvictable === true;
 }
 
 /**
@@ -292,6 +299,8 @@ function learnerDropReason(
   if (worker.degraded !== null) return 'the worker is degraded';
   if (worker.deadAt !== null && view.now - worker.deadAt >= learnerDownMs) return 'the worker is unreachable';
   const desired = view.desired?.[partition]?.voters;
+  if (isEvictable(view, learner) && findFailedVoter(view, record, desired ?? []).lost === undefined)
+    return 'the worker may be evicted';
   if (desired === undefined || view.unsettled) return '';
   if (!desired.includes(learner.id)) return 'the placement changed';
   const { leaving, reason } = selectReplacedVoter(view, partition, record, learner);

@@ -19,6 +19,7 @@ export function listExpectedWorkers(
   view: ObservedCluster,
   count: number,
   desiredStates: ReadonlyMap<WorkerId, DesiredWorkerState>,
+  evictable: readonly WorkerId[],
 ): ExpectedWorker[] {
   const isSecure = observation.cluster.spec.tls === 'required';
   const members = observation.controller?.ring?.members ?? {};
@@ -41,6 +42,7 @@ export function listExpectedWorkers(
       ...location,
       ready: worker?.podReady ?? false,
       desiredState,
+      isEvictable: evictable.includes(id),
     };
   });
 }

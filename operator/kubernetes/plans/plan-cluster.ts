@@ -108,7 +108,7 @@ export function planCluster(observation: ObservedState): ClusterPlan {
     inspections: planInspections(observation, view),
     // This is part of failover, so it continues while other changes are frozen.
     notReadyMarks: planNotReadyPods(observation, view),
-    expected: listExpectedWorkers(observation, view, count, desiredStates),
+    expected: listExpectedWorkers(observation, view, count, desiredStates, disruptions.evictable),
     supportingObjects: frozen ? [] : supporting,
     statefulSet: frozen ? null : workers,
     replacementStatefulSet:

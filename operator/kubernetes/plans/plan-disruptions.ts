@@ -8,6 +8,9 @@
  *
  * In both forms, a worker that is down and not needed is released, so that it does not use up the budget. No
  * sequence of evictions that one budget allows can break a quorum, so safety does not depend on a timely update.
+ *
+ * Voters can change while a budget is in effect. The budget allows for the promotion of the existing learners, and
+ * the controller starts no other change that would make a quorum depend on a released worker.
  */
 import { commitQuorumSize, type WorkerId } from '../../../core/ring/ring-record.js';
 import { formatPartitionCount } from '../../../core/control/status/cluster-status.js';
@@ -28,6 +31,8 @@ export interface DisruptionPlan {
   isGranting: boolean;
   /** The workers that both the current and the planned budget release. */
   stoppable: WorkerId[];
+  /** The workers that are down, or that the current or the planned budget releases. */
+  evictable: WorkerId[];
   /** Why a worker on a cordoned node cannot be evicted; '' if there is no such worker. */
   blocked: string;
 }
@@ -44,19 +49,20 @@ export function planDisruptions(
 ): DisruptionPlan {
   const { cluster, controller, nodes, budgets } = observation;
   const isEnabled = cluster.spec.hasDisruptionBudget;
-  const idle: DisruptionPlan = {
-    budget: isEnabled ? null : 'absent',
-    isGranting: false,
-    stoppable: [],
-    blocked: '',
-  };
-  if (controller?.settled !== true || workers.length === 0) return idle;
   const current = budgets?.[0];
   const selected = current?.spec?.selector?.matchExpressions?.[0]?.values;
   const previous = workers.filter(({ id }) => selected?.includes(id) === false);
   // The API server records an eviction in the budget before it deletes the pod.
   const evicted = current?.status?.disruptedPods ?? {};
   const down = workers.filter(({ id, podReady }) => !podReady || id === restarting || id in evicted);
+  const idle: DisruptionPlan = {
+    budget: isEnabled ? null : 'absent',
+    isGranting: false,
+    stoppable: [],
+    evictable: idsOf([...down, ...previous]),
+    blocked: '',
+  };
+  if (controller?.settled !== true || workers.length === 0) return idle;
   const countEndangered = createQuorumCheck(controller, down);
   const mayStop = (group: ObservedWorker[]) =>
     controller.ring === null
@@ -79,31 +85,40 @@ export function planDisruptions(
   const retained = released.filter((worker) => previous.includes(worker));
   // The eviction of a released pod leaves no trace in the budget, so one update never both revokes and grants.
   if (retained.length < previous.length) [released, allowsOne] = [retained, false];
-  if (!isEnabled) return { ...idle, stoppable: released.map(({ id }) => id) };
+  const evictable = idsOf([...down, ...previous, ...released]);
+  if (!isEnabled) return { ...idle, stoppable: idsOf(released), evictable };
 
-  const guarded = workers.filter((worker) => !released.includes(worker)).map(({ id }) => id);
+  const guarded = idsOf(workers.filter((worker) => !released.includes(worker)));
   const budget = desiredPodDisruptionBudget(cluster, guarded, allowsOne ? 1 : 0);
   return {
     budget: { ...budget, body: withDigest(budget.body) },
     isGranting: allowsOne || released.length > retained.length,
-    stoppable: retained.map(({ id }) => id),
+    stoppable: idsOf(retained),
+    evictable,
     blocked,
   };
 }
 
+function idsOf(workers: readonly ObservedWorker[]): WorkerId[] {
+  return [...new Set(workers.map(({ id }) => id))];
+}
+
 /** Returns a function that counts the partitions of `group` that have no quorum without `group` and `down`. */
 function createQuorumCheck({ ring, inSyncVoters }: ObservedController, down: readonly ObservedWorker[]) {
-  const partitions = (ring?.partitions ?? []).map(({ voters }, partition) => ({
-    voters,
-    running: inSyncVoters(partition).filter((voter) => !down.some(({ id }) => id === voter)),
+  const partitions = (ring?.partitions ?? []).map((record, index) => ({
+    ...record,
+    inSync: inSyncVoters(index),
   }));
   return (group: readonly ObservedWorker[]): number => {
-    const stopped = new Set(group.map(({ id }) => id));
-    return partitions.filter(
-      ({ voters, running }) =>
-        voters.some(({ id }) => stopped.has(id)) &&
-        running.filter((id) => !stopped.has(id)).length < commitQuorumSize(voters.length),
-    ).length;
+    const stopping = new Set(idsOf(group));
+    const stopped = new Set(idsOf([...group, ...down]));
+    return partitions.filter(({ voters, learners, inSync }) => {
+      if (![...voters, ...learners].some(({ id }) => stopping.has(id))) return false;
+      const running = inSync.filter((id) => !stopped.has(id)).length;
+      // A learner may be about to take the vote of a running worker.
+      const displaced = learners.filter(({ id }) => stopped.has(id)).length;
+      return running - displaced < commitQuorumSize(voters.length);
+    }).length;
   };
 }
 

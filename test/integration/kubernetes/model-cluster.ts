@@ -48,6 +48,8 @@ export class ModelCluster implements WorkerDependencies {
   /** The latest access policy that each worker received. */
   readonly heldPolicies = new Map<string, SerializedPolicy>();
   readonly log: string[] = [];
+  /** Minimum time for which a terminating worker keeps running. */
+  shutdownDelayMs = 500;
   private readonly volumes = new Map<string, string>();
   private readonly open = new Set<string>();
   private names = 0;
@@ -337,7 +339,7 @@ export class ModelCluster implements WorkerDependencies {
       worker.kill();
       done();
     };
-    this.after(500, wait);
+    this.after(this.shutdownDelayMs, wait);
   }
 
   private isReady(pod: string): boolean {

@@ -352,3 +352,23 @@ it('hibernation stops all workers, survives an operator restart, and resumes wit
   await settle();
   expect(claimUids()).toEqual(before);
 });
+
+it.each([0, 50, 200, 800])(
+  'a drain that starts %i ms into a rebalancing keeps every quorum, and the workers spread out again',
+  async (delayMs) => {
+    await start(['a', 'b', 'c'], { partitions: 16 }, false);
+    cluster.shutdownDelayMs = 5_000;
+    setCordon('a', true);
+    drain('b');
+    // On two nodes, the workers of node a no longer need to host different partitions.
+    await reach(() => layout() === 'aacc');
+    setCordon('b', false);
+    await cluster.time.run(delayMs);
+    drain('a');
+    await drained('a');
+    await reach(() => layout() === 'bbcc');
+    setCordon('a', false);
+    await settle();
+    expect(layout()).toMatch(/^a+b+c+$/);
+  },
+);

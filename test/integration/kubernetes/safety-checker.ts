@@ -97,7 +97,13 @@ export class SafetyChecker {
       });
       if (level.length < commitQuorumSize(record.voters.length))
         this.report(`partition ${partition}: no majority is in sync`);
+      if (this.keepsQuorum(before?.partitions[partition]?.voters ?? []) && !this.keepsQuorum(record.voters))
+        this.report(`the quorum of partition ${partition} was moved to terminating pods`);
     });
+  }
+
+  private keepsQuorum(voters: readonly ReplicaIdentity[]): boolean {
+    return voters.filter(({ id }) => !this.isTerminating(id)).length >= commitQuorumSize(voters.length);
   }
 
   private holdsAll(log: readonly string[], partition: number): boolean {

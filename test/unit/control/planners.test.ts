@@ -376,3 +376,36 @@ it.each<[string, number, (fixture: PlannerFixture) => unknown, number]>([
   const view = { ...fixture.view(), archivedSeq: () => archivedSeq };
   expect(planReplacements(view, () => false, 0).changes).toHaveLength(learners);
 });
+
+describe('a worker that may be evicted', () => {
+  function plan(change: (fixture: PlannerFixture) => unknown): string[] {
+    const fixture = new PlannerFixture(change);
+    fixture.desired.voters = ['a', 'b', 'd'];
+    Object.assign(fixture.worker('d').expected ?? {}, { isEvictable: true });
+    const { changes, tasks } = planReplacements(fixture.view(), () => false, 0);
+    return [...changes.map(({ action }) => action), ...tasks.map(({ kind }) => kind)];
+  }
+
+  it('does not take over a healthy replica', () => {
+    expect(plan(() => undefined)).toEqual([]);
+    expect(plan((s) => s.learner('d', 'sd', true))).toEqual(['drop']);
+  });
+
+  it('takes over a lost replica', () => {
+    expect(plan((s) => s.wiped('c'))).toEqual(['add']);
+    expect(
+      plan((s) => {
+        s.wiped('c');
+        s.learner('d', 'sd', true);
+      }),
+    ).toEqual(['replace']);
+  });
+
+  it('delays the removal of another voter', () => {
+    const addVoter = (s: PlannerFixture) => {
+      s.learner('d', 'sd', true);
+      s.partition.voters.push(...s.partition.learners.splice(0));
+    };
+    expect(plan(addVoter)).toEqual([]);
+  });
+});

@@ -13,18 +13,26 @@ interface Situation extends Partial<StateDescription> {
   /** Changes to the workers 0 to 3. Workers 2 and 3 are on node c, and share no partition. */
   changes?: Record<number, WorkerDescription>;
   cordoned?: string;
+  /** The ordinal of a learner in the partition whose voters are the workers 0 to 2. */
+  learner?: number;
   current?: DisruptionBudget;
 }
 
-function plan({ changes = {}, cordoned = '', current, ...rest }: Situation) {
+function plan({ changes = {}, cordoned = '', current, learner, ...rest }: Situation) {
   const workers = ['a', 'b', 'c', 'c'].map((node, ordinal) => ({ node, ...changes[ordinal] }));
   const state = buildObservedState({ workers, zones: { a: '', b: '', c: '' }, ...rest });
   for (const [name, node] of state.nodes ?? []) node.spec = { unschedulable: cordoned.includes(name) };
-  const { budget } = planCluster({ ...state, budgets: current ? [current] : [] }).disruptions;
+  if (learner !== undefined)
+    state.controller?.ring?.partitions[0]?.learners.push({ id: `kv-worker-${learner}`, storeId: 's' });
+  const { disruptions, expected } = planCluster({ ...state, budgets: current ? [current] : [] });
+  const { budget } = disruptions;
+  const announced = expected
+    .flatMap(({ id, isEvictable }) => (isEvictable === true ? id.at(-1) : []))
+    .join('');
   if (budget === null || budget === 'absent') throw new Error('no budget is planned');
   const body = budget.body as DisruptionBudget;
   const evictable = state.pods.filter((pod) => mayEvict(pod, state.pods, body));
-  return { body, state, evictable: evictable.map((pod) => nameOf(pod).at(-1)).join('') };
+  return { body, state, announced, evictable: evictable.map((pod) => nameOf(pod).at(-1)).join('') };
 }
 
 const degraded = { state: 'degraded', pod: 'withdrawn' } as const;
@@ -35,6 +43,12 @@ it.each<[string, Situation, string]>([
   ['any worker of a healthy cluster, even if other nodes are cordoned', { cordoned: 'ab' }, '0123'],
   ['the other worker on a node that is being drained', { changes: { 2: evicted }, cordoned: 'abc' }, '23'],
   ['that worker even if nodes cannot be read', { changes: { 2: evicted }, zones: undefined }, '23'],
+  [
+    'no worker that is about to share a partition with an evicted one',
+    { changes: { 2: evicted }, cordoned: 'c', learner: 3 },
+    '2',
+  ],
+  ['any one worker during a rebalancing', { learner: 3 }, '0123'],
   ['any worker once a lost one has no replicas', { changes: { 3: { ...lost, holds: false } } }, '0123'],
   [
     'a degraded worker, but none that would depend on its vote',
@@ -73,6 +87,16 @@ it('revokes a release before it allows other evictions', () => {
   const revoked = plan({ current: plan({ changes: { 2: evicted }, cordoned: 'c' }).body });
   expect(revoked.evictable).toBe('');
   expect(plan({ current: revoked.body }).evictable).toBe('0123');
+});
+
+it('announces a released worker to the controller until the release is seen to be revoked', () => {
+  const released = plan({ changes: { 2: evicted }, cordoned: 'c' });
+  const revoked = plan({ current: released.body });
+  expect([released.announced, revoked.announced, plan({ current: revoked.body }).announced]).toEqual([
+    '23',
+    '23',
+    '',
+  ]);
 });
 
 it('leaves the budget unchanged while the state of the workers is unknown', () => {
