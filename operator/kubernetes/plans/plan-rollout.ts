@@ -156,8 +156,10 @@ function planPodDeletion(worker: ObservedWorker, scope: RolloutScope, plan: Roll
     plan.restarting = null;
     return;
   }
-  // While the restart waits for another worker, this one must be able to take over that worker's replicas.
-  plan.shouldHandOver = scope.members.every((other) => other === worker || other.podReady);
+  // While the restart waits for another worker or for missing replicas, this worker must be able to host them.
+  const { ring } = scope;
+  const lacksVoters = ring?.partitions.some(({ voters }) => voters.length < ring.replicationFactor) === true;
+  plan.shouldHandOver = !lacksVoters && scope.members.every((other) => other === worker || other.podReady);
   if (worker.outdated === null) {
     plan.waitingFor = 'the StatefulSet to observe its updated template';
     return;
