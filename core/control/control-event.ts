@@ -55,7 +55,7 @@ export interface ExpectedWorker extends Omit<RingMember, 'state'> {
   desiredState: 'stay' | 'restart' | 'remove';
   /**
    * Whether the platform may stop the worker at any time, because no quorum is known to depend on it. The
-   * controller then gives it the votes of failed replicas only. Defaults to false.
+   * controller defers the planned changes that would make one depend on it. Defaults to false.
    */
   isEvictable?: boolean;
 }

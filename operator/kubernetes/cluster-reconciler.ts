@@ -191,18 +191,18 @@ export class ClusterReconciler {
     // Without a valid `issuerRef`, the operator would replace cert-manager's certificate with its own.
     const isTrusted = resource.isComplete && !cluster.hasInvalidClients;
     if (active && isTrusted && !(await certificate.reconcile(cluster))) return false;
+    const runnable = clusterKey.canConnect ? await this.controllerSettings(cluster) : null;
     if (isSuperseded()) return true;
     this.observed = cluster;
     this.reportSuspension();
     const problems = { keyProblem: clusterKey.problem, certificateProblem: certificate.problem };
-    // The ring may have changed during the requests above, and evictions must be planned for its current voters.
+    // Nothing is awaited between reading the ring and passing the evictable workers to the controller, which could
+    // otherwise start a change of voters that the budget does not allow for.
     const plan = planCluster({ ...observation, ...problems, controller: host.observe() });
     if (plan.isHibernating) await this.stopController();
-    const runnable =
-      clusterKey.canConnect && !plan.isHibernating ? await this.controllerSettings(cluster) : null;
-    if (isSuperseded()) return true;
-    if (runnable === null) host.setExpectedWorkers(plan.expected);
+    else if (runnable === null) host.setExpectedWorkers(plan.expected);
     else host.ensure(runnable, plan.expected);
+    if (isSuperseded()) return true;
     if (!active) {
       if (this.options.isActing()) await this.executor.markNotReady(plan);
       return true;

@@ -5,6 +5,7 @@
  */
 import { faultToleranceLevels, faultToleranceOf } from '../../ring/fault-tolerance.js';
 import {
+  commitQuorumSize,
   fenceQuorumSize,
   includesReplica,
   isSameReplicaIdentity,
@@ -136,7 +137,8 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
   const joining = joiningWorker(view, record, byFaultTolerance(view, record, desired, leaving), lost);
   if (joining !== null) {
     if (lost === undefined && (view.unsettled || !isPartitionHealthy(view, partition))) return null;
-    if (lost === undefined && isEvictable(view, joining)) return null;
+    const promotion = { ...selectReplacedVoter(view, partition, record, joining), joining };
+    if (lost === undefined && endangersQuorum(view, record, promotion)) return null;
     if (leaving === null && !mayGrow(view, record)) return null;
     // A stranded replica must be deleted before it is rebuilt.
     if (leaving === null && storesReplica(view, partition, joining.id)) return null;
@@ -145,13 +147,25 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
   // Without a joining worker, remove a voter only if there are more than the replication factor.
   if (leaving === null || view.unsettled || record.voters.length <= view.record.replicationFactor)
     return null;
-  if (record.voters.some((voter) => voter !== leaving && isEvictable(view, voter))) return null;
+  if (endangersQuorum(view, record, { leaving, joining })) return null;
   return isPartitionHealthy(view, partition) ? { reason, lost: false, leaving, joining: null } : null;
 }
 
-/** Returns whether a replica's worker may stop at any time. A planned change must not make a quorum depend on it. */
-function isEvictable(view: PlannerInput, { id }: ReplicaIdentity): boolean {
-  return view.workers.get(id)?.expected?.isEvictable === true;
+/**
+ * Returns whether a change makes the quorum more dependent on evictable workers. The platform may stop all of them,
+ * and one other worker if the current voters tolerate that.
+ */
+function endangersQuorum(
+  view: PlannerInput,
+  { voters }: PartitionRecord,
+  { leaving, joining }: Pick<VoterChange, 'leaving' | 'joining'>,
+): boolean {
+  // A missing second copy is the greater risk.
+  if (voters.length === 1 && view.record.replicationFactor > 1) return false;
+  const isStaying = ({ id }: ReplicaIdentity) => view.workers.get(id)?.expected?.isEvictable !== true;
+  const spare = (all: ReplicaIdentity[]) => all.filter(isStaying).length - commitQuorumSize(all.length);
+  const next = voters.filter((voter) => voter !== leaving).concat(joining ?? []);
+  return !next.every(isStaying) && spare(next) < Math.min(spare(voters), 1);
 }
 
 /**
@@ -299,11 +313,12 @@ function learnerDropReason(
   if (worker.degraded !== null) return 'the worker is degraded';
   if (worker.deadAt !== null && view.now - worker.deadAt >= learnerDownMs) return 'the worker is unreachable';
   const desired = view.desired?.[partition]?.voters;
-  if (isEvictable(view, learner) && findFailedVoter(view, record, desired ?? []).lost === undefined)
+  const { leaving, reason } = selectReplacedVoter(view, partition, record, learner);
+  const isRepair = findFailedVoter(view, record, desired ?? []).lost !== undefined;
+  if (!isRepair && endangersQuorum(view, record, { leaving, joining: learner }))
     return 'the worker may be evicted';
   if (desired === undefined || view.unsettled) return '';
   if (!desired.includes(learner.id)) return 'the placement changed';
-  const { leaving, reason } = selectReplacedVoter(view, partition, record, learner);
   // The leaving voter changes with the placement and the primary. The learner wins ties by being first.
   const ranked = byFaultTolerance(view, record, [learner.id, ...desired], leaving);
   const better = joiningWorker(view, record, ranked.slice(0, ranked.indexOf(learner.id)), undefined);

@@ -9,7 +9,7 @@
  * In both forms, a worker that is down and not needed is released, so that it does not use up the budget. No
  * sequence of evictions that one budget allows can break a quorum, so safety does not depend on a timely update.
  *
- * Voters can change while a budget is in effect. The budget allows for the promotion of the existing learners, and
+ * Voters can change while a budget is in effect. The budget allows for the change that may be in progress, and
  * the controller starts no other change that would make a quorum depend on a released worker.
  */
 import { commitQuorumSize, type WorkerId } from '../../../core/ring/ring-record.js';
@@ -117,7 +117,9 @@ function createQuorumCheck({ ring, inSyncVoters }: ObservedController, down: rea
       const running = inSync.filter((id) => !stopped.has(id)).length;
       // A learner may be about to take the vote of a running worker.
       const displaced = learners.filter(({ id }) => stopped.has(id)).length;
-      return running - displaced < commitQuorumSize(voters.length);
+      // A surplus voter may be about to be removed, and it can be a running one.
+      const removed = voters.length > (ring?.replicationFactor ?? 0) ? 1 : 0;
+      return running - displaced - removed < commitQuorumSize(voters.length - removed);
     }).length;
   };
 }

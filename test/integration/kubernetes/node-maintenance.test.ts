@@ -372,3 +372,29 @@ it.each([0, 50, 200, 800])(
     expect(layout()).toMatch(/^a+b+c+$/);
   },
 );
+
+describe('a change of the replication factor', () => {
+  const hasVoters = (count: number) =>
+    cluster.ring()?.partitions.every(({ voters }) => voters.length === count) === true;
+
+  it.each([30, 35, 60])('keeps every quorum if a drain starts %i ms after a decrease', async (delayMs) => {
+    await start(['a', 'b', 'c'], { workers: 5, replicationFactor: 5 });
+    cluster.shutdownDelayMs = 5_000;
+    cluster.patchSpec({ replicationFactor: 3 });
+    await cluster.time.run(delayMs);
+    drain('a');
+    await drained('a');
+    setCordon('a', false);
+    await settle();
+    expect(hasVoters(3)).toBe(true);
+  });
+
+  it.each([60, 200])('finishes if it is an increase %i ms into a rolling restart', async (delayMs) => {
+    await start(['a', 'b', 'c', 'd', 'e'], { workers: 5 });
+    cluster.patchSpec({ image: 'kvorum:next' });
+    await cluster.time.run(delayMs);
+    cluster.patchSpec({ replicationFactor: 5 });
+    await settle();
+    expect(hasVoters(5)).toBe(true);
+  });
+});

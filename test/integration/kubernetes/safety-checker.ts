@@ -1,6 +1,6 @@
 /**
  * Checks each operator action when it happens. Terminating a pod must not leave a partition with fewer than
- * two in-sync voters, a worker removed from the StatefulSet must have no replicas, and a new ring
+ * a quorum of in-sync voters, a worker removed from the StatefulSet must have no replicas, and a new ring
  * configuration requires an in-sync majority.
  */
 import { isTerminating, type StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
@@ -42,7 +42,7 @@ export class SafetyChecker {
       const level = record.voters.filter((voter) => this.isCaughtUp(voter, partition, record.epoch));
       if (record.epoch === 0 || !level.some(({ id }) => id === pod)) return;
       const left = level.filter(({ id }) => id !== pod && !this.isTerminating(id));
-      if (left.length < 2)
+      if (left.length < Math.max(2, commitQuorumSize(record.voters.length)))
         this.report(
           `${pod} was terminated, which leaves ${left.length} in-sync voters in partition ${partition}`,
         );

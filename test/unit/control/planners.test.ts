@@ -379,8 +379,8 @@ it.each<[string, number, (fixture: PlannerFixture) => unknown, number]>([
 
 describe('a worker that may be evicted', () => {
   function plan(change: (fixture: PlannerFixture) => unknown): string[] {
-    const fixture = new PlannerFixture(change);
-    fixture.desired.voters = ['a', 'b', 'd'];
+    const fixture = new PlannerFixture((s) => (s.desired.voters = ['a', 'b', 'd']));
+    change(fixture);
     Object.assign(fixture.worker('d').expected ?? {}, { isEvictable: true });
     const { changes, tasks } = planReplacements(fixture.view(), () => false, 0);
     return [...changes.map(({ action }) => action), ...tasks.map(({ kind }) => kind)];
@@ -401,11 +401,25 @@ describe('a worker that may be evicted', () => {
     ).toEqual(['replace']);
   });
 
-  it('delays the removal of another voter', () => {
-    const addVoter = (s: PlannerFixture) => {
+  it.each([1, 2])('joins a partition that has only %i of three voters', (count) => {
+    const prepare = (s: PlannerFixture) => {
+      s.partition.voters.length = count;
       s.learner('d', 'sd', true);
-      s.partition.voters.push(...s.partition.learners.splice(0));
     };
-    expect(plan(addVoter)).toEqual([]);
+    expect(plan(prepare)).toEqual(['replace']);
+  });
+
+  it.each([
+    ['abcd', ['replace']],
+    ['acd', []],
+  ])('allows a removal from the voters %s only if the quorum shrinks too', (ids, expected) => {
+    const prepare = (s: PlannerFixture) => {
+      s.learner('d', 'sd', true);
+      const all = [...s.partition.voters, ...s.partition.learners.splice(0)];
+      s.partition.voters = all.filter(({ id }) => ids.includes(id));
+      s.desired.voters = s.desired.voters.filter((id) => ids.includes(id));
+      s.replicationFactor = ids.length - 1;
+    };
+    expect(plan(prepare)).toEqual(expected);
   });
 });
