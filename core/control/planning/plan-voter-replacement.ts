@@ -33,6 +33,8 @@ export interface ReplacementPlan {
 
 /** Time after which a learner whose worker is down is removed. */
 const learnerDownMs = 5_000;
+/** Time after which a learner whose promotion is deferred gives up its transfer slot. */
+const deferredPromotionMs = 30_000;
 /** Time for which a planned move waits for the log archive. A reconfiguration restarts it. */
 const archiveWaitMs = 300_000;
 
@@ -137,8 +139,7 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
   const joining = joiningWorker(view, record, byFaultTolerance(view, record, desired, leaving), lost);
   if (joining !== null) {
     if (lost === undefined && (view.unsettled || !isPartitionHealthy(view, partition))) return null;
-    const promotion = { ...selectReplacedVoter(view, partition, record, joining), joining };
-    if (lost === undefined && endangersQuorum(view, record, promotion)) return null;
+    if (!mayPromote(view, partition, record, joining)) return null;
     if (leaving === null && !mayGrow(view, record)) return null;
     // A stranded replica must be deleted before it is rebuilt.
     if (leaving === null && storesReplica(view, partition, joining.id)) return null;
@@ -149,6 +150,18 @@ function nextVoterChange(view: PlannerInput, partition: number, record: Partitio
     return null;
   if (endangersQuorum(view, record, { leaving, joining })) return null;
   return isPartitionHealthy(view, partition) ? { reason, lost: false, leaving, joining: null } : null;
+}
+
+/** Returns whether a replica may become a voter now. The replacement of a failed voter is never deferred. */
+function mayPromote(
+  view: PlannerInput,
+  partition: number,
+  record: PartitionRecord,
+  joining: ReplicaIdentity,
+): boolean {
+  const { lost } = findFailedVoter(view, record, view.desired?.[partition]?.voters ?? []);
+  const { leaving } = selectReplacedVoter(view, partition, record, joining);
+  return lost !== undefined || !endangersQuorum(view, record, { leaving, joining });
 }
 
 /**
@@ -276,6 +289,7 @@ function planLearners(
       return;
     }
     if (report === null || !isFollowerCaughtUp(report, learner)) continue;
+    if (!mayPromote(view, partition, record, learner)) continue;
     const need = { ...selectReplacedVoter(view, partition, record, learner), lost: false, joining: learner };
     plan.tasks.push(replacementTask(view, partition, record, need));
     return;
@@ -313,12 +327,14 @@ function learnerDropReason(
   if (worker.degraded !== null) return 'the worker is degraded';
   if (worker.deadAt !== null && view.now - worker.deadAt >= learnerDownMs) return 'the worker is unreachable';
   const desired = view.desired?.[partition]?.voters;
-  const { leaving, reason } = selectReplacedVoter(view, partition, record, learner);
-  const isRepair = findFailedVoter(view, record, desired ?? []).lost !== undefined;
-  if (!isRepair && endangersQuorum(view, record, { leaving, joining: learner }))
+  if (
+    !mayPromote(view, partition, record, learner) &&
+    view.lastsMs(`promotion ${partition}`) >= deferredPromotionMs
+  )
     return 'the worker may be evicted';
   if (desired === undefined || view.unsettled) return '';
   if (!desired.includes(learner.id)) return 'the placement changed';
+  const { leaving, reason } = selectReplacedVoter(view, partition, record, learner);
   // The leaving voter changes with the placement and the primary. The learner wins ties by being first.
   const ranked = byFaultTolerance(view, record, [learner.id, ...desired], leaving);
   const better = joiningWorker(view, record, ranked.slice(0, ranked.indexOf(learner.id)), undefined);
