@@ -147,7 +147,9 @@ export class ClusterReconciler {
       operatorPods: watches.operatorPods.all(),
       identity: this.options.identity,
       services: watches.services.synced ? watches.services.all() : null,
-      budgets: watches.budgets.synced ? watches.budgets.all() : null,
+      budgets: watches.budgets.synced
+        ? watches.budgets.all().map((one) => this.executor.latestBudget(one))
+        : null,
       findings: this.inspector.findings,
       nodes: watches.nodes.synced ? new Map(watches.nodes.all().map((node) => [nameOf(node), node])) : null,
       volumes: this.volumeCache.volumes,

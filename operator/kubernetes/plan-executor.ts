@@ -1,5 +1,5 @@
 /** Carries out the plan of one reconciliation, and keeps the API server's rejections for the status. */
-import { isTerminating, uidOf, type ApiObject } from './api/api-objects.js';
+import { isTerminating, nameOf, uidOf, type ApiObject, type DisruptionBudget } from './api/api-objects.js';
 import type { ClusterContext } from './api/api-transport.js';
 import type { ApiWriteOutcome, ClusterObjectWriter } from './cluster-object-writer.js';
 import type { EventRecorder } from './event-recorder.js';
@@ -20,8 +20,8 @@ interface PlanExecutorOptions extends ClusterContext {
 
 interface Applied {
   digest: string;
-  /** Identifies the object's state in the API server after it was applied. */
-  version: string;
+  /** The object as the API server stored it. */
+  stored: ApiObject;
   at: number;
 }
 
@@ -67,6 +67,16 @@ export class PlanExecutor {
   /** Discards the record of applied objects, because another operator may have changed them. */
   reset(): void {
     this.applied.clear();
+  }
+
+  /**
+   * Returns the last budget that this operator wrote if it is newer than `cached`, and otherwise `cached`. A plan
+   * must allow for every eviction that was granted, even if the watch has not delivered that update yet.
+   */
+  latestBudget(cached: DisruptionBudget): DisruptionBudget {
+    const stored = this.applied.get(`poddisruptionbudgets/${nameOf(cached)}`)?.stored;
+    if (stored === undefined || uidOf(stored) !== uidOf(cached)) return cached;
+    return (stored.metadata?.generation ?? 0) > (cached.metadata?.generation ?? 0) ? stored : cached;
   }
 
   /** Executes `plan`, which was computed from `observation`. Returns whether all steps succeeded. */
@@ -230,13 +240,13 @@ export class PlanExecutor {
     const known = this.applied.get(`${object.resource}/${object.name}`);
     if (known?.digest !== digestOf(object.body)) return false;
     const found = findObserved(observation, object);
-    const isIntact = found === undefined || (found !== null && versionOf(found) === known.version);
+    const isIntact = found === undefined || (found !== null && versionOf(found) === versionOf(known.stored));
     return this.options.timers.now() - known.at < (isIntact ? reapplyMs : revertMs);
   }
 
   private recordApplied({ resource, name, body }: DesiredObject, { applied }: ApiWriteOutcome): void {
     if (applied === undefined) return;
-    const record = { digest: digestOf(body), version: versionOf(applied), at: this.options.timers.now() };
+    const record = { digest: digestOf(body), stored: applied, at: this.options.timers.now() };
     this.applied.set(`${resource}/${name}`, record);
   }
 
