@@ -4,7 +4,7 @@
  * new controller continues from the observed state.
  */
 import { servingPrimaryReport } from '../../core/control/planning/planner-input.js';
-import { inSyncVoters } from '../../core/control/status/out-of-sync-partitions.js';
+import { inSyncVoters, isFullyReplicated } from '../../core/control/status/out-of-sync-partitions.js';
 import { assessRestartSafety } from '../../core/control/status/restart-safety.js';
 import type { Limits } from '../../core/limits.js';
 import type { SerializedPolicy } from '../../core/protocol/messages/access-policy-message.js';
@@ -185,6 +185,7 @@ export class ControllerHost {
       settled,
       haltReason: halted,
       isSafeToRestart,
+      hasAllReplicas: view?.record.partitions.every((_, index) => isFullyReplicated(view, index)) === true,
       inSyncVoters: confirmedVoters,
     };
   }

@@ -54,6 +54,8 @@ export interface ObservedController {
   haltReason: string;
   /** Returns whether the worker can be restarted now without making a partition unavailable. */
   isSafeToRestart: (id: WorkerId) => boolean;
+  /** Whether no voter is missing, down, degraded or corrupt. Followers may still be catching up. */
+  hasAllReplicas: boolean;
   /** Returns the voters of a partition that are known to be healthy and in sync. */
   inSyncVoters: (partition: number) => WorkerId[];
 }

@@ -62,6 +62,7 @@ export function planRollout(
   const scope: RolloutScope = {
     members: members.filter((worker) => worker.id === target?.pod || !isWaitingForCapacity(worker)),
     fullyReplicated: view.fullyReplicated,
+    hasAllReplicas: observation.controller?.hasAllReplicas === true,
     ring: observation.controller?.ring ?? null,
   };
   // Until the cluster has been created, a pod that is not ready serves no clients and need not wait either.
@@ -110,6 +111,7 @@ interface RolloutScope {
   /** The workers of the StatefulSet whose health the restart depends on. */
   members: ObservedWorker[];
   fullyReplicated: boolean;
+  hasAllReplicas: boolean;
   ring: RingRecord | null;
 }
 
@@ -156,10 +158,9 @@ function planPodDeletion(worker: ObservedWorker, scope: RolloutScope, plan: Roll
     plan.restarting = null;
     return;
   }
-  // While the restart waits for another worker or for missing replicas, this worker must be able to host them.
-  const { ring } = scope;
-  const lacksVoters = ring?.partitions.some(({ voters }) => voters.length < ring.replicationFactor) === true;
-  plan.shouldHandOver = !lacksVoters && scope.members.every((other) => other === worker || other.podReady);
+  // A worker that hands over accepts no replicas, and could block a repair that its restart waits for. It therefore
+  // hands over only if the restart waits for nothing but lagging followers, which the handover itself causes.
+  plan.shouldHandOver = findHealthBlocker({ ...scope, fullyReplicated: scope.hasAllReplicas }, worker) === '';
   if (worker.outdated === null) {
     plan.waitingFor = 'the StatefulSet to observe its updated template';
     return;

@@ -90,6 +90,7 @@ export function buildObservedState(overrides: StateDescription): ObservedState {
       ring,
       inSyncVoters: (partition) =>
         inSync.filter((id) => ring?.partitions[partition]?.voters.some((voter) => voter.id === id)),
+      hasAllReplicas: !noRing && underReplicated + withoutQuorum <= settling,
       isRingAbsent: noRing,
       settled,
       haltReason,
