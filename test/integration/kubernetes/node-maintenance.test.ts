@@ -1,20 +1,18 @@
 /** Tests node drains, the moving and replacing of workers, and hibernation on a model cluster. */
 import { afterEach, describe, expect, it, jest } from '@jest/globals';
-import { isTerminating } from '../../../operator/kubernetes/api/api-objects.js';
-import { mayEvict } from '../../support/fake-api/fake-eviction.js';
-import { ModelCluster } from './model-cluster.js';
+import { MaintainedCluster } from './maintained-cluster.js';
 import { SafetyChecker } from './safety-checker.js';
 
 jest.setTimeout(120_000);
 
 const pvcs = 'api/v1/persistentvolumeclaims';
-let cluster: ModelCluster;
+let cluster: MaintainedCluster;
 let checker: SafetyChecker;
 /** The PVCs that were deleted while the ring had replicas on them. */
 let deletedInUse: string[];
 
 async function start(nodes: string[], spec: object = {}, localVolumes = true): Promise<void> {
-  cluster = new ModelCluster(nodes);
+  cluster = new MaintainedCluster(nodes);
   cluster.workloads.localVolumes = localVolumes;
   checker = new SafetyChecker(cluster);
   deletedInUse = [];
@@ -53,42 +51,9 @@ const layout = () =>
     .sort()
     .join('');
 const claimUids = () => cluster.api.all(pvcs).map(({ metadata }) => metadata.uid);
-const budget = () => cluster.api.find('apis/policy/v1/poddisruptionbudgets', 'kv-worker');
 const countEvents = (reason: string) =>
   cluster.api.all('apis/events.k8s.io/v1/events').filter((event) => event.reason === reason).length;
 const drained = (node: string, withinMs?: number) => reach(() => !layout().includes(node), withinMs);
-
-function updateNode(name: string, change: Parameters<ModelCluster['api']['update']>[1]): void {
-  const node = cluster.api.find('api/v1/nodes', name);
-  if (node) cluster.api.update(node, change);
-}
-
-function setCordon(name: string, unschedulable: boolean): void {
-  updateNode(name, (node) => (node.spec = { unschedulable }));
-}
-
-/** Cordons a node and keeps evicting its pods, as `kubectl drain` does. */
-function drain(node: string): void {
-  const pods = cluster.pods().filter((pod) => pod.spec?.nodeName === node && !isTerminating(pod));
-  if (pods.length === 0) return;
-  setCordon(node, true);
-  for (const pod of pods) if (mayEvict(pod, cluster.pods(), budget())) cluster.api.terminate(pod, null);
-  cluster.after(100, () => drain(node));
-}
-
-function requestReplacement(ordinal: number, value = 'true'): void {
-  const claim = cluster.api.find(pvcs, `data-kv-worker-${ordinal}`);
-  if (claim)
-    cluster.api.update(
-      claim,
-      ({ metadata }) => (metadata.annotations = { ...metadata.annotations, 'kvorum.dev/replace': value }),
-    );
-}
-
-function restartOperator(): void {
-  cluster.operators.at(-1)?.kill();
-  cluster.startOperator();
-}
 
 afterEach(() => {
   const problems = [...checker.violations, ...cluster.lostWrites()];
@@ -102,10 +67,10 @@ describe('a node drain', () => {
       await start(['a', 'b', 'c'], {}, kind === 'local');
       const before = claimUids();
       for (const node of 'abca') {
-        drain(node);
+        cluster.drain(node);
         await drained(node, 20_000);
         await cluster.time.run(3_000);
-        setCordon(node, false);
+        cluster.setCordon(node, false);
         await settle();
       }
       expect(claimUids()).toEqual(before);
@@ -117,20 +82,20 @@ describe('a node drain', () => {
     ['b', 'a'],
   ])('of %s blocks a concurrent drain of %s, with a reason', async (first, second) => {
     await start(['a', 'b', 'c']);
-    for (const node of [first, second]) drain(node);
+    for (const node of [first, second]) cluster.drain(node);
     await drained(first);
     await cluster.time.run(5_000);
     expect(cluster.status.message).toContain(`The drain of ${second} is blocked`);
-    setCordon(first, false);
+    cluster.setCordon(first, false);
     await drained(second);
-    setCordon(second, false);
+    cluster.setCordon(second, false);
     await settle();
   });
 
   it('evicts only one worker while no operator is running', async () => {
     await start(['a', 'b', 'c']);
     cluster.operators[0]?.kill();
-    for (const node of 'ab') drain(node);
+    for (const node of 'ab') cluster.drain(node);
     await cluster.time.run(20_000);
     expect(layout()).toBe('-abc');
     cluster.startOperator();
@@ -141,7 +106,7 @@ describe('a node drain', () => {
     await start(['a', 'b', 'c', 'd']);
     cluster.workloads.killNode('d');
     await cluster.time.run(6_000);
-    drain('a');
+    cluster.drain('a');
     await cluster.time.run(10_000);
     expect(layout()).toBe('abcd');
     await drained('a');
@@ -149,9 +114,9 @@ describe('a node drain', () => {
 
   it('has no budget to wait for if the budget is disabled', async () => {
     await start(['a', 'b', 'c']);
-    expect(budget()).toBeDefined();
+    expect(cluster.budget()).toBeDefined();
     cluster.patchSpec({ podDisruptionBudget: { enabled: false } });
-    await reach(() => budget() === undefined);
+    await reach(() => cluster.budget() === undefined);
   });
 });
 
@@ -164,7 +129,7 @@ describe.each([3, 4])('with %i workers on local volumes', (workers) => {
       ['c', 'z'],
     ] as const) {
       cluster.workloads.addNode(added);
-      drain(old);
+      cluster.drain(old);
       await drained(old);
       cluster.workloads.deleteNode(old);
     }
@@ -175,9 +140,9 @@ describe.each([3, 4])('with %i workers on local volumes', (workers) => {
   it('all nodes can be drained into a new pool before any is deleted', async () => {
     await start(['a', 'b', 'c'], { workers });
     for (const node of 'xyz') cluster.workloads.addNode(node);
-    for (const node of 'abc') setCordon(node, true);
+    for (const node of 'abc') cluster.setCordon(node, true);
     for (const node of 'bac') {
-      drain(node);
+      cluster.drain(node);
       await drained(node);
     }
     expect(deletedInUse).toEqual([]);
@@ -189,7 +154,7 @@ describe.each([3, 4])('with %i workers on local volumes', (workers) => {
     await start(['a', 'b'], { workers });
     cluster.workloads.addNode('c');
     await reach(() => cluster.status.phase === 'Replacing');
-    restartOperator();
+    cluster.restartOperator();
     await settle();
     expect(layout()).toMatch(/^a+b+c$/);
     expect([deletedInUse, claimUids().length, countEvents('VolumeReplaced')]).toEqual([[], workers, 1]);
@@ -201,7 +166,7 @@ describe.each([3, 4])('with %i workers on local volumes', (workers) => {
     cluster.workloads.addNode('x');
     cluster.workloads.killNode('a');
     const taints = [{ key: 'node.kubernetes.io/unreachable', effect: 'NoSchedule' }];
-    updateNode('a', (node) => (node.spec = { taints }));
+    cluster.updateNode('a', (node) => (node.spec = { taints }));
     await reach(() => cluster.status.faultTolerance === 'none');
     await reach(() => cluster.status.faultTolerance === 'node');
     await cluster.time.run(20_000);
@@ -218,10 +183,10 @@ describe.each([3, 4])('with %i workers on local volumes', (workers) => {
     cluster.workloads.deadNodes.add('c');
     cluster.workloads.addNode('c');
     await cluster.time.run(60_000);
-    setCordon('c', true);
+    cluster.setCordon('c', true);
     await cluster.time.run(3_000);
-    setCordon('c', false);
-    restartOperator();
+    cluster.setCordon('c', false);
+    cluster.restartOperator();
     await cluster.time.run(60_000);
     expect([cluster.status.phase, countEvents('VolumeReplaced')]).toEqual(['Running', 1]);
   });
@@ -231,7 +196,7 @@ describe.each([3, 4])('with %i workers on local volumes', (workers) => {
     const before = claimUids();
     const tolerances = new Set();
     cluster.api.listen(() => tolerances.add(cluster.status.faultTolerance));
-    requestReplacement(1);
+    cluster.requestReplacement(1);
     await settle();
     expect(claimUids().filter((uid) => !before.includes(uid))).toHaveLength(1);
     expect([deletedInUse, [...tolerances]]).toEqual([[], ['node']]);
@@ -242,10 +207,10 @@ it('a replacement keeps the volume while no other worker can take the replicas, 
   await start(['a', 'b', 'c'], { workers: 3 });
   const before = claimUids();
   cluster.workloads.full = true;
-  requestReplacement(1);
+  cluster.requestReplacement(1);
   await cluster.time.run(40_000);
   expect(cluster.status.message).toContain('waiting for enough other workers');
-  requestReplacement(1, 'false');
+  cluster.requestReplacement(1, 'false');
   await settle();
   expect(claimUids()).toEqual(before);
 });
@@ -255,7 +220,7 @@ it('a move skips a temporary worker whose retained volume is on a drained node',
   cluster.patchSpec({ workers: 3 });
   await settle();
   cluster.workloads.addNode('x');
-  drain('a');
+  cluster.drain('a');
   await settle();
   expect([layout(), deletedInUse, claimUids().length]).toEqual(['bcx', [], 4]);
 });
@@ -266,7 +231,7 @@ it('a move skips a temporary worker whose retained volume is on a node that reje
   await settle();
   cluster.workloads.deadNodes.add('d');
   cluster.workloads.addNode('x');
-  drain('a');
+  cluster.drain('a');
   await settle();
   expect([layout(), deletedInUse]).toEqual(['bcx', []]);
 });
@@ -277,7 +242,7 @@ it('a replacement keeps the tolerance if a retained volume ties a temporary work
   await settle();
   const tolerances = new Set();
   cluster.api.listen(() => tolerances.add(cluster.status.faultTolerance));
-  requestReplacement(1);
+  cluster.requestReplacement(1);
   await settle();
   expect([countEvents('VolumeReplaced'), [...tolerances]]).toEqual([1, ['node']]);
 });
@@ -285,7 +250,7 @@ it('a replacement keeps the tolerance if a retained volume ties a temporary work
 it('a new node restores the node tolerance although the third zone rejects pods', async () => {
   await start(['a', 'b']);
   const setZone = (name: string, zone: string) =>
-    updateNode(name, ({ metadata }) => {
+    cluster.updateNode(name, ({ metadata }) => {
       metadata.labels = { ...metadata.labels, 'topology.kubernetes.io/zone': zone };
     });
   cluster.workloads.deadNodes.add('c');
@@ -302,7 +267,7 @@ it('a new node restores the node tolerance although the third zone rejects pods'
 it('two workers on drained nodes move to a new pool, although one replacement was slow', async () => {
   await start(['a', 'b', 'c'], { workers: 3 });
   for (const node of 'xyz') cluster.workloads.addNode(node);
-  for (const node of 'abc') drain(node);
+  for (const node of 'abc') cluster.drain(node);
   await reach(() => layout().includes('x'));
   cluster.workloads.full = true;
   await cluster.time.run(20_000);
@@ -338,7 +303,7 @@ it('hibernation stops all workers, survives an operator restart, and resumes wit
   const before = claimUids();
   cluster.patchSpec({ hibernate: true });
   await reach(() => cluster.status.phase === 'Hibernated');
-  restartOperator();
+  cluster.restartOperator();
   await cluster.time.run(60_000);
   expect([layout(), cluster.status.phase, cluster.controllers.size]).toEqual(['', 'Hibernated', 0]);
   expect(['Ready', 'Available', 'Degraded'].map((type) => cluster.condition(type))).toEqual([
@@ -358,16 +323,16 @@ it.each([0, 50, 200, 800])(
   async (delayMs) => {
     await start(['a', 'b', 'c'], { partitions: 16 }, false);
     cluster.shutdownDelayMs = 5_000;
-    setCordon('a', true);
-    drain('b');
+    cluster.setCordon('a', true);
+    cluster.drain('b');
     // On two nodes, the workers of node a no longer need to host different partitions.
     await reach(() => layout() === 'aacc');
-    setCordon('b', false);
+    cluster.setCordon('b', false);
     await cluster.time.run(delayMs);
-    drain('a');
+    cluster.drain('a');
     await drained('a');
     await reach(() => layout() === 'bbcc');
-    setCordon('a', false);
+    cluster.setCordon('a', false);
     await settle();
     expect(layout()).toMatch(/^a+b+c+$/);
   },
@@ -382,9 +347,9 @@ describe('a change of the replication factor', () => {
     cluster.shutdownDelayMs = 5_000;
     cluster.patchSpec({ replicationFactor: 3 });
     await cluster.time.run(delayMs);
-    drain('a');
+    cluster.drain('a');
     await drained('a');
-    setCordon('a', false);
+    cluster.setCordon('a', false);
     await settle();
     expect(hasVoters(3)).toBe(true);
   });
@@ -397,4 +362,41 @@ describe('a change of the replication factor', () => {
     await settle();
     expect(hasVoters(5)).toBe(true);
   });
+});
+
+it.each(['drained', 'failed'])(
+  'a rolling restart finishes if a %s node is deleted after a worker was selected',
+  async (cause) => {
+    await start(['a', 'b', 'c', 'd'], { partitions: 32, replacementDelaySeconds: 60 });
+    cluster.patchSpec({ image: 'kvorum:next' });
+    if (cause === 'drained') {
+      cluster.onRestartSelection(() => cluster.drain('b'));
+      await drained('b');
+    } else {
+      cluster.copyMs = 15_000;
+      cluster.workloads.killNode('b');
+      await cluster.time.run(20_000);
+    }
+    cluster.workloads.deleteNode('b');
+    await settle();
+    expect(new Set(cluster.pods().map(({ spec }) => spec?.containers?.[0]?.image))).toEqual(
+      new Set(['kvorum:next']),
+    );
+  },
+);
+
+it('drains keep every quorum while the watch of the budget is stale', async () => {
+  await start(['a', 'b', 'c', 'd', 'e'], { workers: 5, replicationFactor: 5 });
+  cluster.delayWatches((collection) => (collection.endsWith('budgets') ? 600_000 : 0));
+  // The budget releases two workers while their pods are not ready.
+  for (const node of 'ab') cluster.workloads.deadNodes.add(node);
+  for (const pod of cluster.pods().slice(0, 2)) cluster.workloads.setReady(pod, false);
+  await cluster.time.run(1_000);
+  cluster.workloads.deadNodes.clear();
+  await cluster.time.run(2_000);
+  cluster.patchSpec({ replicationFactor: 3 });
+  await cluster.time.run(10_000);
+  for (const node of 'ab') cluster.drain(node);
+  await cluster.time.run(10_000);
+  expect(cluster.condition('Available')).toBe('True');
 });

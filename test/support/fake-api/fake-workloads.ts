@@ -354,7 +354,7 @@ export class FakeWorkloads {
     });
   }
 
-  private setReady(pod: StoredObject, ready: boolean): void {
+  setReady(pod: StoredObject, ready: boolean): void {
     if (isReady(this.current(pod) ?? pod) === ready) return;
     const lastTransitionTime = new Date(this.server.wall()).toISOString();
     this.server.update(pod, (copy) => {

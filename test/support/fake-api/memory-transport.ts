@@ -49,6 +49,8 @@ export class MemoryTransport implements ApiTransport {
   writes = 0;
   readonly requests: ApiRequest[] = [];
   down = false;
+  /** Returns the additional delay of the watch events of a collection. It must not decrease. */
+  watchDelayMs: (collection: string) => number = () => 0;
   private dead = false;
   private events = 0;
   private readonly bornAt: number;
@@ -166,7 +168,7 @@ export class MemoryTransport implements ApiTransport {
         this.time.after(goneAfterMs, gone);
         return;
       }
-      this.time.after(watchLatencyMs + this.oldDelay(), () =>
+      this.time.after(watchLatencyMs + this.oldDelay() + this.watchDelayMs(collection), () =>
         deliver({ type: change.type, object: shown(this.server.prune(change.object)) }),
       );
     };
@@ -185,7 +187,7 @@ export class MemoryTransport implements ApiTransport {
     if (this.down || from < this.server.compactedBefore) {
       this.time.after(latencyMs, () => (this.down ? finish(0, 'connection refused') : gone()));
     } else for (const change of backlog) pass(change);
-    this.bookmarks(query, deliver, () => ended || this.dead);
+    this.bookmarks(query, deliver, () => ended || this.dead || this.watchDelayMs(collection) > 0);
     return stop;
   }
 

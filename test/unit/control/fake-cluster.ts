@@ -37,7 +37,11 @@ export type WorkerDependencies = Pick<
   | 'workerDied'
   | 'workers'
   | 'workerStarted'
-> & { readonly controllers: ReadonlyMap<string, unknown> };
+> & {
+  readonly controllers: ReadonlyMap<string, unknown>;
+  /** Time to copy a replica to a learner, in milliseconds. The default is 0. */
+  readonly copyMs?: number;
+};
 
 interface Timer {
   at: number;

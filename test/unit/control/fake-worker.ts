@@ -41,6 +41,7 @@ export class FakeWorker {
   private readonly leads = new Map<number, Lead>();
   private readonly heldEpochs = new Map<number, number>();
   private readonly claims = new Map<string, { id: string; rank: number }>();
+  private readonly copiesDoneAt = new Map<string, number>();
   private reported = new Map<number, string>();
   private all = true;
   store = new FakeStore(this);
@@ -198,9 +199,18 @@ export class FakeWorker {
     for (const [partition] of this.replicas) {
       if (!this.serves(partition)) continue;
       const record = this.record(partition);
-      for (const identity of [...record.voters, ...record.learners]) this.catchUp(partition, identity);
+      const copied = record.learners.filter((learner) => this.hasCopied(partition, learner));
+      for (const identity of [...record.voters, ...copied]) this.catchUp(partition, identity);
     }
     this.heartbeat();
+  }
+
+  private hasCopied(partition: number, { storeId }: ReplicaIdentity): boolean {
+    const { now, copyMs = 0 } = this.cluster;
+    const key = `${partition}/${storeId}`;
+    const doneAt = this.copiesDoneAt.get(key) ?? now + copyMs;
+    this.copiesDoneAt.set(key, doneAt);
+    return now >= doneAt;
   }
 
   private catchUp(partition: number, identity: ReplicaIdentity): void {

@@ -1,0 +1,67 @@
+/** A model cluster with the maintenance operations of an administrator. */
+import { isTerminating } from '../../../operator/kubernetes/api/api-objects.js';
+import { restartAnnotation } from '../../../operator/kubernetes/objects/observed-state.js';
+import { mayEvict } from '../../support/fake-api/fake-eviction.js';
+import { ModelCluster } from './model-cluster.js';
+
+export class MaintainedCluster extends ModelCluster {
+  copyMs = 0;
+  private readonly draining = new Set<string>();
+
+  budget() {
+    return this.api.find('apis/policy/v1/poddisruptionbudgets', 'kv-worker');
+  }
+
+  updateNode(name: string, change: Parameters<ModelCluster['api']['update']>[1]): void {
+    const node = this.api.find('api/v1/nodes', name);
+    if (node) this.api.update(node, change);
+  }
+
+  /** Cordons or uncordons a node. Uncordoning also cancels its drain. */
+  setCordon(name: string, unschedulable: boolean): void {
+    this.updateNode(name, (node) => (node.spec = { unschedulable }));
+    if (!unschedulable) this.draining.delete(name);
+  }
+
+  /** Cordons a node and keeps evicting its pods, as `kubectl drain` does. */
+  drain(node: string): void {
+    this.setCordon(node, true);
+    this.draining.add(node);
+    this.evict(node);
+  }
+
+  private evict(node: string): void {
+    const pods = this.pods().filter((pod) => pod.spec?.nodeName === node && !isTerminating(pod));
+    if (pods.length === 0 || !this.draining.has(node)) return;
+    for (const pod of pods) if (mayEvict(pod, this.pods(), this.budget())) this.api.terminate(pod, null);
+    this.after(100, () => this.evict(node));
+  }
+
+  requestReplacement(ordinal: number, value = 'true'): void {
+    const claim = this.api.find('api/v1/persistentvolumeclaims', `data-kv-worker-${ordinal}`);
+    if (claim)
+      this.api.update(
+        claim,
+        ({ metadata }) => (metadata.annotations = { ...metadata.annotations, 'kvorum.dev/replace': value }),
+      );
+  }
+
+  restartOperator(): void {
+    this.operators.at(-1)?.kill();
+    this.startOperator();
+  }
+
+  /** Delays the watch events of the existing operators. */
+  delayWatches(delayMs: (collection: string) => number): void {
+    for (const { transport } of this.operators) transport.watchDelayMs = delayMs;
+  }
+
+  /** Calls `action` once, as soon as a rolling restart has selected a worker. */
+  onRestartSelection(action: () => void): void {
+    const stop = this.api.listen(({ object }) => {
+      if (object.metadata.annotations?.[restartAnnotation] === undefined) return;
+      stop();
+      this.after(0, action);
+    });
+  }
+}

@@ -1,0 +1,82 @@
+/** Random sequences of overlapping maintenance operations must finish, and must not break a quorum. */
+import { expect, it } from '@jest/globals';
+import fc from 'fast-check';
+import { MaintainedCluster } from './maintained-cluster.js';
+import { SafetyChecker } from './safety-checker.js';
+
+const sequences = fc.record({
+  nodes: fc.constantFrom('abc', 'abcd', 'abcde'),
+  workers: fc.integer({ min: 3, max: 5 }),
+  localVolumes: fc.constantFrom(true, true, false),
+  copyMs: fc.constantFrom(0, 8_000),
+  /** The node that fails and is deleted. Losing a second one could lose data. */
+  lostNode: fc.constantFrom('a', 'b', 'c'),
+  steps: fc.array(
+    fc.record({
+      operation: fc.constantFrom(
+        ...(['upgrade', 'upgrade', 'lose node', 'lose node', 'add node', 'drain'] as const),
+        ...(['scale', 'change factor', 'replace', 'restart operator'] as const),
+      ),
+      choice: fc.nat(2),
+      pauseMs: fc.constantFrom(0, 60, 60, 300, 2_000, 15_000),
+    }),
+    { minLength: 3, maxLength: 6 },
+  ),
+});
+
+/** Returns whether every partition has a quorum of voters that run on other nodes. */
+function toleratesLoss(cluster: MaintainedCluster, node: string): boolean {
+  const others = cluster
+    .pods()
+    .filter(({ spec, metadata }) => (spec?.nodeName ?? node) !== node && !metadata.deletionTimestamp)
+    .map(({ metadata }) => metadata.name);
+  const partitions = cluster.ring()?.partitions ?? [];
+  return partitions.every(
+    ({ voters }) => 2 * voters.filter(({ id }) => others.includes(id)).length > voters.length,
+  );
+}
+
+it.each(fc.sample(sequences, { numRuns: 20, unbiased: true }))(
+  'sequence %# finishes: %j',
+  async ({ nodes, workers, localVolumes, copyMs, lostNode, steps }) => {
+    const cluster = new MaintainedCluster(nodes.split(''));
+    const { workloads, time } = cluster;
+    const checker = new SafetyChecker(cluster);
+    const isRunning = () => cluster.status.phase === 'Running';
+    workloads.localVolumes = localVolumes;
+    cluster.createCluster({ workers, partitions: 16 });
+    cluster.startOperator();
+    await time.runUntil(isRunning, 60_000);
+    cluster.writeAll();
+    cluster.keepWriting();
+    cluster.copyMs = copyMs;
+
+    let replicationFactor = 3;
+    for (const [index, { operation, choice, pauseMs }] of steps.entries()) {
+      if (operation === 'upgrade') cluster.patchSpec({ image: `kvorum:next-${index}` });
+      else if (operation === 'add node') workloads.addNode(`added-${index}`);
+      else if (operation === 'drain') cluster.drain(nodes.charAt(choice));
+      else if (operation === 'replace') cluster.requestReplacement(choice);
+      else if (operation === 'restart operator') cluster.restartOperator();
+      else if (operation !== 'lose node') {
+        if (operation === 'change factor') replicationFactor = replicationFactor === 3 ? 5 : 3;
+        cluster.patchSpec({ replicationFactor, workers: replicationFactor + choice });
+      } else if (!workloads.deadNodes.has(lostNode) && toleratesLoss(cluster, lostNode)) {
+        workloads.deleteNode(lostNode);
+        // The budget cannot allow for a failure that has not been detected yet.
+        checker.suspended = true;
+        cluster.after(3_000, () => (checker.suspended = false));
+        if (nodes.length === 3) workloads.addNode('spare');
+      }
+      await time.run(pauseMs);
+    }
+    await time.run(10_000);
+    for (const node of nodes) cluster.setCordon(node, false);
+    await time.run(2_000);
+    await time.runUntil(isRunning, 400_000);
+
+    expect(`${cluster.status.phase}: ${cluster.status.message}`).toMatch(/^Running/);
+    expect([...checker.violations, ...cluster.lostWrites()]).toEqual([]);
+  },
+  400_000,
+);
