@@ -111,11 +111,24 @@ export function voterLossReason(view: PlannerInput, voter: ReplicaIdentity): str
 }
 
 /**
+ * Returns the lost voter to replace next. A voter that is being rebuilt on its own worker, or can be, comes first:
+ * that worker cannot replace any other voter, and there may be no spare worker.
+ */
+function findLostVoter(view: PlannerInput, record: PartitionRecord, desired: readonly string[]) {
+  const lost = record.voters.filter((voter) => voterLossReason(view, voter) !== '');
+  return (
+    lost.find((voter) => record.learners.some(({ id }) => id === voter.id)) ??
+    lost.find((voter) => joiningWorker(view, record, desired, voter)?.id === voter.id) ??
+    lost[0]
+  );
+}
+
+/**
  * Finds a voter whose replacement must not wait for the partition to be healthy: a lost voter, or else a
  * degraded follower that the placement no longer includes.
  */
 function findFailedVoter(view: PlannerInput, record: PartitionRecord, desired: readonly string[]) {
-  const lost = record.voters.find((voter) => voterLossReason(view, voter) !== '');
+  const lost = findLostVoter(view, record, desired);
   if (lost !== undefined) return { lost, reason: voterLossReason(view, lost) };
   const degraded = record.voters.find(
     ({ id }) => id !== record.primary.id && !desired.includes(id) && isDegraded(view.workers.get(id)),
@@ -205,11 +218,11 @@ export function planEmergencyReplacement(
   record: PartitionRecord,
 ): ReconfigurationTask['replacement'] {
   if (liveVoters(view, record).length < fenceQuorumSize(record.voters.length)) return null;
-  const lost = record.voters.find((voter) => voterLossReason(view, voter) !== '');
+  const desired = view.desired?.[partition]?.voters ?? [];
+  const lost = findLostVoter(view, record, desired);
   // There is a surplus voter, so the others form a majority without the lost one.
   const isSurplus = record.voters.length > view.record.replicationFactor;
   if (lost !== undefined && isSurplus) return { leaving: lost, joining: null };
-  const desired = view.desired?.[partition]?.voters ?? [];
   const learner = record.learners.find((found) => view.workers.isUp(found));
   const joining = learner ?? joiningWorker(view, record, desired, lost);
   return lost === undefined || joining === null ? null : { leaving: lost, joining };

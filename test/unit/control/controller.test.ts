@@ -183,6 +183,19 @@ describe('a cluster with a replication factor other than three', () => {
     expectIntact(cluster);
   });
 
+  it('with five replicas, rebuilds a lost disk although another worker cannot be replaced', () => {
+    const cluster = settledCluster({ replicationFactor: 5, workers: 5 });
+    cluster.worker('w0').kill();
+    cluster.run(10_000);
+    const worker = cluster.worker('w4');
+    worker.kill();
+    worker.start({ wiped: true });
+    cluster.run(10_000);
+    const voters = cluster.document?.partitions.flatMap((partition) => partition.voters) ?? [];
+    expect(voters.filter(({ storeId }) => storeId === worker.storeId)).toHaveLength(cluster.partitionCount);
+    expectIntact(cluster);
+  });
+
   it('with two replicas, replaces a worker that stays down', () => {
     const cluster = settledCluster({ replicationFactor: 2 });
     cluster.worker('w1').kill();

@@ -376,3 +376,22 @@ it.each<[string, number, (fixture: PlannerFixture) => unknown, number]>([
   const view = { ...fixture.view(), archivedSeq: () => archivedSeq };
   expect(planReplacements(view, () => false, 0).changes).toHaveLength(learners);
 });
+
+it.each([false, true])(
+  'rebuilds a wiped voter if half of the voters are lost (learner: %s)',
+  (hasLearner) => {
+    const fixture = new PlannerFixture((s) => {
+      s.replicationFactor = 4;
+      s.partition.voters.push({ id: 'd', storeId: 'sd' });
+      s.desired.voters = ['a', 'b', 'd'];
+      s.worker('a').replicas.set(0, report(false));
+      s.dead('c', 600_000);
+      s.wiped('d');
+      if (hasLearner) s.learner('d', 'new-d', false);
+    });
+    expect(planFailovers(fixture.view(), fixture.memory()).tasks[0]?.replacement).toEqual({
+      leaving: { id: 'd', storeId: 'sd' },
+      joining: { id: 'd', storeId: 'new-d' },
+    });
+  },
+);
