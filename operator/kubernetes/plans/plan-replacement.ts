@@ -91,11 +91,11 @@ export function planReplacement(observation: ObservedState, view: ObservedCluste
 
   const replaced = move?.keepsVolume === false ? move.worker : null;
   const { extra, hasCapacity } = planCapacity(observation, { staying, surplus, replaced }, factor);
-  // The old process must not receive replicas again while it shuts down.
+  // The old process must not receive replicas again while it shuts down, or while its node has failed.
   const isVacating = (worker: ObservedWorker) =>
     isDiscarded(worker) ||
     (worker === replaced && hasCapacity) ||
-    (members[worker.id]?.state === 'draining' && isBeingRecreated(worker));
+    (members[worker.id]?.state === 'draining' && (isBeingRecreated(worker) || worker.isOnFailedNode));
   const plan: ReplacementPlan = {
     minWorkers: extra > 0 ? wanted + extra : 0,
     temporary: extra > 0 && replaced !== null ? surplus : [],

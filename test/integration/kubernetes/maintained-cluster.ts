@@ -5,8 +5,20 @@ import { mayEvict } from '../../support/fake-api/fake-eviction.js';
 import { ModelCluster } from './model-cluster.js';
 
 export class MaintainedCluster extends ModelCluster {
+  /** Time to copy a replica to a learner, in milliseconds. */
   copyMs = 0;
+  private readonly copies = new Map<string, { doneAt: number; seenAt: number }>();
   private readonly draining = new Set<string>();
+
+  /** Advances the copy to a learner, and returns whether it is complete. An interrupted copy starts again. */
+  hasCopied(partition: number, storeId: string): boolean {
+    const key = `${partition}/${storeId}`;
+    const copy = this.copies.get(key);
+    const doneAt =
+      copy !== undefined && this.now - copy.seenAt < 1_000 ? copy.doneAt : this.now + this.copyMs;
+    this.copies.set(key, { doneAt, seenAt: this.now });
+    return this.now >= doneAt;
+  }
 
   budget() {
     return this.api.find('apis/policy/v1/poddisruptionbudgets', 'kv-worker');

@@ -400,3 +400,21 @@ it('drains keep every quorum while the watch of the budget is stale', async () =
   await cluster.time.run(10_000);
   expect(cluster.condition('Available')).toBe('True');
 });
+
+it('both workers of a failed kubelet are vacated, although they keep running', async () => {
+  await start(['a', 'b', 'c'], { partitions: 32 });
+  cluster.copyMs = 3_000;
+  cluster.workloads.addNode('x');
+  cluster.workloads.deadNodes.add('a');
+  const pods = cluster.pods().filter(({ spec }) => spec?.nodeName === 'a');
+  for (const pod of pods) cluster.workloads.setReady(pod, false);
+  const taints = [{ key: 'node.kubernetes.io/unreachable', effect: 'NoSchedule' }];
+  cluster.updateNode('a', (node) => (node.spec = { taints }));
+  await cluster.time.run(120_000);
+  const voters = cluster.ring()?.partitions.flatMap((partition) => partition.voters) ?? [];
+  expect(pods.map(({ metadata }) => voters.filter(({ id }) => id === metadata.name).length)).toEqual([0, 0]);
+  cluster.workloads.deadNodes.clear();
+  cluster.updateNode('a', (node) => (node.spec = {}));
+  await settle();
+  expect(deletedInUse).toEqual([]);
+});

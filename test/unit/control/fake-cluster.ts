@@ -39,8 +39,8 @@ export type WorkerDependencies = Pick<
   | 'workerStarted'
 > & {
   readonly controllers: ReadonlyMap<string, unknown>;
-  /** Time to copy a replica to a learner, in milliseconds. The default is 0. */
-  readonly copyMs?: number;
+  /** Returns whether a learner has received its replica. By default, a copy takes no time. */
+  hasCopied?(partition: number, storeId: string): boolean;
 };
 
 interface Timer {

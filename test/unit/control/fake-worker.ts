@@ -41,7 +41,6 @@ export class FakeWorker {
   private readonly leads = new Map<number, Lead>();
   private readonly heldEpochs = new Map<number, number>();
   private readonly claims = new Map<string, { id: string; rank: number }>();
-  private readonly copiesDoneAt = new Map<string, number>();
   private reported = new Map<number, string>();
   private all = true;
   store = new FakeStore(this);
@@ -90,11 +89,9 @@ export class FakeWorker {
   }
 
   replica(partition: number): FakeReplica {
-    const known = this.replicas.get(partition);
-    if (known !== undefined) return known;
-    const fresh = newFakeReplica();
-    this.replicas.set(partition, fresh);
-    return fresh;
+    const replica = this.replicas.get(partition) ?? newFakeReplica();
+    this.replicas.set(partition, replica);
+    return replica;
   }
 
   serves(partition: number): boolean {
@@ -198,19 +195,11 @@ export class FakeWorker {
     if (!this.alive) return;
     for (const [partition] of this.replicas) {
       if (!this.serves(partition)) continue;
-      const record = this.record(partition);
-      const copied = record.learners.filter((learner) => this.hasCopied(partition, learner));
-      for (const identity of [...record.voters, ...copied]) this.catchUp(partition, identity);
+      const { voters, learners } = this.record(partition);
+      const copied = learners.filter(({ storeId }) => this.cluster.hasCopied?.(partition, storeId) ?? true);
+      for (const identity of [...voters, ...copied]) this.catchUp(partition, identity);
     }
     this.heartbeat();
-  }
-
-  private hasCopied(partition: number, { storeId }: ReplicaIdentity): boolean {
-    const { now, copyMs = 0 } = this.cluster;
-    const key = `${partition}/${storeId}`;
-    const doneAt = this.copiesDoneAt.get(key) ?? now + copyMs;
-    this.copiesDoneAt.set(key, doneAt);
-    return now >= doneAt;
   }
 
   private catchUp(partition: number, identity: ReplicaIdentity): void {
