@@ -91,11 +91,13 @@ export function planReplacement(observation: ObservedState, view: ObservedCluste
 
   const replaced = move?.keepsVolume === false ? move.worker : null;
   const { extra, hasCapacity } = planCapacity(observation, { staying, surplus, replaced }, factor);
-  // The old process must not receive replicas again while it shuts down, or while its node has failed.
+  const hasEnoughHosts = view.workers.filter(isPlaced).length >= factor;
+  // The old process must not receive replicas again while it shuts down. On a failed node, it is the last resort.
   const isVacating = (worker: ObservedWorker) =>
     isDiscarded(worker) ||
     (worker === replaced && hasCapacity) ||
-    (members[worker.id]?.state === 'draining' && (isBeingRecreated(worker) || worker.isOnFailedNode));
+    (members[worker.id]?.state === 'draining' &&
+      (isBeingRecreated(worker) || (worker.isOnFailedNode && hasEnoughHosts)));
   const plan: ReplacementPlan = {
     minWorkers: extra > 0 ? wanted + extra : 0,
     temporary: extra > 0 && replaced !== null ? surplus : [],
@@ -142,6 +144,7 @@ function planCapacity(
   const needed = Math.max(1, factor - others.length - starting);
   // A PVC that a scale-down has retained can tie a temporary worker to a node that is cordoned, full or shared.
   const isTied = (worker: ObservedWorker) =>
+    worker.isOnFailedNode ||
     isStranded(observation, worker) ||
     (worker.pod !== null && !!worker.volume && !hasNewClaim(worker) && !isStarting(observation, worker));
   const tied = surplus.filter(isTied).slice(0, factor);

@@ -1,5 +1,5 @@
 /** Tests node drains, the moving and replacing of workers, and hibernation on a model cluster. */
-import { afterEach, describe, expect, it, jest } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { MaintainedCluster } from './maintained-cluster.js';
 import { SafetyChecker } from './safety-checker.js';
 
@@ -401,20 +401,37 @@ it('drains keep every quorum while the watch of the budget is stale', async () =
   expect(cluster.condition('Available')).toBe('True');
 });
 
-it('both workers of a failed kubelet are vacated, although they keep running', async () => {
-  await start(['a', 'b', 'c'], { partitions: 32 });
-  cluster.copyMs = 3_000;
-  cluster.workloads.addNode('x');
-  cluster.workloads.deadNodes.add('a');
-  const pods = cluster.pods().filter(({ spec }) => spec?.nodeName === 'a');
-  for (const pod of pods) cluster.workloads.setReady(pod, false);
+describe('two workers that keep running under a failed kubelet', () => {
   const taints = [{ key: 'node.kubernetes.io/unreachable', effect: 'NoSchedule' }];
-  cluster.updateNode('a', (node) => (node.spec = { taints }));
-  await cluster.time.run(120_000);
-  const voters = cluster.ring()?.partitions.flatMap((partition) => partition.voters) ?? [];
-  expect(pods.map(({ metadata }) => voters.filter(({ id }) => id === metadata.name).length)).toEqual([0, 0]);
-  cluster.workloads.deadNodes.clear();
-  cluster.updateNode('a', (node) => (node.spec = {}));
-  await settle();
-  expect(deletedInUse).toEqual([]);
+  const podsOn = (node: string) => cluster.pods().filter(({ spec }) => spec?.nodeName === node);
+  const hasVoter = (worker: string) =>
+    cluster.ring()?.partitions.some(({ voters }) => voters.some(({ id }) => id === worker)) === true;
+  const isVacated = (node: string) => !podsOn(node).some(({ metadata }) => hasVoter(metadata.name));
+
+  beforeEach(async () => {
+    await start(['a', 'b', 'c'], { partitions: 32 });
+    cluster.copyMs = 3_000;
+    cluster.workloads.addNode('x');
+    cluster.workloads.deadNodes.add('a');
+    for (const pod of podsOn('a')) cluster.workloads.setReady(pod, false);
+    cluster.updateNode('a', (node) => (node.spec = { taints }));
+    await reach(() => isVacated('a'));
+  });
+
+  it('are both vacated, and return with their volumes', async () => {
+    cluster.workloads.deadNodes.clear();
+    cluster.updateNode('a', (node) => (node.spec = {}));
+    await settle();
+    expect([layout(), countEvents('VolumeReplaced')]).toEqual(['aabc', 0]);
+  });
+
+  it('host replicas again if the temporary worker fails, until another node is added', async () => {
+    cluster.workloads.killNode('x');
+    cluster.updateNode('x', (node) => (node.spec = { taints }));
+    await reach(() => isVacated('x'));
+    cluster.workloads.addNode('y');
+    await reach(() => isVacated('a') && cluster.status.faultTolerance === 'node');
+    await cluster.time.run(10_000);
+    expect(deletedInUse).toEqual([]);
+  });
 });
