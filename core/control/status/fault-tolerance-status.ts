@@ -18,7 +18,8 @@ export function assessFaultTolerance(view: PlannerInput, isAvailable: boolean): 
     voterCount: voters.length,
     inSync: inSyncVoters(view, partition).flatMap(({ id }) => members[id] ?? []),
   }));
-  const workers = Object.values(members).filter(({ state, node }) => state === 'active' && node !== '');
+  // Draining workers count too, because the operator also drains a worker whose node has failed.
+  const workers = Object.values(members).filter(({ node }) => node !== '');
   const best = bestFaultTolerance(workers, replicationFactor);
   // Otherwise, workers that are rescheduled from three nodes onto two would silently lower the expectation.
   const hasTooFewNodes = best === 'worker' && groupByDomain(workers, 'node').length > 1;
