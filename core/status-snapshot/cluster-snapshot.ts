@@ -9,7 +9,8 @@ import type { WorkerId } from '../ring/ring-record.js';
 /**
  * The overall health of the cluster, as shown on the status page. Three values need explanation:
  *
- * - `degraded`: all keys are available, but a worker is degraded or has a full disk.
+ * - `degraded`: all keys are available, but a worker is degraded or has a full disk, or the fault tolerance is
+ *   lower than expected.
  * - `lowReplicationFactor`: the cluster is healthy, but keeps fewer than three replicas of each partition.
  * - `standby`: the health is unknown, because the page is served by a standby operator instead of the active
  *   one.

@@ -11,6 +11,7 @@ import type {
   WorkerSnapshot,
 } from '../../status-snapshot/cluster-snapshot.js';
 import { encodePartitionSnapshot } from '../../status-snapshot/partition-encoding.js';
+import { isLessTolerant } from '../../ring/fault-tolerance.js';
 import { safeReplicationFactor } from '../../ring/replication-factor.js';
 import {
   commitQuorumSize,
@@ -80,6 +81,11 @@ function buildSummary(
   else if (has('unreported')) condition = 'starting';
   else if (has('few')) condition = 'lowReplicationFactor';
   const text = { message, waitingFor, ...overrideMessage(partitions, condition) };
+  const { current, expected } = status.faultTolerance;
+  if (condition === 'healthy' && isLessTolerant(current, expected)) {
+    condition = 'degraded';
+    text.message += `; cannot tolerate the loss of a ${expected}`;
+  }
   return { ...head, ...text, condition, counts: status.partitions, faultTolerance: status.faultTolerance };
 }
 

@@ -3,14 +3,19 @@
  * tolerance.
  */
 import { describe, expect, it } from '@jest/globals';
+import { buildStatusSnapshot } from '../../../core/control/status/build-status-snapshot.js';
 import type { ClusterStatus } from '../../../core/control/status/cluster-status.js';
 import { expectFullyReplicated, expectIntact, settledCluster } from './expectations.js';
 import { FakeCluster } from './fake-cluster.js';
 
-function statusOf(cluster: FakeCluster): ClusterStatus {
+function controllerOf(cluster: FakeCluster) {
   const controller = cluster.controllers.get('c1');
   if (controller === undefined) throw new Error('no controller');
-  return controller.status();
+  return controller;
+}
+
+function statusOf(cluster: FakeCluster): ClusterStatus {
+  return controllerOf(cluster).status();
 }
 
 function quorumNotes(cluster: FakeCluster): string[] {
@@ -166,6 +171,18 @@ describe('the fault tolerance', () => {
     cluster.worker('w1').start();
     cluster.run(60_000);
     expect(toleranceOf(cluster)).toEqual({ current: 'node', expected: 'node' });
+  });
+
+  it.each(['zone', 'node'])('makes the status page degraded after the repair of a lost %s', (level) => {
+    const cluster = settledCluster({ workers: 4, [`${level}s`]: ['a', 'b', 'c', 'a'] });
+    const pageSummary = () => buildStatusSnapshot(controllerOf(cluster).controllerView()).head;
+    cluster.worker('w1').kill();
+    cluster.run(33_000);
+    expect(pageSummary().condition).toBe('degraded');
+    expect(pageSummary().message).toContain(`cannot tolerate the loss of a ${level}`);
+    cluster.worker('w1').start();
+    cluster.run(60_000);
+    expect(pageSummary().condition).toBe('healthy');
   });
 
   it('is kept between the moves when all replicas of a partition move', () => {
