@@ -55,7 +55,7 @@ it('`withLock` throws LockLostError if the host sleeps for longer than the TTL o
   const now = jest.spyOn(Date, 'now');
   try {
     const working = withLock(kv, 'lock', async ({ signal }) => {
-      now.mockReturnValue(performance.timeOrigin + performance.now() + 60_000);
+      now.mockReturnValue(Date.now() + 60_000);
       await new Promise((resolve) => signal.addEventListener('abort', resolve));
     });
     await expect(working).rejects.toThrow(LockLostError);

@@ -163,7 +163,7 @@ describe('a client library call', () => {
   it('is not retried if the host was suspended for so long that the idempotency key may have expired', async () => {
     const now = jest.spyOn(Date, 'now');
     const { fetch, requested } = storeBeside(() => {
-      now.mockReturnValue(performance.timeOrigin + performance.now() + 60_000);
+      now.mockReturnValue(Date.now() + 60_000);
       return Promise.reject(new Error('the connection is gone'));
     });
     try {
