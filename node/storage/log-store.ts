@@ -33,6 +33,7 @@ import type {
 } from './log/log-thread-messages.js';
 import { isEmptyLogTransaction, type LogShrinkPlan, type LogTransactionRows } from './log/log-rows.js';
 import { isDiskSpaceScarce, LogShrinker } from './log/log-shrinker.js';
+import { LogSpaceSampler } from './log/log-space-sampler.js';
 import { busyTimeoutMs } from './lock-holders.js';
 import { FileLockedError, StorageError } from './storage-error.js';
 import { StorageThread, type StoreFileOptions } from './storage-thread.js';
@@ -92,6 +93,7 @@ export class LogStore implements ReplicationLogStore {
   inlineCommits = 0;
   /** The job that the log's writer thread is working on, or null if that thread is idle. */
   private writerJob: WriterJob | null = null;
+  readonly spaceSampler: LogSpaceSampler;
   private readonly shrinker: LogShrinker;
   private shrinkTimer: NodeJS.Timeout | undefined;
   private isShrinkDue = false;
@@ -116,6 +118,7 @@ export class LogStore implements ReplicationLogStore {
     const fail = (error: Error) => this.fail(error);
     this.writer = new StorageThread('./log/log-writer.js', data, (reply) => this.onWriterReply(reply), fail);
     this.reader = new StorageThread('./log/log-reader.js', data, (reply) => this.onReaderReply(reply), fail);
+    this.spaceSampler = new LogSpaceSampler(file);
     this.shrinker = new LogShrinker(file.slots);
     this.scheduleShrink(options.vacuumDelayMs);
   }

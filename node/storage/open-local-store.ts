@@ -161,9 +161,14 @@ async function openOnce(
   }
 }
 
-function fileUsage({ fileSpace }: LogStore, table: TableStore): DatabaseFileUsage {
+function fileUsage({ fileSpace, spaceSampler }: LogStore, table: TableStore): DatabaseFileUsage {
   const { freeBytes, usedBytes } = fileSpace;
-  return { emptyInTableBytes: table.emptyBytes, emptyInLogBytes: freeBytes, keptInLogBytes: usedBytes };
+  return {
+    emptyInTableBytes: table.emptyBytes,
+    emptyInLogBytes: freeBytes,
+    keptInLogBytes: usedBytes,
+    logSpace: spaceSampler.sample(),
+  };
 }
 
 function pendingGrowth(paths: StorePaths, { fileSpace }: LogStore, table: TableStore): number {

@@ -100,6 +100,14 @@ const transactionBytesLeast = 1024 * 1024;
 const announceIntervalMs = 1_000;
 const announcementTtlMs = 5_000;
 
+/** The disk space that the log of one partition keeps in use. */
+export interface LogSpaceEstimate {
+  /** The last entry that was measured. Later ones may be packed much more densely. */
+  lastSeq: number;
+  /** The average per entry. It is too low if entries exceed 32 KiB. */
+  bytesPerEntry: number;
+}
+
 /** Space usage inside the database files. */
 export interface DatabaseFileUsage {
   /** Reusable free space inside the table file; `emptyInLogBytes` is the same for the log file. */
@@ -107,6 +115,8 @@ export interface DatabaseFileUsage {
   emptyInLogBytes: number;
   /** Size of the log entries that are retained because they may still be needed. */
   keptInLogBytes: number;
+  /** The latest estimate for each partition, which can be a minute old. */
+  logSpace?: ReadonlyMap<number, LogSpaceEstimate>;
   /** True if the table's WAL exceeds its size limit, usually because readers keep it from being reset. */
   isWalOversized?: boolean;
 }

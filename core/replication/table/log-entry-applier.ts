@@ -85,13 +85,14 @@ export class LogEntryApplier {
    */
   private bytesAtMost = 0;
   private countedAt = -Infinity;
-  /** Bytes of history that each log may retain for watches and version history. */
+  /** Bytes of disk space that each log may use for watches and version history. */
   private historyBytes = Infinity;
   /** Bytes of recent entries that each log may retain, even if they exceed `historyBytes`. */
   private recentHistoryBytes = Infinity;
   private readonly ages = new LogAgeTracker();
   /** Total size of all logs at the latest checkpoint. */
   private allLogsBytes = 0;
+  private logSpace: DiskSpace['logSpace'];
 
   constructor(private readonly context: ReplicaContext) {
     this.turns = new LogApplySchedule(context.self.id, context.limits.applyDelayMs);
@@ -175,6 +176,7 @@ export class LogEntryApplier {
   handleDiskSpace(space: DiskSpace): void {
     const { diskPressure, replicas } = this.context;
     diskPressure.recordMeasurement(space, this.unappliedBytes(space));
+    this.logSpace = space.logSpace;
     if (diskPressure.isLogTooLarge || diskPressure.isHigh)
       for (const replica of replicas.values()) this.trim(replica);
   }
@@ -396,13 +398,20 @@ export class LogEntryApplier {
     return retentionPerPartition(limits.maxLogBytesPerPartition, ring?.partitionCount ?? 1);
   }
 
+  /** Returns the disk space that a log uses, which far exceeds its size if its entries are scattered. */
+  private diskBytesOf({ partition, log: { bytes, durable } }: Replica): number {
+    const { lastSeq = 0, bytesPerEntry = 0 } = this.logSpace?.get(partition) ?? {};
+    return Math.max(bytes, bytesPerEntry * (Math.min(lastSeq, durable.lastSeq) - durable.baseSeq));
+  }
+
   private shareHistory(): void {
     const { limits, replicas, diskPressure } = this.context;
     const sizes = Array.from(replicas.values(), ({ log }) => log.bytes);
     this.allLogsBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
     // Stay well below the disk and partition limits, because a log that exceeds one loses all its history.
     const budget = Math.min(limits.historyBytes, diskPressure.logBytesMax / 2 / (1 + recentHistoryFactor));
-    const quota = historyQuotaPerLog(sizes, budget);
+    const diskSizes = Array.from(replicas.values(), (replica) => this.diskBytesOf(replica));
+    const quota = historyQuotaPerLog(diskSizes, budget);
     this.historyBytes = Math.min(quota, this.maxLogBytes / 2);
     const recentSizes = Array.from(replicas.values(), ({ partition, log: { bytes, durable } }) => {
       const recent = durable.lastSeq - Math.max(durable.baseSeq, this.ages.oldSeq(partition));
@@ -424,7 +433,8 @@ export class LogEntryApplier {
     const { diskPressure, replicas } = this.context;
     // The other half is for the backlog of backups and the log archive.
     const affordableSeq = seqForQuota(replica, diskPressure.retentionBytesMax / 2 / replicas.size);
-    return Math.max(affordableSeq, Math.min(seqForQuota(replica, this.historyBytes), recentSeq));
+    const quotaSeq = seqForQuota(replica, this.historyBytes, this.diskBytesOf(replica));
+    return Math.max(affordableSeq, Math.min(quotaSeq, recentSeq));
   }
 
   /**
@@ -475,8 +485,9 @@ export function acknowledgedPositions(replica: Replica): AcknowledgedPosition[] 
   return all.sort((a, b) => b.epoch - a.epoch || b.seq - a.seq).slice(0, acksMax);
 }
 
-/** Returns the position after which a log has `quota` bytes, estimated from the average entry size. */
-function seqForQuota({ log: { bytes, durable } }: Replica, quota: number): number {
+/** Returns the position after which a log has `quota` of its `bytes`, estimated from the average entry size. */
+function seqForQuota({ log }: Replica, quota: number, bytes = log.bytes): number {
+  const { durable } = log;
   const held = durable.lastSeq - durable.baseSeq;
   return bytes <= quota ? durable.baseSeq : durable.lastSeq - Math.floor((held * quota) / bytes);
 }

@@ -165,6 +165,12 @@ export class LogBlockAllocator {
     return written;
   }
 
+  /** Returns the number of blocks of a record, divided by the number of its entries that are still needed. */
+  blocksPerEntry(number: number): number {
+    const record = this.records.get(number);
+    return record === undefined ? 0 : record.slots.length / record.live;
+  }
+
   locate(record: number): RecordLocation {
     const location = this.records.get(record);
     assert(location !== undefined, 'a live entry must be in a retained record', { record });

@@ -35,7 +35,7 @@ const maxSpareBuffers = 64;
  * single larger entry. The limit is low because a record's blocks can be reused only after all of its entries
  * have been compacted.
  */
-const maxRecordBlocks = 8;
+export const maxRecordBlocks = 8;
 /**
  * Maximum number of log entries in a record that spans several blocks. Their descriptors must all fit into
  * its first block.

@@ -165,6 +165,11 @@ export class LogFile {
     return this.state.replica(partition);
   }
 
+  /** Returns the in-memory log state of all replicas, like {@link replica}. */
+  replicas(): Readonly<ReplicaLogState>[] {
+    return this.state.all();
+  }
+
   /** The allocator of the file's blocks. Callers may use it only to read statistics and to shrink the file. */
   get slots(): LogBlockAllocator {
     return this.state.slots;

@@ -9,6 +9,8 @@ const usageMetrics = [
   ['worker memory', 'worker', 'process_resident_memory_bytes'],
   ['operator memory', 'operator', 'process_resident_memory_bytes'],
   ['worker disk', 'worker', 'kvorum_store_file_bytes'],
+  // In the total, the constant size of the WALs would hide the growth of this file.
+  ['worker log file', 'worker', 'kvorum_store_file_bytes{file="log"'],
 ] as const;
 /** Exit codes of an uncaught exception and of an abort. No injected fault causes them. */
 const crashCodes = [1, 134];

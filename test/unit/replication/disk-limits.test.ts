@@ -233,3 +233,25 @@ it('a worker whose table cannot grow reports a full disk until it has applied it
   compact(a);
   expect(admitted(a, { put: put('other') })).toEqual(['put']);
 });
+
+it.each([
+  { lastSeq: 10, bytesPerEntry: 100, ageMs: 100_000, compactedSeq: 0 },
+  { lastSeq: 2, bytesPerEntry: 4_000, ageMs: 100_000, compactedSeq: 0 },
+  { lastSeq: 10, bytesPerEntry: 4_000, ageMs: 100_000, compactedSeq: 8 },
+  { lastSeq: 10, bytesPerEntry: 4_000, ageMs: 60_000, compactedSeq: 0 },
+])(
+  'the history budget counts the measured disk space of entries, except recent ones: %j',
+  ({ ageMs, compactedSeq, ...estimate }) => {
+    const a = serving({}, { historyBytes: 12_000 });
+    for (let index = 0; index < 10; index += 1) submit(a, put(`key${index}`));
+    a.from('b', a.ackMessage(2, 10));
+    a.pass(100);
+    a.settle();
+    a.diskMeasured({ freeBytes: totalBytes, logSpace: new Map([[0, estimate]]) });
+    compact(a);
+    a.pass(ageMs);
+    // Logs are compacted at checkpoints, which only follow writes.
+    submit(a, put('later'));
+    expect(compact(a)).toBe(compactedSeq);
+  },
+);
