@@ -54,7 +54,12 @@ it.each(['gone too', 'still there'])(
     for (const number of workers) running.restore(`snapshot-${number}`, `worker-${number}`);
     if (document === 'gone too') rmSync(running.of('controller'), { recursive: true, force: true });
     running.startController();
-    for (const number of workers) running.startWorker(number);
+    // Without the ring, only worker 3 has evidence of the rollback. The others must not form a quorum before it runs.
+    for (const number of [3, 2]) running.startWorker(number);
+    await running.until('the rollback is detected', () =>
+      /its disk (is stale|lost acknowledged writes)/.test(running.logOf('controller')),
+    );
+    running.startWorker(1);
     const offered = (state: ClusterState) => state.unconfirmedDataLoss;
     await running.until('the data loss is reported', (state) => offered(state) !== null);
     // Partitions are added to the report one at a time, as their failovers fail.
