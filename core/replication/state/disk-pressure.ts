@@ -23,6 +23,7 @@ import {
   type DiskLevel,
   type WriteClass,
 } from '../../protocol/model/write-class.js';
+import type { LogSpaceEstimate } from './history-quota.js';
 import type { LeaderState } from './leader.js';
 
 /** The parts of `ReplicaContext` that `DiskPressure` uses. */
@@ -99,14 +100,6 @@ const transactionBytesLeast = 1024 * 1024;
  */
 const announceIntervalMs = 1_000;
 const announcementTtlMs = 5_000;
-
-/** The disk space that the log of one partition keeps in use. */
-export interface LogSpaceEstimate {
-  /** The last entry that was measured. Later ones may be packed much more densely. */
-  lastSeq: number;
-  /** The average per entry. It is too low if entries exceed 32 KiB. */
-  bytesPerEntry: number;
-}
 
 /** Space usage inside the database files. */
 export interface DatabaseFileUsage {

@@ -22,6 +22,31 @@ export function historyQuotaPerLog(logBytes: readonly number[], bytesMax: number
 }
 
 /**
+ * The disk space that a log kept in use when it was sampled. It is given by position, because old entries can need
+ * hundreds of times as much as new ones. Entries above 32 KiB are underestimated.
+ */
+export interface LogSpaceEstimate {
+  baseSeq: number;
+  /** Number of entries per sample. It is at least 1, and can be fractional. */
+  step: number;
+  /** Element `i` is the space of the entries after position `baseSeq + i * step`, in bytes. The last one is 0. */
+  bytesAfter: readonly number[];
+}
+
+/** The estimate for a log that has not been sampled. */
+export const unknownLogSpace: LogSpaceEstimate = { baseSeq: 0, step: 1, bytesAfter: [0] };
+
+/** Returns the disk space of the sampled entries after `seq`, in bytes. */
+export function diskBytesAfter({ baseSeq, step, bytesAfter }: LogSpaceEstimate, seq: number): number {
+  return bytesAfter[Math.max(0, Math.round((seq - baseSeq) / step))] ?? 0;
+}
+
+/** Returns the lowest position after which the sampled entries use at most `quota` bytes of disk space. */
+export function seqForDiskQuota({ baseSeq, step, bytesAfter }: LogSpaceEstimate, quota: number): number {
+  return baseSeq + Math.round(step * bytesAfter.findIndex((bytes) => bytes <= quota));
+}
+
+/**
  * Age up to which log entries are retained beyond the quota, in milliseconds. The cursor of an idle watch is up to
  * a minute old, and must stay valid during a failover.
  */

@@ -14,7 +14,15 @@ import { isRuleEnabled } from '../../safety-rules.js';
 import { slowestArchiveCursorSeq, archiveRetentionBytesMax } from '../state/archive-cursors.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { DiskSpace } from '../state/disk-pressure.js';
-import { historyQuotaPerLog, LogAgeTracker, recentHistoryFactor } from '../state/history-quota.js';
+import {
+  historyQuotaPerLog,
+  LogAgeTracker,
+  recentHistoryFactor,
+  diskBytesAfter,
+  seqForDiskQuota,
+  unknownLogSpace,
+  type LogSpaceEstimate,
+} from '../state/history-quota.js';
 import { unindexAppliedEntries } from '../state/leader.js';
 import { releaseAppliedEntries, sumEntryBytesUpToSeq, type Replica } from '../state/replica.js';
 import { LogApplySchedule } from './apply-schedule.js';
@@ -398,10 +406,8 @@ export class LogEntryApplier {
     return retentionPerPartition(limits.maxLogBytesPerPartition, ring?.partitionCount ?? 1);
   }
 
-  /** Returns the disk space that a log uses, which far exceeds its size if its entries are scattered. */
-  private diskBytesOf({ partition, log: { bytes, durable } }: Replica): number {
-    const { lastSeq = 0, bytesPerEntry = 0 } = this.logSpace?.get(partition) ?? {};
-    return Math.max(bytes, bytesPerEntry * (Math.min(lastSeq, durable.lastSeq) - durable.baseSeq));
+  private spaceOf(partition: number): LogSpaceEstimate {
+    return this.logSpace?.get(partition) ?? unknownLogSpace;
   }
 
   private shareHistory(): void {
@@ -410,7 +416,9 @@ export class LogEntryApplier {
     this.allLogsBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
     // Stay well below the disk and partition limits, because a log that exceeds one loses all its history.
     const budget = Math.min(limits.historyBytes, diskPressure.logBytesMax / 2 / (1 + recentHistoryFactor));
-    const diskSizes = Array.from(replicas.values(), (replica) => this.diskBytesOf(replica));
+    const diskSizes = Array.from(replicas.values(), ({ partition, log }) =>
+      Math.max(log.bytes, diskBytesAfter(this.spaceOf(partition), log.durable.baseSeq)),
+    );
     const quota = historyQuotaPerLog(diskSizes, budget);
     this.historyBytes = Math.min(quota, this.maxLogBytes / 2);
     const recentSizes = Array.from(replicas.values(), ({ partition, log: { bytes, durable } }) => {
@@ -433,7 +441,10 @@ export class LogEntryApplier {
     const { diskPressure, replicas } = this.context;
     // The other half is for the backlog of backups and the log archive.
     const affordableSeq = seqForQuota(replica, diskPressure.retentionBytesMax / 2 / replicas.size);
-    const quotaSeq = seqForQuota(replica, this.historyBytes, this.diskBytesOf(replica));
+    const quotaSeq = Math.max(
+      seqForQuota(replica, this.historyBytes),
+      seqForDiskQuota(this.spaceOf(replica.partition), this.historyBytes),
+    );
     return Math.max(affordableSeq, Math.min(quotaSeq, recentSeq));
   }
 
@@ -485,9 +496,8 @@ export function acknowledgedPositions(replica: Replica): AcknowledgedPosition[] 
   return all.sort((a, b) => b.epoch - a.epoch || b.seq - a.seq).slice(0, acksMax);
 }
 
-/** Returns the position after which a log has `quota` of its `bytes`, estimated from the average entry size. */
-function seqForQuota({ log }: Replica, quota: number, bytes = log.bytes): number {
-  const { durable } = log;
+/** Returns the position after which a log has `quota` bytes, estimated from the average entry size. */
+function seqForQuota({ log: { bytes, durable } }: Replica, quota: number): number {
   const held = durable.lastSeq - durable.baseSeq;
   return bytes <= quota ? durable.baseSeq : durable.lastSeq - Math.floor((held * quota) / bytes);
 }

@@ -4,7 +4,7 @@
  * Partitions share blocks but are compacted separately, so a small entry of a quiet partition can be the only one
  * that keeps a block in use. The space of a record is therefore divided among its remaining entries.
  */
-import type { LogSpaceEstimate } from '../../../core/replication/state/disk-pressure.js';
+import type { LogSpaceEstimate } from '../../../core/replication/state/history-quota.js';
 import { blockBytes, maxRecordBlocks } from './log-block.js';
 import type { ReplicaLogState } from './log-commands.js';
 import type { LogFile } from './log-file.js';
@@ -33,13 +33,17 @@ export class LogSpaceSampler {
   private measure({ baseSeq, index }: Readonly<ReplicaLogState>): LogSpaceEstimate {
     const entries = index.lastSeq - baseSeq;
     const samples = Math.min(entries, samplesMax);
-    let blocks = 0;
-    for (let sample = 0; sample < samples; sample += 1) {
-      const offset = Math.floor(((sample + ((sample * goldenRatio) % 1)) * entries) / samples);
+    const step = Math.max(1, entries / samplesMax);
+    const bytesAfter = [0];
+    let bytes = 0;
+    for (let sample = samples - 1; sample >= 0; sample -= 1) {
+      const offset = Math.floor((sample + ((sample * goldenRatio) % 1)) * step);
       const [record] = index.lookup(baseSeq + 1 + offset, 1);
-      // A larger record is filled by one entry, which would distort the average of a sample.
-      if (record !== undefined) blocks += Math.min(maxRecordBlocks, this.file.slots.blocksPerEntry(record));
+      const blocks = record === undefined ? 0 : this.file.slots.blocksPerEntry(record);
+      // A larger record is filled by one entry, which is not representative of its neighbors.
+      bytes += Math.min(maxRecordBlocks, blocks) * blockBytes * step;
+      bytesAfter.push(bytes);
     }
-    return { lastSeq: index.lastSeq, bytesPerEntry: (blocks * blockBytes) / Math.max(1, samples) };
+    return { baseSeq, step, bytesAfter: bytesAfter.reverse() };
   }
 }

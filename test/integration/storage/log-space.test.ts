@@ -1,5 +1,10 @@
 /** Tests that a local store reports the disk space that the entries of each partition keep in use. */
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import {
+  diskBytesAfter,
+  seqForDiskQuota,
+  unknownLogSpace,
+} from '../../../core/replication/state/history-quota.js';
 import { blockBytes } from '../../../node/storage/log/log-block.js';
 import { samplingRounds } from '../../../node/storage/log/log-space-sampler.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
@@ -19,10 +24,12 @@ afterEach(async () => {
   removeTempDirectory(directory);
 });
 
-function bytesPerEntry(partition: number): number {
+function spaceOf(partition: number) {
   for (let round = 1; round < samplingRounds; round += 1) store.space();
-  return store.space().logSpace?.get(partition)?.bytesPerEntry ?? NaN;
+  return store.space().logSpace?.get(partition) ?? unknownLogSpace;
 }
+
+const bytesOf = (partition: number) => diskBytesAfter(spaceOf(partition), 0);
 
 it.each([
   { busyBytes: 200, busyEntries: 20, blocks: 1 },
@@ -35,9 +42,14 @@ it.each([
       const busy = Array.from({ length: busyEntries }, () => entryOfSize((busySeq += 1), busyBytes));
       await submitDone(store, [append(1, 5, busy), append(2, 5, [entryOfSize(seq, 200)])]);
     }
-    expect(busySeq * bytesPerEntry(1) + 50 * bytesPerEntry(2)).toBeCloseTo(store.space().keptInLogBytes);
+    expect(bytesOf(1) + bytesOf(2)).toBeCloseTo(store.space().keptInLogBytes);
     await submitDone(store, [{ type: 'trim', partition: 1, throughSeq: busySeq }]);
-    expect([bytesPerEntry(1), bytesPerEntry(2)]).toEqual([0, blocks * blockBytes]);
+    expect([bytesOf(1), bytesOf(2)]).toEqual([0, 50 * blocks * blockBytes]);
+
+    // A densely packed burst must not change the cost of the oldest entries.
+    const burst = Array.from({ length: 900 }, (_, index) => entryOfSize(51 + index, 200));
+    await submitDone(store, [append(2, 5, burst)]);
+    expect(seqForDiskQuota(spaceOf(2), bytesOf(2) - 9.5 * blocks * blockBytes)).toBe(10);
   },
 );
 
@@ -45,5 +57,5 @@ it('estimates a long log within 10% if its entry sizes repeat at the sampling in
   const count = 2_048;
   for (let seq = 1; seq < count; seq += 2)
     await submitDone(store, [append(1, 5, [entryOfSize(seq, 200), entryOfSize(seq + 1, 9_000)])]);
-  expect(Math.abs((count * bytesPerEntry(1)) / store.space().keptInLogBytes - 1)).toBeLessThan(0.1);
+  expect(Math.abs(bytesOf(1) / store.space().keptInLogBytes - 1)).toBeLessThan(0.1);
 });

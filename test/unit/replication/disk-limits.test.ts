@@ -237,11 +237,13 @@ it('a worker whose table cannot grow reports a full disk until it has applied it
 it.each([
   { lastSeq: 10, bytesPerEntry: 100, ageMs: 100_000, compactedSeq: 0 },
   { lastSeq: 2, bytesPerEntry: 4_000, ageMs: 100_000, compactedSeq: 0 },
-  { lastSeq: 10, bytesPerEntry: 4_000, ageMs: 100_000, compactedSeq: 8 },
+  { lastSeq: 10, bytesPerEntry: 4_000, ageMs: 100_000, compactedSeq: 7 },
   { lastSeq: 10, bytesPerEntry: 4_000, ageMs: 60_000, compactedSeq: 0 },
 ])(
   'the history budget counts the measured disk space of entries, except recent ones: %j',
-  ({ ageMs, compactedSeq, ...estimate }) => {
+  ({ lastSeq, bytesPerEntry, ageMs, compactedSeq }) => {
+    const bytesAfter = Array.from({ length: lastSeq + 1 }, (_, seq) => (lastSeq - seq) * bytesPerEntry);
+    const estimate = { baseSeq: 0, step: 1, bytesAfter };
     const a = serving({}, { historyBytes: 12_000 });
     for (let index = 0; index < 10; index += 1) submit(a, put(`key${index}`));
     a.from('b', a.ackMessage(2, 10));
