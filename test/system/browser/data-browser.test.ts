@@ -248,15 +248,19 @@ describeWith('chromium')('the data browser', () => {
     // A read that was sent before the edit started returns after it.
     let release = (): void => undefined;
     const held = new Promise<void>((resolve) => (release = resolve));
+    let isHolding = false;
+    await page.route(/v1\/kv/, async (route) => {
+      const response = await route.fetch();
+      if ((await response.text()) === 'theirs') {
+        isHolding = true;
+        await held;
+      }
+      await route.fulfill({ response });
+    });
     await page.goto(`${cluster.workerUrl(0)}/ui/${addressOf('raced')}`);
     await shown(page).getByText('at first').waitFor();
-    await page.route(/v1\/kv/, async (route) => {
-      await held;
-      await route.continue();
-    });
-    const requested = page.waitForRequest(/v1\/kv/);
     await put('raced', 'theirs');
-    await requested;
+    await until(() => isHolding);
     await button(page, 'Edit').click();
     await page.getByLabel('Value', { exact: true }).fill('mine');
     release();
@@ -264,6 +268,7 @@ describeWith('chromium')('the data browser', () => {
     await button(page, 'Save').click();
     await page.getByText('Your change was not saved').waitFor();
     expect(await valueOf('raced')).toBe('theirs');
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
   });
 
   it('the data browser asks for confirmation before discarding unsaved changes', async () => {
