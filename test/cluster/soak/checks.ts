@@ -32,8 +32,12 @@ export function peaksByThird(series: readonly number[]): number[] {
   return [0, 1, 2].map((index) => Math.max(0, ...series.slice(index * third, (index + 1) * third)));
 }
 
-/** Returns whether the last third of a series is at most 15% above its earlier peak. Linear growth adds 50%. */
+/**
+ * Returns whether the last third of a series is at most 15% above its earlier peak, and the peaks do not rise by
+ * more than 5% twice in a row. The second rule detects steady growth on top of a large constant.
+ */
 export function levelsOff(series: readonly number[]): boolean {
   const [first = 0, second = 0, last = 0] = peaksByThird(series);
-  return last > 0 && last <= 1.15 * Math.max(first, second);
+  const keepsRising = second > 1.05 * first && last > 1.05 * second;
+  return last > 0 && !keepsRising && last <= 1.15 * Math.max(first, second);
 }
