@@ -11,8 +11,8 @@ export interface ArchiveCursor {
 }
 
 /**
- * Total log size per worker, in bytes, above which compaction no longer waits for backup and log archive
- * readers that lag by more than their partition's share of it. It prevents a stalled reader from filling the disk.
+ * Total size of a worker's unread entries, in bytes, above which compaction no longer waits for the backup and log
+ * archive readers that lag the most.
  */
 export const archiveRetentionBytesMax = 256 * 1024 * 1024;
 

@@ -177,7 +177,7 @@ export class DiskPressure {
     return this.keptInLogBytes > this.logBytesMax || this.isCritical;
   }
 
-  /** The bytes that all logs may retain for watches, backups and the log archive, or Infinity if space is ample. */
+  /** The disk space that all logs may use for backups and the log archive, or Infinity if space is ample. */
   get retentionBytesMax(): number {
     if (this.isHigh) return retentionShare.full * this.reserveSize;
     return this.isScarce || this.isLogTooLarge ? retentionShare.scarce * this.reserveSize : Infinity;

@@ -4,7 +4,12 @@
  *
  * These entries are no longer needed for replication. They are kept so that watchers can read past changes,
  * and so that log archiving can continue without a gap on another worker.
+ *
+ * A small entry can occupy a whole block of the log file, so budgets that protect the disk count disk space. Those
+ * for recent and unarchived entries count entry sizes, so that users can derive them from their write rate. The disk
+ * budget overrides them when space is short.
  */
+import { archiveRetentionBytesMax } from './archive-cursors.js';
 
 /**
  * Returns the number of bytes that each log may retain so that the total does not exceed `bytesMax`, or
@@ -33,17 +38,90 @@ export interface LogSpaceEstimate {
   bytesAfter: readonly number[];
 }
 
-/** The estimate for a log that has not been sampled. */
-export const unknownLogSpace: LogSpaceEstimate = { baseSeq: 0, step: 1, bytesAfter: [0] };
-
-/** Returns the disk space of the sampled entries after `seq`, in bytes. */
-export function diskBytesAfter({ baseSeq, step, bytesAfter }: LogSpaceEstimate, seq: number): number {
-  return bytesAfter[Math.max(0, Math.round((seq - baseSeq) / step))] ?? 0;
+/** A log with the entries after `baseSeq`, up to and including `lastSeq`. */
+export interface RetainedLog {
+  baseSeq: number;
+  lastSeq: number;
+  /** Total size of the entries. */
+  bytes: number;
+  /** Undefined until the log has been sampled. */
+  space: LogSpaceEstimate | undefined;
+  /** Position up to which no entry is recent. */
+  oldSeq: number;
+  /** Position of the slowest backup or log archiver, or Infinity if there is none. */
+  readSeq: number;
 }
 
-/** Returns the lowest position after which the sampled entries use at most `quota` bytes of disk space. */
-export function seqForDiskQuota({ baseSeq, step, bytesAfter }: LogSpaceEstimate, quota: number): number {
-  return baseSeq + Math.round(step * bytesAfter.findIndex((bytes) => bytes <= quota));
+/** Limits in bytes. All but `partitionBytesMax` apply to the total of a worker's logs. */
+export interface RetentionBudgets {
+  historyBytes: number;
+  /** Sizes above which one log, or all of them, lose their history. */
+  partitionBytesMax: number;
+  logBytesMax: number;
+  /** Disk space for unread entries. History may use half as much again. It is Infinity unless space is short. */
+  retentionBytesMax: number;
+}
+
+/** The positions up to which a log's readers allow it to be compacted. */
+export interface RetentionPlan {
+  historySeq(log: RetainedLog): number;
+  /** Returns Infinity if there is no backup or log archiver, or if its backlog exceeds its quota. */
+  archiveSeq(log: RetainedLog): number;
+}
+
+/** Returns the estimated size of the entries after `seq`, in bytes. It does not increase with `seq`. */
+type Measure = (log: RetainedLog, seq: number) => number;
+
+const entryBytes: Measure = ({ baseSeq, lastSeq, bytes }, seq) => {
+  const count = lastSeq - Math.max(baseSeq, seq);
+  return count > 0 ? (bytes * count) / (lastSeq - baseSeq) : 0;
+};
+
+const diskBytes: Measure = (log, seq) => {
+  const { space, baseSeq } = log;
+  if (space === undefined) return entryBytes(log, seq);
+  const sample = Math.round(Math.max(0, Math.max(baseSeq, seq) - space.baseSeq) / space.step);
+  return Math.max(entryBytes(log, seq), space.bytesAfter[sample] ?? 0);
+};
+
+/** Returns the lowest position after which a log has at most `quota` bytes. */
+function seqForQuota(log: RetainedLog, measure: Measure, quota: number): number {
+  let { baseSeq: low, lastSeq: high } = log;
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    if (measure(log, middle) <= quota) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
+
+/** Divides each budget among all logs of a worker. */
+export function planRetention(logs: readonly RetainedLog[], budgets: RetentionBudgets): RetentionPlan {
+  const share = (measure: Measure, after: 'baseSeq' | 'oldSeq' | 'readSeq', bytesMax: number) => {
+    const sizes = logs.map((log) => measure(log, log[after]));
+    return historyQuotaPerLog(sizes, bytesMax);
+  };
+  // Stay well below the limits at which a log loses all its history.
+  const budget = Math.min(budgets.historyBytes, budgets.logBytesMax / 2 / (1 + recentHistoryFactor));
+  const quotaMax = budgets.partitionBytesMax / 2;
+  const latest = Math.min(quotaMax, share(diskBytes, 'baseSeq', budget));
+  const recent = Math.min(quotaMax, share(entryBytes, 'oldSeq', recentHistoryFactor * budget));
+  const affordable = share(diskBytes, 'baseSeq', budgets.retentionBytesMax / 2);
+  // Only unread entries count, so that a log that is large because a follower is down does not affect its readers.
+  const backlog = share(entryBytes, 'readSeq', archiveRetentionBytesMax);
+  const affordableBacklog = share(diskBytes, 'readSeq', budgets.retentionBytesMax);
+  return {
+    historySeq(log) {
+      const recentSeq = Math.max(log.oldSeq, seqForQuota(log, entryBytes, recent));
+      const wantedSeq = Math.min(recentSeq, seqForQuota(log, diskBytes, latest));
+      return Math.max(wantedSeq, seqForQuota(log, diskBytes, affordable));
+    },
+    archiveSeq(log) {
+      const fits =
+        entryBytes(log, log.readSeq) <= backlog && diskBytes(log, log.readSeq) <= affordableBacklog;
+      return fits ? log.readSeq : Infinity;
+    },
+  };
 }
 
 /**
@@ -52,8 +130,8 @@ export function seqForDiskQuota({ baseSeq, step, bytesAfter }: LogSpaceEstimate,
  */
 const recentHistoryMs = 90_000;
 const sampleIntervalMs = 10_000;
-/** The budget for recent entries, as a multiple of `historyBytes`. Both together stay below the archive's limit. */
-export const recentHistoryFactor = 2;
+/** The budget for recent entries, as a multiple of `historyBytes`. */
+const recentHistoryFactor = 2;
 
 /** Samples the positions of the logs over time, because entries have no timestamp. */
 export class LogAgeTracker {

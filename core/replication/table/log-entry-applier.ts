@@ -11,17 +11,14 @@ import type { AcknowledgedPosition } from '../../protocol/messages/log-writer-co
 import { oldestDataFormat } from '../../ring/data-format.js';
 import { localStoreKey, type WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { slowestArchiveCursorSeq, archiveRetentionBytesMax } from '../state/archive-cursors.js';
+import { slowestArchiveCursorSeq } from '../state/archive-cursors.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { DiskSpace } from '../state/disk-pressure.js';
 import {
-  historyQuotaPerLog,
   LogAgeTracker,
-  recentHistoryFactor,
-  diskBytesAfter,
-  seqForDiskQuota,
-  unknownLogSpace,
-  type LogSpaceEstimate,
+  planRetention,
+  type RetainedLog,
+  type RetentionPlan,
 } from '../state/history-quota.js';
 import { unindexAppliedEntries } from '../state/leader.js';
 import { releaseAppliedEntries, sumEntryBytesUpToSeq, type Replica } from '../state/replica.js';
@@ -93,13 +90,7 @@ export class LogEntryApplier {
    */
   private bytesAtMost = 0;
   private countedAt = -Infinity;
-  /** Bytes of disk space that each log may use for watches and version history. */
-  private historyBytes = Infinity;
-  /** Bytes of recent entries that each log may retain, even if they exceed `historyBytes`. */
-  private recentHistoryBytes = Infinity;
   private readonly ages = new LogAgeTracker();
-  /** Total size of all logs at the latest checkpoint. */
-  private allLogsBytes = 0;
   private logSpace: DiskSpace['logSpace'];
 
   constructor(private readonly context: ReplicaContext) {
@@ -185,8 +176,7 @@ export class LogEntryApplier {
     const { diskPressure, replicas } = this.context;
     diskPressure.recordMeasurement(space, this.unappliedBytes(space));
     this.logSpace = space.logSpace;
-    if (diskPressure.isLogTooLarge || diskPressure.isHigh)
-      for (const replica of replicas.values()) this.trim(replica);
+    if (diskPressure.isLogTooLarge || diskPressure.isHigh) this.compact(replicas.values());
   }
 
   /** Returns the space that the entries in memory need in the table, or an upper bound if space is ample. */
@@ -374,15 +364,15 @@ export class LogEntryApplier {
     const commits = () =>
       new Map(Array.from(replicas.values(), ({ partition, log }) => [partition, log.commitSeq]));
     const hasAged = this.ages.advance(now, commits);
-    this.shareHistory();
+    const checkpointed: Replica[] = [];
     for (const { partition, seq } of positions) {
       const replica = this.context.replicas.get(partition);
       if (replica === undefined || replica.tableBusy || replica.deleting || replica.stalled) continue;
       replica.log.markCheckpointed(seq);
-      this.trim(replica);
+      checkpointed.push(replica);
     }
     // The history of a partition without new writes also ages.
-    if (hasAged) for (const replica of replicas.values()) this.trim(replica);
+    this.compact(hasAged ? replicas.values() : checkpointed);
     this.persistCommits(positions);
   }
 
@@ -406,62 +396,31 @@ export class LogEntryApplier {
     return retentionPerPartition(limits.maxLogBytesPerPartition, ring?.partitionCount ?? 1);
   }
 
-  private spaceOf(partition: number): LogSpaceEstimate {
-    return this.logSpace?.get(partition) ?? unknownLogSpace;
+  private retainedLog(replica: Replica): RetainedLog {
+    const { partition, log } = replica;
+    return {
+      baseSeq: log.durable.baseSeq,
+      lastSeq: log.durable.lastSeq,
+      bytes: log.bytes,
+      space: this.logSpace?.get(partition),
+      oldSeq: this.ages.oldSeq(partition),
+      readSeq: slowestArchiveCursorSeq(replica),
+    };
   }
 
-  private shareHistory(): void {
+  private compact(selected: Iterable<Replica>): void {
     const { limits, replicas, diskPressure } = this.context;
-    const sizes = Array.from(replicas.values(), ({ log }) => log.bytes);
-    this.allLogsBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
-    // Stay well below the disk and partition limits, because a log that exceeds one loses all its history.
-    const budget = Math.min(limits.historyBytes, diskPressure.logBytesMax / 2 / (1 + recentHistoryFactor));
-    const diskSizes = Array.from(replicas.values(), ({ partition, log }) =>
-      Math.max(log.bytes, diskBytesAfter(this.spaceOf(partition), log.durable.baseSeq)),
-    );
-    const quota = historyQuotaPerLog(diskSizes, budget);
-    this.historyBytes = Math.min(quota, this.maxLogBytes / 2);
-    const recentSizes = Array.from(replicas.values(), ({ partition, log: { bytes, durable } }) => {
-      const recent = durable.lastSeq - Math.max(durable.baseSeq, this.ages.oldSeq(partition));
-      return recent > 0 ? (bytes * recent) / (durable.lastSeq - durable.baseSeq) : 0;
+    const logs = Array.from(replicas.values(), (replica) => this.retainedLog(replica));
+    const plan = planRetention(logs, {
+      historyBytes: limits.historyBytes,
+      partitionBytesMax: this.maxLogBytes,
+      logBytesMax: diskPressure.logBytesMax,
+      retentionBytesMax: diskPressure.retentionBytesMax,
     });
-    const recentQuota = historyQuotaPerLog(recentSizes, recentHistoryFactor * budget);
-    this.recentHistoryBytes = Math.min(recentQuota, this.maxLogBytes / 2);
+    for (const replica of selected) this.trim(replica, plan);
   }
 
-  /**
-   * Returns the position up to which a log can be compacted while keeping its quota of history for watchers
-   * and the log archive.
-   */
-  private historySeq(replica: Replica): number {
-    const recentSeq = Math.max(
-      this.ages.oldSeq(replica.partition),
-      seqForQuota(replica, this.recentHistoryBytes),
-    );
-    const { diskPressure, replicas } = this.context;
-    // The other half is for the backlog of backups and the log archive.
-    const affordableSeq = seqForQuota(replica, diskPressure.retentionBytesMax / 2 / replicas.size);
-    const quotaSeq = Math.max(
-      seqForQuota(replica, this.historyBytes),
-      seqForDiskQuota(this.spaceOf(replica.partition), this.historyBytes),
-    );
-    return Math.max(affordableSeq, Math.min(quotaSeq, recentSeq));
-  }
-
-  /**
-   * Returns the highest position up to which the log can be compacted without removing entries that a backup
-   * or log archiver has not read yet. Returns Infinity (no restriction) if there is no such reader, or if
-   * its backlog is too large for the disk.
-   */
-  private archiveSeq(replica: Replica): number {
-    const bytesMax = Math.min(archiveRetentionBytesMax, this.context.diskPressure.retentionBytesMax);
-    const readSeq = slowestArchiveCursorSeq(replica);
-    // The logs can also be large because a follower is down, which must not affect a reader that keeps up.
-    const keepsUp = readSeq >= seqForQuota(replica, bytesMax / this.context.replicas.size);
-    return keepsUp || this.allLogsBytes <= bytesMax ? readSeq : Infinity;
-  }
-
-  private trim(replica: Replica): void {
+  private trim(replica: Replica, plan: RetentionPlan): void {
     if (replica.tableBusy || replica.deleting || replica.stalled) return;
     const { diskPressure, peers } = this.context;
     const { log } = replica;
@@ -471,8 +430,9 @@ export class LogEntryApplier {
     // that connected peers need, so that only disconnected peers require a snapshot.
     const neededSeq = diskPressure.isHigh ? connectedPeersSeq(replica, peers) : fullyReplicatedSeq(replica);
     const kept = isTooLarge ? pinnedSeq(replica, !diskPressure.isLogTooLarge) : neededSeq;
-    const historySeq = isTooLarge || diskPressure.isHigh ? Infinity : this.historySeq(replica);
-    const throughSeq = Math.min(log.checkpointedSeq, kept, historySeq, this.archiveSeq(replica));
+    const retained = this.retainedLog(replica);
+    const historySeq = isTooLarge || diskPressure.isHigh ? Infinity : plan.historySeq(retained);
+    const throughSeq = Math.min(log.checkpointedSeq, kept, historySeq, plan.archiveSeq(retained));
     if (throughSeq <= baseSeq) return;
     log.trim(throughSeq);
     this.context.submit({ type: 'trim', partition: replica.partition, throughSeq }, () =>
@@ -494,12 +454,6 @@ export function acknowledgedPositions(replica: Replica): AcknowledgedPosition[] 
   const all = [...acks.values()];
   if (all.length <= acksMax) return all;
   return all.sort((a, b) => b.epoch - a.epoch || b.seq - a.seq).slice(0, acksMax);
-}
-
-/** Returns the position after which a log has `quota` bytes, estimated from the average entry size. */
-function seqForQuota({ log: { bytes, durable } }: Replica, quota: number): number {
-  const held = durable.lastSeq - durable.baseSeq;
-  return bytes <= quota ? durable.baseSeq : durable.lastSeq - Math.floor((held * quota) / bytes);
 }
 
 /** Returns the position that all voters and learners have reached. */

@@ -1,10 +1,6 @@
 /** Tests that a local store reports the disk space that the entries of each partition keep in use. */
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import {
-  diskBytesAfter,
-  seqForDiskQuota,
-  unknownLogSpace,
-} from '../../../core/replication/state/history-quota.js';
+import { planRetention, type RetainedLog } from '../../../core/replication/state/history-quota.js';
 import { blockBytes } from '../../../node/storage/log/log-block.js';
 import { samplingRounds } from '../../../node/storage/log/log-space-sampler.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
@@ -26,10 +22,10 @@ afterEach(async () => {
 
 function spaceOf(partition: number) {
   for (let round = 1; round < samplingRounds; round += 1) store.space();
-  return store.space().logSpace?.get(partition) ?? unknownLogSpace;
+  return store.space().logSpace?.get(partition);
 }
 
-const bytesOf = (partition: number) => diskBytesAfter(spaceOf(partition), 0);
+const bytesOf = (partition: number) => spaceOf(partition)?.bytesAfter[0] ?? NaN;
 
 it.each([
   { busyBytes: 200, busyEntries: 20, blocks: 1 },
@@ -49,7 +45,20 @@ it.each([
     // A densely packed burst must not change the cost of the oldest entries.
     const burst = Array.from({ length: 900 }, (_, index) => entryOfSize(51 + index, 200));
     await submitDone(store, [append(2, 5, burst)]);
-    expect(seqForDiskQuota(spaceOf(2), bytesOf(2) - 9.5 * blocks * blockBytes)).toBe(10);
+    const log: RetainedLog = {
+      baseSeq: 0,
+      lastSeq: 950,
+      bytes: 950 * 200,
+      space: spaceOf(2),
+      oldSeq: 950,
+      readSeq: Infinity,
+    };
+    const historyBytes = bytesOf(2) - 9.5 * blocks * blockBytes;
+    const unlimited = { partitionBytesMax: Infinity, logBytesMax: Infinity, retentionBytesMax: Infinity };
+    const throughSeq = planRetention([log], { ...unlimited, historyBytes }).historySeq(log);
+    expect(throughSeq).toBe(10);
+    await submitDone(store, [{ type: 'trim', partition: 2, throughSeq }]);
+    expect(store.space().keptInLogBytes).toBeLessThanOrEqual(historyBytes);
   },
 );
 

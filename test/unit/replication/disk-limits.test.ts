@@ -210,6 +210,20 @@ describe('log compaction on a disk that is short of space', () => {
     expect(large).toBeGreaterThan(4);
   });
 
+  it.each([
+    { reader: 'history', freeBytes: 1.9 * smallReserve, readSeq: Infinity, compactedSeq: 8 },
+    { reader: 'a stalled backup', freeBytes: 0.9 * smallReserve, readSeq: 4, compactedSeq: 10 },
+  ])(
+    'counts the disk space of small entries that $reader retains',
+    ({ freeBytes, readSeq, compactedSeq }) => {
+      const a = withEntries(100);
+      retainLogAfterCursor(a.replica, { readSeq });
+      const bytesAfter = Array.from({ length: 11 }, (_, seq) => (10 - seq) * 200_000);
+      a.diskMeasured({ freeBytes, logSpace: new Map([[0, { baseSeq: 0, step: 1, bytesAfter }]]) });
+      expect(compact(a)).toBe(compactedSeq);
+    },
+  );
+
   it('retains the latest history until the disk is full', () => {
     const a = withEntries(90_000);
     a.diskMeasured({ freeBytes: 1.9 * smallReserve });
