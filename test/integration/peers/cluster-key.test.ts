@@ -122,7 +122,9 @@ describe('a worker that requires the cluster key from its peers', () => {
   });
 
   it('keeps its peers and accepts new ones during a flood of incomplete handshakes', async () => {
-    const [a, b, c] = [await startWorker('a'), await startWorker('b'), await startWorker('c')];
+    // A pause of the host must not close the first connection as idle.
+    const start = (id: string) => startWorker(id, { silentMs: 60_000 });
+    const [a, b, c] = [await start('a'), await start('b'), await start('c')];
     join(a, c);
     await until('the first peer', () => c.inbox.connected.length === 1);
     const hello = Buffer.from('16030100ff01', 'hex');
