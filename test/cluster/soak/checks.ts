@@ -26,18 +26,26 @@ export function findUnreportedOutage(
   });
 }
 
-/** Returns the peak of each third of a series. */
-export function peaksByThird(series: readonly number[]): number[] {
+function thirdsOf(series: readonly number[]): number[][] {
   const third = series.length / 3;
-  return [0, 1, 2].map((index) => Math.max(0, ...series.slice(index * third, (index + 1) * third)));
+  return [0, 1, 2].map((index) => series.slice(index * third, (index + 1) * third));
 }
 
-/**
- * Returns whether the last third of a series is at most 15% above its earlier peak, and the peaks do not rise by
- * more than 5% twice in a row. The second rule detects steady growth on top of a large constant.
- */
+/** Returns the peak of each third of a series. */
+export function peaksByThird(series: readonly number[]): number[] {
+  return thirdsOf(series).map((third) => Math.max(0, ...third));
+}
+
+/** Returns whether the median rises by more than 5% from each third to the next. Isolated spikes do not count. */
+function keepsRising(series: readonly number[]): boolean {
+  const [first = 0, second = 0, last = 0] = thirdsOf(series).map(
+    (third) => third.sort((a, b) => a - b)[Math.floor(third.length / 2)],
+  );
+  return second > 1.05 * first && last > 1.05 * second;
+}
+
+/** Returns whether a series has no steady growth, and its last third is at most 15% above its earlier peak. */
 export function levelsOff(series: readonly number[]): boolean {
   const [first = 0, second = 0, last = 0] = peaksByThird(series);
-  const keepsRising = second > 1.05 * first && last > 1.05 * second;
-  return last > 0 && !keepsRising && last <= 1.15 * Math.max(first, second);
+  return last > 0 && last <= 1.15 * Math.max(first, second) && !keepsRising(series);
 }
