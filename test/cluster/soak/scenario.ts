@@ -37,13 +37,15 @@ export async function soak(trial: Trial): Promise<void> {
     const rows = generateRows('kept/', 0, installation.disaster.keys).map(([key, value]) => ({ key, value }));
     const lines = [...rows, { end: true, rows: rows.length }].map((line) => `${JSON.stringify(line)}\n`);
     await kvorum(own, ['import', '-'], lines.join(''));
-    await runRounds(own, row);
+    const usage = await runRounds(own, row);
     const backups = await kubernetes.get<{ items: { status?: { phase?: string } }[] }>('kvorumbackups');
     const phases = backups.items.map(({ status }) => status?.phase);
     row.remarks.push(`scheduled backups: ${phases.join(', ')}`);
     if (!phases.includes('Completed')) row.problems.push('no scheduled backup has completed');
+    const hasPassed = row.problems.length === 0;
+    checkUsage(usage, hasPassed && installation.soakMinutes >= levelingMinutesMin, row);
     // The restore would delete the pods whose logs explain a failure.
-    if (row.problems.length === 0) await restoreToPointInTime(own, target, row);
+    if (hasPassed) await restoreToPointInTime(own, target, row);
   });
   trial.rows.push(...own.rows);
   await uninstall(own, { wait: false });
@@ -76,7 +78,8 @@ async function deployApplications(trial: Trial): Promise<ClientPod> {
   return pod;
 }
 
-async function runRounds(trial: Trial, row: Row): Promise<void> {
+/** Runs rounds until the time is up or one of them fails. Returns the samples of the resource usage. */
+async function runRounds(trial: Trial, row: Row): Promise<Observer['usage']> {
   const { kubernetes, installation, log } = trial;
   const seed = Number(process.env.KVORUM_TEST_SEED ?? 1);
   const pod = await deployApplications(trial);
@@ -113,11 +116,14 @@ async function runRounds(trial: Trial, row: Row): Promise<void> {
     ending.abort();
     await sampling;
   }
-  const isLongEnough = installation.soakMinutes >= levelingMinutesMin && now() >= endsAt;
-  for (const [name, series] of observer.usage) {
-    const note = isLongEnough ? '' : ' (too short to check)';
+  return observer.usage;
+}
+
+function checkUsage(usage: Observer['usage'], isFullRun: boolean, row: Row): void {
+  for (const [name, series] of usage) {
+    const note = isFullRun ? '' : ' (not checked)';
     row.remarks.push(`peak ${name} by third: ${peaksByThird(series).join(', ')} MiB${note}`);
-    if (isLongEnough && !levelsOff(series))
+    if (isFullRun && !levelsOff(series))
       row.problems.push(`the ${name} keeps growing: ${series.join(' ')} MiB`);
   }
 }
