@@ -39,7 +39,7 @@ async function status(options: ControllerLookupOptions): Promise<CommandOutcome>
     const backupLine = backup?.state === 'good' ? `${backup.message}\n` : '';
     const summary =
       restarts === null
-        ? ''
+        ? '\nFault tolerance and backups were not checked: no report from the controller (see --controller).\n'
         : `\n${describeFaultTolerance(restarts.faultTolerance)}.\n${restarts.summary}\n${backupLine}`;
     const table = `${formatTable([titles, ...rows])}${summary}`;
     const heading = `${view.message ?? view.phase} (reported by ${view.reportedBy})`;

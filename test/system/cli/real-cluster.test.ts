@@ -408,6 +408,7 @@ describe('the kvorum CLI with a real cluster', () => {
       faultTolerance: { current: 'worker', expected: 'worker' },
       findings: [],
     });
+    expect((await run(['status'])).stdout.toString()).toContain('backups were not checked');
     expect(await runJson('explain', 'key')).toMatchObject({ code: 0, findings: [] });
     process.kill(await cluster.pidOf('worker-3'), 'SIGKILL');
     const log = [{ nextStep: 'tail -n 20 kvorum-data/logs/worker-3.log' }];
