@@ -46,13 +46,16 @@ const floors: Record<WriteClass, number> = {
   update: 3 / 8,
   delete: 1 / 4,
 };
-/** Free fraction of the reserve below which the log and both WALs return all unused space to the disk. */
-export const scarceReserveShare = 3 / 4;
 /**
  * Factor by which free space must exceed a threshold before disk pressure is considered over. It keeps the
  * pressure level from flapping with every checkpoint.
  */
 const hysteresis = 1.5;
+/**
+ * Multiple of the reserve below which the log and both WALs return all unused space to the disk. If it were
+ * lower, their unused space could keep writes from resuming.
+ */
+export const scarceReserveShare = hysteresis;
 /**
  * Thresholds on the disk space available to the replication log, as fractions of the disk reserve (the free
  * space that a worker tries to keep). Puts are rejected when the space falls below `reject`, and accepted
@@ -179,8 +182,14 @@ export class DiskPressure {
 
   /** The disk space that all logs may use for backups and the log archive, or Infinity if space is ample. */
   get retentionBytesMax(): number {
-    if (this.isHigh) return retentionShare.full * this.reserveSize;
-    return this.isScarce || this.isLogTooLarge ? retentionShare.scarce * this.reserveSize : Infinity;
+    if (!this.isScarce && !this.isLogTooLarge) return Infinity;
+    const { reserveSize } = this;
+    // The budget shrinks as the log grows toward the reserve, so that readers lose entries before writes fail.
+    const headroom = this.isHigh ? 0 : this.tableFreeBytes - reserveSize;
+    return Math.max(
+      retentionShare.full * reserveSize,
+      Math.min(retentionShare.scarce * reserveSize, headroom),
+    );
   }
 
   /**

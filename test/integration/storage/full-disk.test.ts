@@ -4,7 +4,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import type { DiskSpace } from '../../../core/replication/state/disk-pressure.js';
+import { diskReserveBytes, type DiskSpace } from '../../../core/replication/state/disk-pressure.js';
 import { monitorFreeSpace } from '../../../node/storage/free-space-monitor.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import type { LocalStore } from '../../../node/storage/open-local-store.js';
@@ -302,16 +302,20 @@ describe('a local store on a nearly full disk', () => {
     expect(outcome).toBe('applied');
   });
 
-  itOnSmallDisk('returns the WAL and a small surplus of the log to the disk, for the table', async () => {
-    const entries = Array.from({ length: 100 }, (_, index) => put(index + 1));
-    await submitDone(store, [promise(1, 1), sync(1, 1, 0, entries)]);
-    await until(() => store.checkpointBytes() === 0);
-    writeFileSync(path.join(directory, 'filler'), Buffer.alloc(freeBytes(directory) - 150_000));
-    await until(() => statSync(`${store.paths.log}-wal`).size === 0);
-    await submitDone(store, [{ type: 'trim', partition: 1, throughSeq: entries.length }]);
-    const logBytes = statSync(store.paths.log).size;
-    writeFileSync(path.join(directory, 'ballast'), Buffer.alloc(freeBytes(directory) - 150_000));
-    await until(() => statSync(store.paths.log).size < logBytes / 2);
-    expect(await apply(store, 1, entries.slice(0, 10))).toBe('applied');
-  });
+  itOnSmallDisk.each([0.5, 1.4])(
+    'shrinks the WAL and the log when %s times the reserve is free',
+    async (share) => {
+      const leftBytes = Math.round(share * diskReserveBytes(Infinity, diskBytes));
+      const entries = Array.from({ length: 100 }, (_, index) => put(index + 1));
+      await submitDone(store, [promise(1, 1), sync(1, 1, 0, entries)]);
+      await until(() => store.checkpointBytes() === 0);
+      writeFileSync(path.join(directory, 'filler'), Buffer.alloc(freeBytes(directory) - leftBytes));
+      await until(() => statSync(`${store.paths.log}-wal`).size === 0);
+      await submitDone(store, [{ type: 'trim', partition: 1, throughSeq: entries.length }]);
+      const logBytes = statSync(store.paths.log).size;
+      writeFileSync(path.join(directory, 'ballast'), Buffer.alloc(freeBytes(directory) - leftBytes));
+      await until(() => statSync(store.paths.log).size < logBytes / 2);
+      expect(await apply(store, 1, entries.slice(0, 10))).toBe('applied');
+    },
+  );
 });

@@ -224,6 +224,21 @@ describe('log compaction on a disk that is short of space', () => {
     },
   );
 
+  it.each([
+    { freeShare: 1.9, compactedSeq: 7 },
+    { freeShare: 1.1, compactedSeq: 10 },
+  ])(
+    'keeps a backlog only if it fits above the reserve ($freeShare reserves free)',
+    ({ freeShare, compactedSeq }) => {
+      const a = withEntries(100);
+      retainLogAfterCursor(a.replica, { readSeq: 7 });
+      const bytesAfter = Array.from({ length: 11 }, (_, seq) => ((10 - seq) * smallReserve) / 8);
+      const logSpace = new Map([[0, { baseSeq: 0, step: 1, bytesAfter }]]);
+      a.diskMeasured({ freeBytes: freeShare * smallReserve, logSpace });
+      expect(compact(a)).toBe(compactedSeq);
+    },
+  );
+
   it('retains the latest history until the disk is full', () => {
     const a = withEntries(90_000);
     a.diskMeasured({ freeBytes: 1.9 * smallReserve });
