@@ -184,7 +184,7 @@ export class DiskPressure {
   get retentionBytesMax(): number {
     if (!this.isScarce && !this.isLogTooLarge) return Infinity;
     const { reserveSize } = this;
-    // The budget shrinks as the log grows toward the reserve, so that readers lose entries before writes fail.
+    // The budget shrinks as the log grows toward the reserve, because writes take priority over readers.
     const headroom = this.isHigh ? 0 : this.tableFreeBytes - reserveSize;
     return Math.max(
       retentionShare.full * reserveSize,
