@@ -337,7 +337,7 @@ export interface Watch {
   start(): void;
   /** Resumes the delivery of changes after a `WatchSink` method has paused the watch by returning false. */
   resume(): void;
-  /** Returns the position up to which changes have been delivered, for each partition. */
+  /** Returns the position up to which changes have been delivered in each partition, also after `stop`. */
   positions(): PartitionLogPositions;
   /**
    * Returns true once the primary of every watched partition has confirmed, after this watch started, that it

@@ -66,7 +66,8 @@ export class Subscription implements Watch {
   private hasStarted = false;
   private startRound = Infinity;
   private wasConfirmed = false;
-  isFinished = false;
+  /** The log positions at which the watch stopped, or null while it runs. */
+  private finalPositions: PartitionLogPositions | null = null;
 
   constructor(
     readonly request: WatchRequest,
@@ -82,6 +83,10 @@ export class Subscription implements Watch {
       },
       request.client,
     );
+  }
+
+  get isFinished(): boolean {
+    return this.finalPositions !== null;
   }
 
   start(): void {
@@ -155,6 +160,7 @@ export class Subscription implements Watch {
    * the client. These positions are encoded in the cursor with which the client can resume the watch.
    */
   positions(): PartitionLogPositions {
+    if (this.finalPositions !== null) return this.finalPositions;
     const queued = isRuleEnabled('cursor-after-delivery') ? this.shared.undelivered(this) : null;
     if (this.behind.size === 0 && this.ahead.size === 0)
       return this.shared.positionsOf(this.request.partitions, queued !== null);
@@ -177,7 +183,8 @@ export class Subscription implements Watch {
 
   stop(): void {
     if (this.isFinished) return;
-    this.isFinished = true;
+    // Leaving discards the queued changes, after which the shared positions would cover them.
+    this.finalPositions = this.positions();
     for (const partition of this.behind.keys()) this.catchUpFeed.remove(partition);
     this.shared.leave(this);
   }

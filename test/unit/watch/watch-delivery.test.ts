@@ -9,6 +9,8 @@ import { WatchHarness } from './watch-harness.js';
 const partitions = [0, 1];
 /** More than the hub serves in one event loop iteration. */
 const watcherCount = 130;
+/** Time without progress after which the hub closes the watches of a partition. */
+const staleMs = 11_000;
 const styles = ['stream', 'slow stream', 'long poll'] as const;
 
 /** A client that records the keys that it receives, and resumes from its cursor like a real one. */
@@ -61,14 +63,16 @@ class Watcher implements WatchSink {
     throw new Error('unexpected history compaction');
   }
 
+  /** Like a stream, reads its last cursor after the hub has closed the watch. */
   ended(): void {
-    throw new Error('unexpected end of the watch');
+    this.disconnect();
   }
 }
 
 type Step =
   | { type: 'write'; partition: number; bytes: number }
   | { type: 'iterate' }
+  | { type: 'time out' }
   | { type: 'disconnect' | 'proceed'; every: number };
 
 const step = fc.oneof(
@@ -78,6 +82,7 @@ const step = fc.oneof(
     bytes: fc.constantFrom(10, 100_000),
   }),
   { weight: 3, arbitrary: fc.constant({ type: 'iterate' as const }) },
+  fc.constant({ type: 'time out' as const }),
   fc.record({
     type: fc.constantFrom('disconnect' as const, 'proceed' as const),
     every: fc.integer({ min: 1, max: 5 }),
@@ -95,7 +100,10 @@ function countWrongWatchers(steps: readonly Step[]): number {
   const written: string[] = [];
   for (const next of steps) {
     if (next.type === 'iterate') worker.turns(1);
-    else if (next.type === 'write') {
+    else if (next.type === 'time out') {
+      worker.now += staleMs;
+      worker.hub.tick();
+    } else if (next.type === 'write') {
       const key = `${next.partition}/${written.length}`;
       written.push(key);
       worker.write(key, next.bytes, next.partition);
@@ -113,23 +121,29 @@ function countWrongWatchers(steps: readonly Step[]): number {
 describe('delivering a change to many watchers over several event loop iterations', () => {
   afterEach(enableAllRules);
 
-  const disconnectAfter = (iterations: number): Step[] => [
+  const disconnect: Step = { type: 'disconnect', every: 1 };
+  const interruptAfter = (iterations: number, interruption: Step): Step[] => [
     { type: 'write', partition: 0, bytes: 10 },
     ...Array.from({ length: iterations }, () => ({ type: 'iterate' as const })),
-    { type: 'disconnect', every: 1 },
+    interruption,
   ];
-  const wrongByIteration = () => [0, 1, 2, 3, 4].map((count) => countWrongWatchers(disconnectAfter(count)));
+  const wrongByIteration = (interruption: Step) =>
+    [0, 1, 2, 3, 4].map((count) => countWrongWatchers(interruptAfter(count, interruption)));
 
   it('does not lose the change for a watcher that disconnects and resumes partway through', () => {
-    expect(wrongByIteration()).toEqual([0, 0, 0, 0, 0]);
+    expect(wrongByIteration(disconnect)).toEqual([0, 0, 0, 0, 0]);
+  });
+
+  it('does not lose the change for a watcher that the hub closes as stale partway through', () => {
+    expect(wrongByIteration({ type: 'time out' })).toEqual([0, 0, 0, 0, 0]);
   });
 
   it('wrongly skips the change for a reconnecting watcher when the safety rule `cursor-after-delivery` is disabled', () => {
     disableRule('cursor-after-delivery');
-    expect(Math.max(...wrongByIteration())).toBeGreaterThan(0);
+    expect(Math.max(...wrongByIteration(disconnect))).toBeGreaterThan(0);
   });
 
-  it('delivers each change once and in order under backpressure, reconnects and long polls', () => {
+  it('delivers each change once and in order under backpressure, reconnects, timeouts and long polls', () => {
     const steps = fc.array(step, { maxLength: 30, size: 'max' });
     fc.assert(
       fc.property(steps, (generated) => expect(countWrongWatchers(generated)).toBe(0)),

@@ -115,6 +115,18 @@ it('the watch hub terminates a large number of stale watches over several event 
   expect(worker.hub.size).toBe(0);
 });
 
+it('the log positions of a stopped watch do not advance', () => {
+  const worker = new WatchHarness();
+  const watch = worker.hub.watch(request, { changes: () => true, live: () => true, ended: noop, gone: noop });
+  watch.start();
+  worker.turns(5);
+  watch.stop();
+  worker.write('a', 1);
+  worker.turns(10);
+  expect(worker.hub.positionOf(0)?.seq).toBe(6);
+  expect(watch.positions().get(0)?.seq).toBe(5);
+});
+
 it('a worker reuses one subscription to a partition’s changes for successive long polls, and closes it when polling stops', () => {
   const worker = new WatchHarness();
   const sink = { changes: () => true, live: () => true, ended: () => undefined, gone: () => undefined };
