@@ -103,7 +103,10 @@ export class Subscription implements Watch {
     return this.wasConfirmed;
   }
 
+  /** Returns whether the shared change feed must deliver the next changes of a partition to this watch. */
   follows(partition: number): boolean {
+    // Without a cursor, the watch covers only the changes after it has become live.
+    if (!this.hasStarted && this.request.since === null) return false;
     return !this.behind.has(partition) && !this.isFinished;
   }
 
@@ -112,8 +115,6 @@ export class Subscription implements Watch {
    * this watch has caught up with that feed.
    */
   deliver(partition: number, changes: readonly Change[]): void {
-    // These changes were committed before the watch started.
-    if (!this.hasStarted && this.request.since === null) return;
     const ahead = this.ahead.get(partition);
     const fresh = ahead === undefined ? changes : this.withoutDelivered(partition, changes, ahead);
     if (fresh.length > 0 && !this.isFinished && !this.sink.changes(fresh)) this.pause();

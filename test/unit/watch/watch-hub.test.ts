@@ -83,6 +83,29 @@ it('a held watch receives no further change, and catches up without loss when it
   expect(received).toEqual([6, 7, 8]);
 });
 
+it('a watch without a cursor receives no change before it is live, even if it was held', () => {
+  const worker = new WatchHarness();
+  let received = 0;
+  const sink = {
+    isHeld: true,
+    changes: () => (received += 1) > 0,
+    live: () => true,
+    ended: noop,
+    gone: noop,
+  };
+  // The unreachable partition keeps the watch from becoming live.
+  const watch = worker.hub.watch({ ...request, partitions: [0, 1] }, sink);
+  watch.start();
+  worker.turns(5);
+  worker.write('a', 1);
+  worker.turns(10);
+  sink.isHeld = false;
+  watch.resume();
+  worker.turns(10);
+  expect(watch.positions().get(0)?.seq).toBe(6);
+  expect(received).toBe(0);
+});
+
 it('the watch hub terminates only the watches that include an unreachable partition', () => {
   const worker = new WatchHarness();
   const ended: string[] = [];
