@@ -80,11 +80,12 @@ export class ChangeStream implements WatchSink {
   }
 
   /**
-   * Returns the cursor from which a client can resume after the changes delivered so far. Returns null while
-   * the stream is starting or listing existing keys, and after it has closed.
+   * Returns the cursor from which a client can resume after the changes delivered so far. Returns null until
+   * a new or reset stream has caught up, and after the stream has closed.
    */
   cursor(): string | null {
-    return this.phase === 'following' ? this.currentCursor() : null;
+    const isResuming = this.phase === 'starting' && this.scope.since !== null && !this.needsListing;
+    return isResuming || this.phase === 'following' ? this.currentCursor() : null;
   }
 
   changes(changes: readonly Change[]): boolean {
