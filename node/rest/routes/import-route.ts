@@ -34,21 +34,22 @@ export function addImportRoute(
   const handle = async (request: Request, response: Response) => {
     response.once('finish', () => requestMetrics.count(request.method, response.statusCode));
     const auth = authorizeRequest(authorizer, request, { type: 'import' });
-    const options = parseOptions(request);
     const memory = budget.open('requests', clientNameOf(auth));
-    const file = service.createImport(toCaller(auth, request, memory), {
-      ...options,
-      idempotencyKey: checkIdempotencyKey(request.get('Idempotency-Key') ?? null) || randomId(),
-      throttle: () => waitForCapacity(request, authorizer, auth),
-    });
+    let file: ReturnType<KvService['createImport']> | undefined;
     try {
+      const options = parseOptions(request);
+      file = service.createImport(toCaller(auth, request, memory), {
+        ...options,
+        idempotencyKey: checkIdempotencyKey(request.get('Idempotency-Key') ?? null) || randomId(),
+        throttle: () => waitForCapacity(request, authorizer, auth),
+      });
       const body = reclaimableBody(
         memory,
         authorizer === null ? request : throttleBody(request, authorizer, auth),
       );
       sendJson(response, formatResult(await file.run(body), options));
     } catch (error) {
-      if (error instanceof ImportEvictedError) {
+      if (error instanceof ImportEvictedError && file !== undefined) {
         const problem = `The upload was too slow: ${outOfMemory.detail}`;
         sendError(response, file.failure('import-interrupted', problem));
         return;

@@ -4,9 +4,10 @@
  */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type AddressInfo, type Server } from 'node:net';
+import { connect, createServer, type AddressInfo, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text as readText } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { createBackupFileServer } from '../../../backup/targets/backup-file-server.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
@@ -101,6 +102,18 @@ describe('a cluster', () => {
     const probe = await send({ url }, { name: 'probe', method: 'GET', target: '/readyz', statuses: [200] });
     expect([write.ok ? '' : await write.text(), probe.status]).toEqual(['', 200]);
   }
+
+  it('reports an invalid import option to a client that reads only after it has sent the body', async () => {
+    const { host, hostname, port } = urls.worker;
+    // More than the socket buffers hold.
+    const body = Buffer.alloc(16 * 2 ** 20);
+    const fields = `Host: ${host}\r\nConnection: close\r\nContent-Length: ${body.length}`;
+    const socket = connect(Number(port), hostname);
+    socket.write(`POST /v1/import?onConflict=merge HTTP/1.1\r\n${fields}\r\n\r\n`);
+    socket.write(body);
+    await once(socket, 'drain');
+    expect(await readText(socket)).toMatch(/^HTTP\/1.1 400 .*onConflict must be/s);
+  });
 
   describe.each(cases)('$title', (route) => {
     it.each(Object.entries(behaviors))('%s', async (name, behave) => {
