@@ -66,7 +66,7 @@ export class Subscription implements Watch {
   private hasStarted = false;
   private startRound = Infinity;
   private wasConfirmed = false;
-  /** The log positions at which the watch stopped, or null while it runs. */
+  /** The log positions at which the watch stopped, or null if it is still running. */
   private finalPositions: PartitionLogPositions | null = null;
 
   constructor(
