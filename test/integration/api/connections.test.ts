@@ -3,6 +3,7 @@
  * shutdown.
  */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { ManualTimers } from '../../support/manual-timers.js';
 import { until } from '../../support/until.js';
 import { RunningApi } from './running-api.js';
 import { createBudget } from '../../support/memory-budget.js';
@@ -176,6 +177,10 @@ describe('concurrent HTTP connections', () => {
   });
 
   it('can upload a body as large as the memory for request bodies next to a small upload', async () => {
+    // With a stopped clock, no input waits for a time slice. It would count toward this very small pool.
+    await api.stop();
+    const memory = createBudget({ requests: 300_000 });
+    api = await new RunningApi({}, { clock: new ManualTimers(), memory }).start();
     const { connection, serverSocket } = await api.accept();
     const partial = put('/v1/kv/slow', 'x'.repeat(1_000)).slice(0, -10);
     connection.send(partial);
