@@ -8,6 +8,7 @@
  * it has been tested, and falls back to `data` events on others.
  */
 import type { Socket } from 'node:net';
+import { Readable } from 'node:stream';
 
 const testedReleases: ReadonlySet<string> = new Set(['20', '24']);
 const isTested = testedReleases.has(process.versions.node.split('.')[0] ?? '');
@@ -67,6 +68,8 @@ export function subscribeToSocketData(socket: Socket, onBytes: (bytes: Buffer) =
     release() {
       isReleased = true;
       socket.off('data', countedBytes);
+      // With a user buffer, `Socket.read` restarts a paused socket however much data the stream already holds.
+      socket.read = Readable.prototype.read.bind(socket);
     },
   };
 }

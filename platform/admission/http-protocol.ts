@@ -14,12 +14,16 @@ import { problemResponse } from '../http/response.js';
 import { HandshakeTimer } from '../stream/handshake-timer.js';
 import type { Admission, ConnectionPools } from './admission.js';
 import { Listener, type ListenerOptions } from './listener.js';
+import { readInSlices } from './sliced-input.js';
+import { TimeSlicer } from './time-slicer.js';
 
 const probePaths = new Set(['/livez', '/readyz', '/startupz']);
 /** Input that is accepted per request, apart from a body. Node.js would skip empty lines without a limit. */
 const inputBytesMax = 128 * 1024;
 /** Part of an unauthenticated body that is discarded, so that its sender can still receive the rejection. */
 const discardedBytesMax = 1024 * 1024;
+/** Time for which the rest of a body is discarded after its response has been sent. */
+const lingerMs = 2_000;
 /** Maximum total size of the responses that unauthenticated callers have not read. */
 const unauthenticatedUnsentBytesMax = 4 * 1024 * 1024;
 
@@ -58,6 +62,7 @@ export class HttpProtocol {
   // Each server evicts unread responses only among its own connections.
   private readonly authenticated: Server;
   private readonly unauthenticated: Server;
+  private readonly slices = new TimeSlicer(performance);
 
   /** @param isTransfer - Returns whether a request transfers data. If it is authenticated, it is not paced. */
   constructor(
@@ -75,10 +80,20 @@ export class HttpProtocol {
     const headTimer = new HandshakeTimer((detail) => this.reject(socket, 'request-timeout', detail));
     const connection: HttpConnection = { admission, request: null, receivedBytes: 0, headTimer };
     connections.set(socket, connection);
+    // Node.js calls this after the last response. If a body is still arriving, `lingeringClose` takes over.
+    const destroySoon = socket.destroySoon.bind(socket);
+    socket.destroySoon = () => {
+      if (connection.request?.complete !== false) destroySoon();
+    };
     socket.pause();
     if (unread !== undefined) socket.unshift(unread);
     (admission.isAuthenticated ? this.authenticated : this.unauthenticated).emit('connection', socket);
-    socket.on('data', ({ length }: Buffer) => this.received(connection, length));
+    // The server has just added the listener that feeds its parser.
+    const parse = socket.listeners('data').at(-1) as (piece: Buffer) => void;
+    readInSlices(socket.off('data', parse), this.slices, (piece) => {
+      parse(piece);
+      this.received(connection, piece.length);
+    });
     socket.on('close', () => headTimer.cancel()).resume();
   }
 
@@ -118,7 +133,10 @@ export class HttpProtocol {
     const { admission } = connection;
     connection.headTimer.cancel();
     Object.assign(connection, { request, receivedBytes: 0 });
-    response.once('finish', () => Object.assign(connection, { request: null, receivedBytes: 0 }));
+    response.once('finish', () => {
+      if (request.complete) Object.assign(connection, { request: null, receivedBytes: 0 });
+      else lingeringClose(connection);
+    });
     const isProbe = probePaths.has(request.url ?? '');
     // A probe never waits, so each one must cost its sender a connection.
     if (isProbe) response.setHeader('Connection', 'close');
@@ -137,4 +155,25 @@ export class HttpProtocol {
       socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}\r\n${fields}\r\n\r\n${String(body)}`);
     socket.destroy();
   }
+}
+
+/**
+ * Closes a connection whose response has been sent before the end of the request body. Input is discarded for up to
+ * `lingerMs`, because a reset could make the client lose the response (RFC 9112, section 9.6).
+ */
+function lingeringClose({ admission, headTimer }: HttpConnection): void {
+  const { socket } = admission;
+  if (socket.destroyed) return;
+  headTimer.cancel();
+  const timer = setTimeout(() => socket.destroy(), lingerMs).unref();
+  let allowedBytes = admission.isAuthenticated ? Infinity : discardedBytesMax;
+  socket.removeAllListeners('data').on('data', ({ length }: Buffer) => {
+    allowedBytes -= length;
+    if (allowedBytes < 0) return void socket.destroy();
+    // Read once per event loop iteration.
+    socket.pause();
+    setImmediate(() => socket.resume());
+  });
+  socket.once('close', () => clearTimeout(timer));
+  socket.end().resume();
 }

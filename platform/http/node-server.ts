@@ -57,6 +57,11 @@ class CountedRequest extends IncomingMessage {
     // API stops it, but an error code from this callback does.
     if (socket.parser) socket.parser.onIncoming = () => -1;
   }
+
+  /** Applies backpressure until the handler reads the body. Each buffered chunk costs memory, however short it is. */
+  override push(chunk: unknown, encoding?: BufferEncoding): boolean {
+    return super.push(chunk, encoding) && this.readableFlowing !== null;
+  }
 }
 
 function addOpenRequests(socket: Socket, change: number): number {

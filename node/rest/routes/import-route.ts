@@ -16,7 +16,6 @@ import { outOfMemory } from '../../service/request-memory.js';
 
 export const importPath = '/v1/import';
 export const importParameters = ['partial', 'onConflict', 'dryRun'];
-const discardForMs = 2_000;
 
 export interface ImportServices {
   service: KvService;
@@ -34,28 +33,26 @@ export function addImportRoute(
   const handle = async (request: Request, response: Response) => {
     response.once('finish', () => requestMetrics.count(request.method, response.statusCode));
     const auth = authorizeRequest(authorizer, request, { type: 'import' });
+    const options = parseOptions(request);
+    const idempotencyKey = checkIdempotencyKey(request.get('Idempotency-Key') ?? null) || randomId();
     const memory = budget.open('requests', clientNameOf(auth));
-    let file: ReturnType<KvService['createImport']> | undefined;
+    const file = service.createImport(toCaller(auth, request, memory), {
+      ...options,
+      idempotencyKey,
+      throttle: () => waitForCapacity(request, authorizer, auth),
+    });
     try {
-      const options = parseOptions(request);
-      file = service.createImport(toCaller(auth, request, memory), {
-        ...options,
-        idempotencyKey: checkIdempotencyKey(request.get('Idempotency-Key') ?? null) || randomId(),
-        throttle: () => waitForCapacity(request, authorizer, auth),
-      });
       const body = reclaimableBody(
         memory,
         authorizer === null ? request : throttleBody(request, authorizer, auth),
       );
       sendJson(response, formatResult(await file.run(body), options));
     } catch (error) {
-      if (error instanceof ImportEvictedError && file !== undefined) {
+      if (error instanceof ImportEvictedError) {
         const problem = `The upload was too slow: ${outOfMemory.detail}`;
         sendError(response, file.failure('import-interrupted', problem));
         return;
       }
-      // Many clients read the response only after they have sent the whole body.
-      await discardBody(request);
       if (error instanceof ImportError) sendError(response, error);
       // A client that has disconnected is not a failure of the server.
       else if (error !== request.errored && !request.socket.destroyed) throw error;
@@ -124,14 +121,6 @@ function formatResult(result: ImportResult, { onConflict }: RequestOptions): obj
 function sendError(response: Response, { code, detail, applied, failure }: ImportError): void {
   const body = `${toAsciiJson({ ...problemDetails(code, detail), applied, ...failure })}\n`;
   sendResponse(response, { ...problemResponse(code, detail), body });
-}
-
-/** Reads and discards the rest of a request body, for at most two seconds. */
-async function discardBody(request: Request): Promise<void> {
-  if (request.readableEnded || request.destroyed) return;
-  const ended = new Promise<void>((resolve) => void request.once('close', resolve).once('end', resolve));
-  request.resume();
-  await Promise.race([ended, new Promise((resolve) => setTimeout(resolve, discardForMs))]);
 }
 
 /**

@@ -6,7 +6,7 @@ import type { KvService } from '../../service/kv-service.js';
 import type { DataRouteTable } from '../data-routes.js';
 import type { FailedRequest } from '../request-id.js';
 import type { BulkScheduler } from '../../service/bulk-scheduler.js';
-import type { TimeSlicer } from './time-slicer.js';
+import type { TimeSlicer } from '../../../platform/admission/time-slicer.js';
 import type { ClientTls } from './client-tls.js';
 import type { HttpLimits } from './limits.js';
 import type { ResponseWriter } from './response-writer.js';

@@ -14,7 +14,7 @@ import type { Admission } from '../../../platform/admission/admission.js';
 import { HttpProtocol } from '../../../platform/admission/http-protocol.js';
 import { Listener } from '../../../platform/admission/listener.js';
 import { importPath } from '../routes/import-route.js';
-import { TimeSlicer } from './time-slicer.js';
+import { TimeSlicer } from '../../../platform/admission/time-slicer.js';
 import { SendQueueLimiter } from './send-queue-limiter.js';
 
 export interface HttpServerOptions extends ConnectionOptions {

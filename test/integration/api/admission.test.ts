@@ -199,6 +199,31 @@ it.each<[string, Partial<ListenerLimits>, string, string[]]>([
   expect(counted).toEqual(expected);
 });
 
+describe('an HTTP listener that has responded before the end of a body', () => {
+  async function startUpload(fields: string) {
+    const limits = { idleMs: 600_000, headMs: 600_000, bodyMs: 600_000 };
+    const listener = createHttpListener(({ url }, response) => response.end(url), { limits });
+    const port = await listen(listener);
+    const socket = connect({ port, host, allowHalfOpen: true });
+    const upload = open(port, head('POST /first', `${fields}Content-Length: 500000\r\n`), socket);
+    await upload.untilReceived('/first');
+    return { listener, upload };
+  }
+
+  it('discards further input without parsing it', async () => {
+    const { upload } = await startUpload('');
+    upload.socket.end('x'.repeat(500_000) + head('GET /second'));
+    expect(await upload.untilClosed()).toMatch(/\/first$/);
+    expect(upload.socket.errored).toBeNull();
+  });
+
+  it.each(['close', 'keep-alive'])('disconnects a caller that never sends the rest (%s)', async (mode) => {
+    const { listener, upload } = await startUpload(`Connection: ${mode}\r\n`);
+    await until(() => listener.connectionCount === 0);
+    expect(upload.received).toMatch(/\/first$/);
+  });
+});
+
 it('the worker, the controller and the backup server accept connections only through the shared listener', () => {
   const creators = repositoryFiles('.')
     .filter((file) => /^(backup|node|operator|platform)\/.*\.ts$/.test(file))

@@ -1,9 +1,18 @@
 /** Tests that client input cannot occupy an event loop iteration for long. */
-import { afterEach, expect, it } from '@jest/globals';
-import { TimeSlicer } from '../../../node/rest/server/time-slicer.js';
+import { once } from 'node:events';
+import type { IncomingMessage, RequestListener } from 'node:http';
+import { connect, createServer, type Socket } from 'node:net';
+import { text as readText } from 'node:stream/consumers';
+import { afterEach, describe, expect, it, jest } from '@jest/globals';
+import { createHttpListener } from '../../../platform/admission/http-protocol.js';
+import type { Listener } from '../../../platform/admission/listener.js';
+import { readInSlices } from '../../../platform/admission/sliced-input.js';
+import { subscribeToSocketData } from '../../../platform/socket-read-buffer.js';
+import { listenOnAddress } from '../../../platform/listen.js';
+import { TimeSlicer } from '../../../platform/admission/time-slicer.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 import { until } from '../../support/until.js';
-import { RunningApi } from './running-api.js';
+import { RawConnection, RunningApi } from './running-api.js';
 import { createBudget } from '../../support/memory-budget.js';
 
 let running: RunningApi | undefined;
@@ -117,4 +126,77 @@ it('pipelined input yields its memory to a lighter client', async () => {
   for (const client of ['a', 'b']) memory.open('requests', client).resize(Infinity);
   memory.open('requests', 'light').grow(1);
   expect(await connection.untilClosed()).toBe('');
+});
+
+describe('a body of one-byte chunks on an HTTP listener', () => {
+  const body = '0123456789'.repeat(2_000);
+  let listener: Listener;
+  afterEach(() => {
+    jest.restoreAllMocks();
+    listener.close();
+  });
+
+  async function upload(handle: RequestListener): Promise<string> {
+    listener = createHttpListener(handle, {});
+    const port = await listenOnAddress(listener.server, '127.0.0.1', 0);
+    const connection = new RawConnection(connect(port, '127.0.0.1'));
+    const fields = 'Host: a\r\nConnection: close\r\nTransfer-Encoding: chunked';
+    connection.send(`POST / HTTP/1.1\r\n${fields}\r\n\r\n${body.replace(/./g, '1\r\n$&\r\n')}0\r\n\r\n`);
+    return (await connection.untilClosed()).split('\r\n\r\n')[1] ?? '';
+  }
+
+  it('is spread over iterations, and arrives intact', async () => {
+    const iterations: number[] = [];
+    let [received, chunks] = ['', 0];
+    // One hundred chunks take 1 ms.
+    jest.spyOn(performance, 'now').mockImplementation(() => received.length / 100);
+    const record = (chunk: Buffer) => {
+      received += String(chunk);
+      if ((chunks += 1) > 1) return;
+      setImmediate(() => {
+        iterations.push(chunks);
+        chunks = 0;
+      });
+    };
+    expect(
+      await upload((request, response) => request.on('data', record).on('end', () => response.end(received))),
+    ).toBe(body);
+    expect(Math.max(...iterations)).toBeLessThan(1_500);
+  });
+
+  it('is not buffered until the handler reads it', async () => {
+    let buffered = Infinity;
+    const readLate = async (request: IncomingMessage) => {
+      for (let turn = 0; turn < 20; turn += 1) await new Promise((resolve) => setImmediate(resolve));
+      buffered = request.readableLength;
+      return readText(request);
+    };
+    expect(
+      await upload((request, response) => void readLate(request).then((text) => response.end(text))),
+    ).toBe(body);
+    expect(buffered).toBeLessThan(200);
+  });
+});
+
+it('a socket that was handed over is not read faster than its input is parsed', async () => {
+  const server = createServer();
+  const client = connect(await listenOnAddress(server, '127.0.0.1', 0), '127.0.0.1');
+  const [socket] = (await once(server, 'connection')) as [Socket];
+  server.close();
+  subscribeToSocketData(socket, () => undefined).release();
+  // Start with a backlog of several reads.
+  const read = Buffer.alloc(64 * 1024, '\n');
+  socket.push(read);
+  socket.push(read);
+  client.end(Buffer.alloc(30 * read.length, '\n'));
+  const clock = new ManualTimers();
+  let [parsed, buffered] = [0, 0];
+  readInSlices(socket, new TimeSlicer(clock), ({ length }) => {
+    clock.advance(0.1);
+    parsed += length;
+    buffered = Math.max(buffered, socket.readableLength);
+  });
+  await once(socket, 'close');
+  expect(parsed).toBe(32 * read.length);
+  expect(buffered).toBeLessThanOrEqual(4 * read.length);
 });

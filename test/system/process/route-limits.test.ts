@@ -103,16 +103,22 @@ describe('a cluster', () => {
     expect([write.ok ? '' : await write.text(), probe.status]).toEqual(['', 200]);
   }
 
-  it('reports an invalid import option to a client that reads only after it has sent the body', async () => {
-    const { host, hostname, port } = urls.worker;
-    // More than the socket buffers hold.
-    const body = Buffer.alloc(16 * 2 ** 20);
-    const fields = `Host: ${host}\r\nConnection: close\r\nContent-Length: ${body.length}`;
-    const socket = connect(Number(port), hostname);
-    socket.write(`POST /v1/import?onConflict=merge HTTP/1.1\r\n${fields}\r\n\r\n`);
-    socket.write(body);
-    await once(socket, 'drain');
-    expect(await readText(socket)).toMatch(/^HTTP\/1.1 400 .*onConflict must be/s);
+  describe.each(['close', 'keep-alive'])('a client that sends its whole body first (%s)', (connection) => {
+    it.each([
+      ['an invalid import option', '/v1/import?onConflict=merge', '', 400],
+      ['an invalid import row', '/v1/import', '', 400],
+      ['a forbidden origin', '/v1/import', 'Origin: https://other.example\r\n', 403],
+      ['an unknown path', '/v1/imports', '', 404],
+    ])('receives the error for %s', async (_, target, extra, status) => {
+      const { host, hostname, port } = urls.worker;
+      // More than the socket buffers hold.
+      const body = Buffer.alloc(16 * 2 ** 20, 'invalid\n');
+      const fields = `Host: ${host}\r\n${extra}Connection: ${connection}\r\nContent-Length: ${body.length}`;
+      const socket = connect({ port: Number(port), host: hostname, allowHalfOpen: true });
+      socket.write(`POST ${target} HTTP/1.1\r\n${fields}\r\n\r\n`);
+      await once(socket.end(body), 'finish');
+      expect((await readText(socket)).match(/HTTP\/1.1 \d+/g)).toEqual([`HTTP/1.1 ${status}`]);
+    });
   });
 
   describe.each(cases)('$title', (route) => {

@@ -4,7 +4,7 @@ import { MemoryBudget } from '../../../core/memory/memory-budget.js';
 import { minMemoryLimit, planMemory } from '../../../core/memory/memory-plan.js';
 import { BulkScheduler } from '../../../node/service/bulk-scheduler.js';
 import { ConnectionTraffic } from '../../../node/rest/server/connection-traffic.js';
-import { TimeSlicer } from '../../../node/rest/server/time-slicer.js';
+import { TimeSlicer } from '../../../platform/admission/time-slicer.js';
 import type { ApiRequest } from '../../../node/rest/request-types.js';
 import { systemTimers } from '../../../platform/time/clock.js';
 

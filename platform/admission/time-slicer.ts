@@ -4,7 +4,6 @@
  * Node.js reads up to 2 MiB from each of 1,024 sockets before it runs a timer. Without this limit, many requests
  * that are each short enough would together delay heartbeats, replication and probes for seconds.
  */
-import type { Clock } from '../../ports.js';
 
 const sliceMs = 4;
 
@@ -14,7 +13,7 @@ export class TimeSlicer {
   /** The waiting tasks by client. The first client has the next turn. */
   private readonly waiting = new Map<string, (() => void)[]>();
 
-  constructor(private readonly clock: Pick<Clock, 'now'>) {}
+  constructor(private readonly clock: { now(): number }) {}
 
   /** Whether the current slice is used up, so that further work must `wait`. */
   get isSpent(): boolean {
