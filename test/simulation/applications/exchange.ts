@@ -145,7 +145,11 @@ export class Exchange {
         done(null);
       },
     });
-    return Object.assign(socket, { setTimeout: () => socket, resetAndDestroy: () => socket.destroy() });
+    return Object.assign(socket, {
+      setTimeout: () => socket,
+      resetAndDestroy: () => socket.destroy(),
+      destroySoon: () => socket.end(),
+    });
   }
 }
 
