@@ -10,6 +10,7 @@ import type { FailedAttempt } from '../transport/retry-policy.js';
 import { credentialFailure } from '../transport/token-source.js';
 import { fileCacheMs } from './credential-file.js';
 import { nodeModule, type NodeAgent, type NodeHttp, type NodeResponse } from './node-modules.js';
+import { sharedLookup } from './shared-lookup.js';
 
 interface Origin {
   module: NodeHttp;
@@ -101,7 +102,8 @@ function parseOrigin(endpoint: string): Origin {
   const isSecure = protocol === 'https:';
   const module = nodeModule(isSecure ? 'node:https' : 'node:http');
   if (module === undefined) throw new Error('The runtime does not provide node:http');
-  const agent = agents.get(module) ?? new module.Agent({ keepAlive: true, timeout: idleTimeoutMs });
+  const agent =
+    agents.get(module) ?? new module.Agent({ keepAlive: true, timeout: idleTimeoutMs, lookup: sharedLookup });
   agents.set(module, agent);
   const host = hostname.replace(/^\[|\]$/g, '');
   return { module, agent, isSecure, host, port, pathPrefix: pathname.replace(/\/$/, '') };

@@ -34,7 +34,14 @@ export interface NodeHttp {
   request(options: object): NodeRequest;
 }
 
+export type LookupCallback = (
+  error: Error | null,
+  addresses: string | { address: string; family: number }[],
+  family?: number,
+) => void;
+
 interface NodeModules {
+  'node:dns': { lookup(host: string, options: object, callback: LookupCallback): void };
   'node:http': NodeHttp;
   'node:https': NodeHttp;
   'node:timers': { setImmediate: (run: () => void) => void };

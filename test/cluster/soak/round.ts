@@ -7,6 +7,7 @@ import { Agent, request } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createAgentFetch, uncachedGetInit } from '../../../cli/connection/http-agent-fetch.js';
 import { connect, deleteKeys } from '../../../client/src/index.js';
+import { sharedLookup } from '../../../client/src/runtime/shared-lookup.js';
 import { Random } from '../../simulation/random.js';
 import { Bank } from '../../support/workloads/bank.js';
 import { findViolations } from '../../support/workloads/checkers/index.js';
@@ -53,7 +54,7 @@ const caFile = '/identity/ca.crt';
 
 /** Returns a `fetch` with its own connections, as a separate process would have. */
 function createFetch(keepAlive = true) {
-  const agent = new Agent({ ca: readFileSync(caFile), keepAlive });
+  const agent = new Agent({ ca: readFileSync(caFile), keepAlive, lookup: sharedLookup });
   return createAgentFetch((url, options) => {
     const authorization = `Bearer ${readFileSync(tokenFile, 'utf8')}`;
     return request(url, { ...options, agent, headers: { ...options.headers, authorization } });
