@@ -98,10 +98,10 @@ function containerFailure(status: ContainerStatus, wallMs: number): string {
 
 /**
  * Returns the milliseconds since the pod became unready. The pod's age is not used, because a long-running
- * pod may fail a probe only briefly.
+ * pod may fail a probe only briefly. Until its kubelet reports it, a pod counts from when it was scheduled.
  */
 export function unreadyMs(pod: Pod, wallMs: number): number {
-  const ready = findPodCondition(pod, 'Ready');
-  const since = Date.parse(ready?.lastTransitionTime ?? pod.metadata?.creationTimestamp ?? '');
+  const condition = findPodCondition(pod, 'Ready') ?? findPodCondition(pod, 'PodScheduled');
+  const since = Date.parse(condition?.lastTransitionTime ?? pod.metadata?.creationTimestamp ?? '');
   return Number.isNaN(since) ? 0 : wallMs - since;
 }

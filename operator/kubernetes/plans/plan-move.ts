@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { bestFaultTolerance, isLessTolerant } from '../../../core/ring/fault-tolerance.js';
 import { commitQuorumSize, type WorkerLocation } from '../../../core/ring/ring-record.js';
-import { nameOf } from '../api/api-objects.js';
+import { nameOf, type Node } from '../api/api-objects.js';
 import { canAttach, isEligible, locateNode } from '../objects/nodes.js';
 import { mayHaveOnlyCopy, type ObservedState, type ObservedWorker } from '../objects/observed-state.js';
 import { unreadyMs } from '../objects/pod-failure-reason.js';
@@ -131,7 +131,13 @@ function findMove(observation: ObservedState, workers: ObservedWorker[], factor:
   const goal = bestFaultTolerance([...locations, ...possible], factor);
   if ((goal !== 'zone' && goal !== 'node') || !isLessTolerant(toleranceOf(placed, factor), goal)) return null;
 
-  const targets = eligible.filter((node) => countAt(placed, locateNode(node), goal) < spare);
+  // If a pending worker can use a node, it is about to be scheduled, or a running worker would not fit there either.
+  const isAwaited = (node: Node) =>
+    !stranded &&
+    workers.some(({ unscheduledMs, volume }) => unscheduledMs > 0 && !!volume && canAttach(node, volume));
+  const targets = eligible.filter(
+    (node) => countAt(placed, locateNode(node), goal) < spare && !isAwaited(node),
+  );
   const sharing = ({ location }: ObservedWorker) => countAt(placed, location, 'node');
   const crowded = placed
     .filter(({ location }) => countAt(placed, location, goal) > spare)

@@ -321,3 +321,34 @@ describe('with two workers on each of the nodes a and b', () => {
     expect(plan('pod-1', 'a,c')).toMatch(/^kv-worker-3\/pod-3\/node\/.*\/a,b$/);
   });
 });
+
+describe('after a long drain of the node c', () => {
+  /** Returns the message of the replacement while the worker whose volume is on c has not started. */
+  function plan(nodes: string[], scheduledAt?: string) {
+    const state = buildObservedState({
+      workers: [{ node: 'a' }, { node: 'b' }, { pod: 'unready', holds: false }, { node: 'a' }],
+      claims: [2, 3].map((ordinal) => ({ ...claim(ordinal), spec: { volumeName: `pv-${ordinal}` } })),
+      zones: Object.fromEntries(nodes.map((name) => [name, ''])),
+    });
+    if (scheduledAt !== undefined) {
+      const conditions = [{ type: 'PodScheduled', status: 'True', lastTransitionTime: scheduledAt }];
+      Object.assign(state.pods[2] ?? {}, { spec: { nodeName: 'c' }, status: { conditions } });
+    }
+    const localTo = (host: string) => {
+      const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: [host] }];
+      return { spec: { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } } };
+    };
+    const volumes = new Map(Object.entries({ 'pv-2': localTo('host-c'), 'pv-3': localTo('host-a') }));
+    return planCluster({ ...state, volumes, wallMs: Date.parse('2026-01-01T02:00:00Z') }).replacement.message;
+  }
+
+  it('no running worker is moved to c while its own worker waits for the scheduler', () => {
+    expect(plan(['a', 'b', 'c'])).toBe('');
+    expect(plan(['a', 'b', 'c', 'd'])).toContain('Replacing kv-worker-3');
+  });
+
+  it('its worker has the replacement delay to start once it is scheduled', () => {
+    expect(plan(['a', 'b', 'c'], '2026-01-01T01:59:59Z')).toBe('');
+    expect(plan(['a', 'b', 'c'], '2026-01-01T01:58:00Z')).toContain('Replacing kv-worker-3');
+  });
+});
