@@ -15,6 +15,7 @@ import {
 } from '@aws-sdk/client-s3';
 import { describeTarget, type S3Location } from '../../core/backup/target-spec.js';
 import { backupCredentialsVariable } from '../../platform/configuration/backup-decryption-key-setting.js';
+import { sharedLookup } from '../../platform/dns-lookup.js';
 import { TargetError, type TargetErrorKind, type StoredFile, type BackupTarget } from './target.js';
 
 const connectTimeoutMs = 5_000;
@@ -42,7 +43,12 @@ export class S3Target implements BackupTarget {
     // Some servers reject redundant slashes and dots. Others normalize object names, but not listing prefixes.
     this.root = path.posix.normalize(`/${location.prefix}/`).slice(1);
     this.description = describeTarget({ s3: location });
-    this.client = this.createClient({ connectionTimeout: connectTimeoutMs, socketTimeout: idleTimeoutMs });
+    this.client = this.createClient({
+      connectionTimeout: connectTimeoutMs,
+      socketTimeout: idleTimeoutMs,
+      httpAgent: { lookup: sharedLookup },
+      httpsAgent: { lookup: sharedLookup },
+    });
   }
 
   private createClient(requestHandler: S3ClientConfig['requestHandler']): S3Client {

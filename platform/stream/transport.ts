@@ -4,6 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import { connect, createSecureContext } from 'node:tls';
+import { sharedLookup } from '../dns-lookup.js';
 import type { ClusterKey, ClusterKeys } from './cluster-keys.js';
 import type { ServerTls } from '../tls/server-socket.js';
 
@@ -17,6 +18,7 @@ export function dial(address: { host: string; port: number }, { identity, secret
   const socket = connect({
     ...address,
     ...context,
+    lookup: sharedLookup,
     // Trust no certificate: only the key authenticates the server.
     ca: [],
     checkServerIdentity: () => undefined,

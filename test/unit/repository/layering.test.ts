@@ -56,6 +56,7 @@ describe('the layering rule', () => {
     ['core/ring/placement.ts', 'node:crypto'],
     ['core/ring/placement.ts', '../../platform/time/clock.js'],
     ['platform/time/clock.ts', '../../node/main.js'],
+    ['platform/logger.ts', '../client/src/connect.js'],
     ['node/worker.ts', '../operator/main.js'],
     ['operator/control-loop.ts', '../node/config.js'],
     ['client/index.ts', '../node/api/router.js'],

@@ -20,6 +20,9 @@ const allowedLayers = {
   test: ['core', 'platform', 'backup', 'node', 'operator', 'client', 'ui', 'cli', 'tools'],
 };
 
+/** Files that may import other layers than their own layer may. */
+const exceptions = { 'platform/dns-lookup.ts': ['client'] };
+
 const programs = ['node', 'operator', 'client', 'cli'];
 const adapterFile = /^(sqlite|tcp|express|kubernetes)-[a-z0-9-]+\.(js|ts)$/;
 const adapterDirectories = ['operator/kubernetes', 'operator/local'];
@@ -31,7 +34,7 @@ const adapterDirectories = ['operator/kubernetes', 'operator/local'];
 export function findLayeringViolation(filePath, specifier) {
   const importer = filePath.split(path.sep).join('/');
   const layer = importer.split('/')[0];
-  const allowed = allowedLayers[layer];
+  const allowed = exceptions[importer] ?? allowedLayers[layer];
   if (allowed === undefined || importer.startsWith('client/examples/')) return undefined;
   if (!specifier.startsWith('.')) return checkPackageImport(layer, specifier);
   const target = path.posix.normalize(path.posix.join(path.posix.dirname(importer), specifier));
