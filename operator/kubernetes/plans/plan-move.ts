@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { bestFaultTolerance, isLessTolerant } from '../../../core/ring/fault-tolerance.js';
 import { commitQuorumSize, type WorkerLocation } from '../../../core/ring/ring-record.js';
 import { nameOf, type Node } from '../api/api-objects.js';
-import { canAttach, isEligible, locateNode } from '../objects/nodes.js';
+import { canAttach, isEligible, locateNode, nodeReadyMs } from '../objects/nodes.js';
 import { mayHaveOnlyCopy, type ObservedState, type ObservedWorker } from '../objects/observed-state.js';
 import { unreadyMs } from '../objects/pod-failure-reason.js';
 
@@ -32,13 +32,15 @@ export function isPlaced({ podReady, hasReplicas, pod, isOnFailedNode }: Observe
 }
 
 /** Returns whether a worker occupies no node, but is expected to do so soon. */
-export function isStarting({ cluster, wallMs }: ObservedState, worker: ObservedWorker): boolean {
+export function isStarting({ cluster, nodes, wallMs }: ObservedState, worker: ObservedWorker): boolean {
   if (isPlaced(worker) || worker.isOnFailedNode) return false;
   const { pod, failure } = worker;
   if (pod === null) return failure === '';
   const deletedAt = pod.metadata?.deletionTimestamp;
   const downMs = deletedAt === undefined ? unreadyMs(pod, wallMs) : wallMs - Date.parse(deletedAt);
-  return downMs <= cluster.spec.replacementDelayMs;
+  // A pod can neither start nor terminate while its node is down.
+  const upMs = nodeReadyMs(nodes?.get(pod.spec?.nodeName ?? ''), wallMs);
+  return Math.min(downMs, upMs) <= cluster.spec.replacementDelayMs;
 }
 
 /** Returns whether a pod cannot be scheduled because no eligible node can attach its volume. */

@@ -4,6 +4,7 @@
 import { describe, expect, it } from '@jest/globals';
 import type { VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
 import { volumeWarnings } from '../../../operator/kubernetes/plans/plan-volume-expansion.js';
+import { trimNode } from '../../../operator/kubernetes/objects/nodes.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { buildObservedState, type StateDescription } from './observed-state-builder.js';
 
@@ -322,9 +323,9 @@ describe('with two workers on each of the nodes a and b', () => {
   });
 });
 
-describe('after a long drain of the node c', () => {
+describe('after a long absence of the node c', () => {
   /** Returns the message of the replacement while the worker whose volume is on c has not started. */
-  function plan(nodes: string[], scheduledAt?: string) {
+  function plan(nodes: string[], scheduledAt?: string, nodeReadyAt?: string) {
     const state = buildObservedState({
       workers: [{ node: 'a' }, { node: 'b' }, { pod: 'unready', holds: false }, { node: 'a' }],
       claims: [2, 3].map((ordinal) => ({ ...claim(ordinal), spec: { volumeName: `pv-${ordinal}` } })),
@@ -334,6 +335,9 @@ describe('after a long drain of the node c', () => {
       const conditions = [{ type: 'PodScheduled', status: 'True', lastTransitionTime: scheduledAt }];
       Object.assign(state.pods[2] ?? {}, { spec: { nodeName: 'c' }, status: { conditions } });
     }
+    const status = { conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: nodeReadyAt }] };
+    const node = state.nodes?.get('c') ?? {};
+    Object.assign(node, trimNode({ ...node, status }));
     const localTo = (host: string) => {
       const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: [host] }];
       return { spec: { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } } };
@@ -345,6 +349,12 @@ describe('after a long drain of the node c', () => {
   it('no running worker is moved to c while its own worker waits for the scheduler', () => {
     expect(plan(['a', 'b', 'c'])).toBe('');
     expect(plan(['a', 'b', 'c', 'd'])).toContain('Replacing kv-worker-3');
+  });
+
+  it('its worker has the replacement delay to start once the node is ready again', () => {
+    const scheduledAt = '2026-01-01T01:00:00Z';
+    expect(plan(['a', 'b', 'c'], scheduledAt, '2026-01-01T01:59:59Z')).toBe('');
+    expect(plan(['a', 'b', 'c'], scheduledAt, '2026-01-01T01:58:00Z')).toContain('Replacing kv-worker-3');
   });
 
   it('its worker has the replacement delay to start once it is scheduled', () => {
