@@ -43,6 +43,8 @@ export class S3Target implements BackupTarget {
     // Some servers reject redundant slashes and dots. Others normalize object names, but not listing prefixes.
     this.root = path.posix.normalize(`/${location.prefix}/`).slice(1);
     this.description = describeTarget({ s3: location });
+    // The SDK ignores the agent options for uploads of 2 MiB or more. Given `Agent` instances, it would not wait for
+    // `100 Continue`, and a rejection of expired credentials would appear as a connection reset.
     this.client = this.createClient({
       connectionTimeout: connectTimeoutMs,
       socketTimeout: idleTimeoutMs,

@@ -61,7 +61,9 @@ export async function requestWithClusterKey(
   for (const key of keys.all) {
     try {
       return await new Promise((resolve, reject) => {
-        const sent = request({ ...options, createConnection: () => dial(address, key) }, resolve);
+        // The request sets the socket's timeout only after it has connected.
+        const createConnection = () => dial(address, key).setTimeout(idleTimeoutMs);
+        const sent = request({ ...options, createConnection }, resolve);
         sent.setTimeout(idleTimeoutMs, () => sent.destroy(new Error('the request timed out')));
         // Later errors are reported to the reader of the response stream.
         sent.on('error', reject).end(body);

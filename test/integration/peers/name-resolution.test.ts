@@ -1,10 +1,13 @@
 /** Tests that connection attempts do not queue DNS lookups, which cannot be cancelled. */
 import dns from 'node:dns';
-import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { connect } from 'node:net';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { S3Target } from '../../../backup/targets/s3-target.js';
 import type { LookupCallback } from '../../../client/src/runtime/node-modules.js';
+import { sharedLookup } from '../../../platform/dns-lookup.js';
+import { requestWithClusterKey } from '../../../platform/http/internal-client.js';
 import { StreamDialer } from '../../../platform/stream/stream-dialer.js';
+import { testKeys } from '../../support/cluster-keys.js';
 import { until } from '../../support/until.js';
 import { closeAll, closeLater, host, startWorker } from './peer-fixture.js';
 
@@ -44,16 +47,18 @@ it('a peer connection opens after a lookup that outlasts several attempts', asyn
   await until(() => b.inbox.connected.length > 0);
 });
 
-it.each(['http', 'https'])('concurrent S3 requests over %s share a lookup', async (scheme) => {
+it('the idle timeout of an internal request also applies before it has connected', async () => {
+  const response = requestWithClusterKey(testKeys, { host: 'files.test', port: 1 }, { idleTimeoutMs: 1 });
+  await expect(response).rejects.toThrow('the request timed out');
+});
+
+it.each(['http', 'https'])('a small S3 upload over %s shares its lookup', async (scheme) => {
   Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' });
-  let requests = 0;
-  const count = () => (requests += 1);
-  subscribe('http.client.request.start', count);
-  closeLater(() => unsubscribe('http.client.request.start', count));
   const target = new S3Target({ bucket: 'b', prefix: '', region: '', endpoint: `${scheme}://s3.test` });
-  const results = Promise.allSettled(['a', 'b', 'c'].map((name) => target.get(name)));
-  await until(() => requests >= 3);
+  const upload = target.put('a', new Uint8Array(1));
+  await until(() => lookups.length > 0);
+  connect({ host: 's3.test', port: 1, lookup: sharedLookup }).destroy();
   for (const done of lookups) done(new Error('the resolver failed'), []);
-  expect((await results).map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
+  await expect(upload).rejects.toThrow('the resolver failed');
   expect(lookups).toHaveLength(1);
 });
