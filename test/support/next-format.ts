@@ -37,7 +37,7 @@ export function setNextFormatSupported(isSupported: boolean): void {
  */
 export function buildNextRelease(build: string, directory: string): string {
   const output = path.join(directory, 'dist');
-  for (const name of ['backup', 'core', 'node', 'operator', 'platform', 'ui'])
+  for (const name of ['backup', 'client', 'core', 'node', 'operator', 'platform', 'ui'])
     cpSync(path.join(build, name), path.join(output, name), { recursive: true });
   for (const name of ['node_modules', 'package.json'])
     symlinkSync(path.join(build, '..', name), path.join(directory, name));
