@@ -8,18 +8,8 @@ type Requirement = NonNullable<NodeSelectorTerm['matchExpressions']>[number];
 export function trimNode({
   metadata: { name, labels } = {},
   spec: { taints, unschedulable } = {},
-  status: { conditions = [] } = {},
 }: Node): Node {
-  const ready = conditions
-    .filter(({ type }) => type === 'Ready')
-    .map(({ type, status, lastTransitionTime }) => ({ type, status, lastTransitionTime }));
-  return { metadata: { name, labels }, spec: { taints, unschedulable }, status: { conditions: ready } };
-}
-
-/** Returns the milliseconds since a node became ready, or Infinity if it is unknown or not ready. */
-export function nodeReadyMs(node: Node | undefined, wallMs: number): number {
-  const ready = node?.status?.conditions?.find(({ type, status }) => type === 'Ready' && status === 'True');
-  return wallMs - (Date.parse(ready?.lastTransitionTime ?? '') || -Infinity);
+  return { metadata: { name, labels }, spec: { taints, unschedulable } };
 }
 
 export function locateNode(node: Node): WorkerLocation {

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { bestFaultTolerance, isLessTolerant } from '../../../core/ring/fault-tolerance.js';
 import { commitQuorumSize, type WorkerLocation } from '../../../core/ring/ring-record.js';
 import { nameOf, type Node } from '../api/api-objects.js';
-import { canAttach, isEligible, locateNode, nodeReadyMs } from '../objects/nodes.js';
+import { canAttach, isEligible, locateNode } from '../objects/nodes.js';
 import { mayHaveOnlyCopy, type ObservedState, type ObservedWorker } from '../objects/observed-state.js';
 import { unreadyMs } from '../objects/pod-failure-reason.js';
 
@@ -32,15 +32,13 @@ export function isPlaced({ podReady, hasReplicas, pod, isOnFailedNode }: Observe
 }
 
 /** Returns whether a worker occupies no node, but is expected to do so soon. */
-export function isStarting({ cluster, nodes, wallMs }: ObservedState, worker: ObservedWorker): boolean {
+export function isStarting({ cluster, wallMs }: ObservedState, worker: ObservedWorker): boolean {
   if (isPlaced(worker) || worker.isOnFailedNode) return false;
   const { pod, failure } = worker;
   if (pod === null) return failure === '';
   const deletedAt = pod.metadata?.deletionTimestamp;
   const downMs = deletedAt === undefined ? unreadyMs(pod, wallMs) : wallMs - Date.parse(deletedAt);
-  // A pod can neither start nor terminate while its node is down.
-  const upMs = nodeReadyMs(nodes?.get(pod.spec?.nodeName ?? ''), wallMs);
-  return Math.min(downMs, upMs) <= cluster.spec.replacementDelayMs;
+  return downMs <= cluster.spec.replacementDelayMs;
 }
 
 /** Returns whether a pod cannot be scheduled because no eligible node can attach its volume. */
@@ -104,6 +102,18 @@ function countAt(workers: readonly ObservedWorker[], at: WorkerLocation, level: 
   return workers.filter(({ location }) => location[level] === at[level]).length;
 }
 
+/**
+ * Returns whether a worker that is down will raise the fault tolerance as much as a move to `node` would, once it
+ * recovers. Until then, such a move is unlikely to succeed: the scheduler spreads pods regardless of their
+ * readiness, and a node that has no room for a pending worker has none for another worker.
+ */
+function isExpectedAt(worker: ObservedWorker, node: Node, level: 'zone' | 'node'): boolean {
+  const { pod, volume, location } = worker;
+  if (pod === null || isPlaced(worker) || worker.isOnFailedNode) return false;
+  if ((pod.spec?.nodeName ?? '') === '') return !!volume && canAttach(node, volume);
+  return location[level] === locateNode(node)[level];
+}
+
 function findMove(observation: ObservedState, workers: ObservedWorker[], factor: number) {
   const { nodes, cluster } = observation;
   const isMovable = (worker: ObservedWorker) => !mayHaveOnlyCopy(observation, worker);
@@ -133,13 +143,9 @@ function findMove(observation: ObservedState, workers: ObservedWorker[], factor:
   const goal = bestFaultTolerance([...locations, ...possible], factor);
   if ((goal !== 'zone' && goal !== 'node') || !isLessTolerant(toleranceOf(placed, factor), goal)) return null;
 
-  // If a pending worker can use a node, it is about to be scheduled, or a running worker would not fit there either.
-  const isAwaited = (node: Node) =>
-    !stranded &&
-    workers.some(({ unscheduledMs, volume }) => unscheduledMs > 0 && !!volume && canAttach(node, volume));
-  const targets = eligible.filter(
-    (node) => countAt(placed, locateNode(node), goal) < spare && !isAwaited(node),
-  );
+  const targets = eligible
+    .filter((node) => countAt(placed, locateNode(node), goal) < spare)
+    .filter((node) => stranded !== undefined || !workers.some((worker) => isExpectedAt(worker, node, goal)));
   const sharing = ({ location }: ObservedWorker) => countAt(placed, location, 'node');
   const crowded = placed
     .filter(({ location }) => countAt(placed, location, goal) > spare)

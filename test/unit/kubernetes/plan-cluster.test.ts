@@ -4,7 +4,6 @@
 import { describe, expect, it } from '@jest/globals';
 import type { VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
 import { volumeWarnings } from '../../../operator/kubernetes/plans/plan-volume-expansion.js';
-import { trimNode } from '../../../operator/kubernetes/objects/nodes.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { buildObservedState, type StateDescription } from './observed-state-builder.js';
 
@@ -323,21 +322,18 @@ describe('with two workers on each of the nodes a and b', () => {
   });
 });
 
-describe('after a long absence of the node c', () => {
+describe('after a long absence of the worker on the node c', () => {
   /** Returns the message of the replacement while the worker whose volume is on c has not started. */
-  function plan(nodes: string[], scheduledAt?: string, nodeReadyAt?: string) {
+  function plan(nodes: string[], scheduledAt?: string, zones: string[] = []) {
     const state = buildObservedState({
       workers: [{ node: 'a' }, { node: 'b' }, { pod: 'unready', holds: false }, { node: 'a' }],
       claims: [2, 3].map((ordinal) => ({ ...claim(ordinal), spec: { volumeName: `pv-${ordinal}` } })),
-      zones: Object.fromEntries(nodes.map((name) => [name, ''])),
+      zones: Object.fromEntries(nodes.map((name, index) => [name, zones[index] ?? ''])),
     });
     if (scheduledAt !== undefined) {
       const conditions = [{ type: 'PodScheduled', status: 'True', lastTransitionTime: scheduledAt }];
       Object.assign(state.pods[2] ?? {}, { spec: { nodeName: 'c' }, status: { conditions } });
     }
-    const status = { conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: nodeReadyAt }] };
-    const node = state.nodes?.get('c') ?? {};
-    Object.assign(node, trimNode({ ...node, status }));
     const localTo = (host: string) => {
       const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: [host] }];
       return { spec: { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } } };
@@ -351,14 +347,18 @@ describe('after a long absence of the node c', () => {
     expect(plan(['a', 'b', 'c', 'd'])).toContain('Replacing kv-worker-3');
   });
 
-  it('its worker has the replacement delay to start once the node is ready again', () => {
-    const scheduledAt = '2026-01-01T01:00:00Z';
-    expect(plan(['a', 'b', 'c'], scheduledAt, '2026-01-01T01:59:59Z')).toBe('');
-    expect(plan(['a', 'b', 'c'], scheduledAt, '2026-01-01T01:58:00Z')).toContain('Replacing kv-worker-3');
+  it('its worker has the replacement delay to start once it is scheduled', () => {
+    expect(plan(['a', 'b', 'c', 'd'], '2026-01-01T01:59:59Z')).toBe('');
+    expect(plan(['a', 'b', 'c', 'd'], '2026-01-01T01:58:00Z')).toContain('Replacing kv-worker-3');
   });
 
-  it('its worker has the replacement delay to start once it is scheduled', () => {
-    expect(plan(['a', 'b', 'c'], '2026-01-01T01:59:59Z')).toBe('');
-    expect(plan(['a', 'b', 'c'], '2026-01-01T01:58:00Z')).toContain('Replacing kv-worker-3');
+  it('no running worker is moved to c while its own worker stays unready', () => {
+    expect(plan(['a', 'b', 'c'], '2026-01-01T01:00:00Z')).toBe('');
+  });
+
+  it('no running worker is moved to another node in the zone of the unready worker', () => {
+    const planWith = (zones: string[]) => plan(['a', 'b', 'c', 'd'], '2026-01-01T01:00:00Z', zones);
+    expect(planWith(['east', 'west', 'north', 'north'])).toBe('');
+    expect(planWith(['east', 'west', 'north', 'south'])).toContain('Replacing kv-worker-3');
   });
 });
