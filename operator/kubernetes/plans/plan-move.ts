@@ -139,13 +139,19 @@ function findMove(observation: ObservedState, workers: ObservedWorker[], factor:
   const eligible = [...nodes.values()].filter(
     (node) => isEligible(node, podSpec) && (!needsZone || locateNode(node).zone !== ''),
   );
-  const possible = eligible.flatMap((node) => Array.from({ length: spare }, () => locateNode(node)));
-  const goal = bestFaultTolerance([...locations, ...possible], factor);
-  if ((goal !== 'zone' && goal !== 'node') || !isLessTolerant(toleranceOf(placed, factor), goal)) return null;
+  const targetsFor = (level: 'zone' | 'node') =>
+    eligible
+      .filter((node) => countAt(placed, locateNode(node), level) < spare)
+      .filter(
+        (node) => stranded !== undefined || !workers.some((worker) => isExpectedAt(worker, node, level)),
+      );
+  const goal = (['zone', 'node'] as const).find((level) => {
+    const added = targetsFor(level).flatMap((node) => Array.from({ length: spare }, () => locateNode(node)));
+    return !isLessTolerant(bestFaultTolerance([...locations, ...added], factor), level);
+  });
+  if (goal === undefined || !isLessTolerant(toleranceOf(placed, factor), goal)) return null;
 
-  const targets = eligible
-    .filter((node) => countAt(placed, locateNode(node), goal) < spare)
-    .filter((node) => stranded !== undefined || !workers.some((worker) => isExpectedAt(worker, node, goal)));
+  const targets = targetsFor(goal);
   const sharing = ({ location }: ObservedWorker) => countAt(placed, location, 'node');
   const crowded = placed
     .filter(({ location }) => countAt(placed, location, goal) > spare)

@@ -356,9 +356,14 @@ describe('after a long absence of the worker on the node c', () => {
     expect(plan(['a', 'b', 'c'], '2026-01-01T01:00:00Z')).toBe('');
   });
 
-  it('no running worker is moved to another node in the zone of the unready worker', () => {
-    const planWith = (zones: string[]) => plan(['a', 'b', 'c', 'd'], '2026-01-01T01:00:00Z', zones);
-    expect(planWith(['east', 'west', 'north', 'north'])).toBe('');
-    expect(planWith(['east', 'west', 'north', 'south'])).toContain('Replacing kv-worker-3');
+  it.each([
+    ['south', 'zone'],
+    ['north', 'node'],
+    ['east', 'node'],
+  ])('while it is unready in north, a free node in %s is used to tolerate the loss of a %s', (zone, goal) => {
+    const message = plan(['a', 'b', 'c', 'd'], '2026-01-01T01:00:00Z', ['east', 'west', 'north', zone]);
+    expect(message).toContain(
+      `Replacing kv-worker-3 because the cluster cannot tolerate the loss of a ${goal}`,
+    );
   });
 });
