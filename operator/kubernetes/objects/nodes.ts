@@ -8,8 +8,18 @@ type Requirement = NonNullable<NodeSelectorTerm['matchExpressions']>[number];
 export function trimNode({
   metadata: { name, labels } = {},
   spec: { taints, unschedulable } = {},
+  status: { conditions = [] } = {},
 }: Node): Node {
-  return { metadata: { name, labels }, spec: { taints, unschedulable } };
+  const ready = conditions
+    .filter(({ type }) => type === 'Ready')
+    .map(({ type, status, lastTransitionTime }) => ({ type, status, lastTransitionTime }));
+  return { metadata: { name, labels }, spec: { taints, unschedulable }, status: { conditions: ready } };
+}
+
+/** Returns the milliseconds since a node became ready, or Infinity if it is unknown or not ready. */
+export function nodeReadyMs(node: Node | undefined, wallMs: number): number {
+  const ready = node?.status?.conditions?.find(({ type, status }) => type === 'Ready' && status === 'True');
+  return wallMs - (Date.parse(ready?.lastTransitionTime ?? '') || -Infinity);
 }
 
 export function locateNode(node: Node): WorkerLocation {

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { bestFaultTolerance, isLessTolerant } from '../../../core/ring/fault-tolerance.js';
 import { commitQuorumSize, type WorkerLocation } from '../../../core/ring/ring-record.js';
 import { nameOf, type Node } from '../api/api-objects.js';
-import { canAttach, isEligible, locateNode } from '../objects/nodes.js';
+import { canAttach, isEligible, locateNode, nodeReadyMs } from '../objects/nodes.js';
 import { mayHaveOnlyCopy, type ObservedState, type ObservedWorker } from '../objects/observed-state.js';
 import { unreadyMs } from '../objects/pod-failure-reason.js';
 
@@ -32,13 +32,15 @@ export function isPlaced({ podReady, hasReplicas, pod, isOnFailedNode }: Observe
 }
 
 /** Returns whether a worker occupies no node, but is expected to do so soon. */
-export function isStarting({ cluster, wallMs }: ObservedState, worker: ObservedWorker): boolean {
+export function isStarting({ cluster, nodes, wallMs }: ObservedState, worker: ObservedWorker): boolean {
   if (isPlaced(worker) || worker.isOnFailedNode) return false;
   const { pod, failure } = worker;
   if (pod === null) return failure === '';
   const deletedAt = pod.metadata?.deletionTimestamp;
   const downMs = deletedAt === undefined ? unreadyMs(pod, wallMs) : wallMs - Date.parse(deletedAt);
-  return downMs <= cluster.spec.replacementDelayMs;
+  // A pod can neither start nor terminate while its node is down.
+  const upMs = nodeReadyMs(nodes?.get(pod.spec?.nodeName ?? ''), wallMs);
+  return Math.min(downMs, upMs) <= cluster.spec.replacementDelayMs;
 }
 
 /** Returns whether a pod cannot be scheduled because no eligible node can attach its volume. */
@@ -145,21 +147,21 @@ function findMove(observation: ObservedState, workers: ObservedWorker[], factor:
       .filter(
         (node) => stranded !== undefined || !workers.some((worker) => isExpectedAt(worker, node, level)),
       );
-  const goal = (['zone', 'node'] as const).find((level) => {
-    const added = targetsFor(level).flatMap((node) => Array.from({ length: spare }, () => locateNode(node)));
-    return !isLessTolerant(bestFaultTolerance([...locations, ...added], factor), level);
-  });
+  const possible = eligible.flatMap((node) => Array.from({ length: spare }, () => locateNode(node)));
+  const best = bestFaultTolerance([...locations, ...possible], factor);
+  const goal = (['zone', 'node'] as const).find(
+    (level) => !isLessTolerant(best, level) && targetsFor(level).length > 0,
+  );
   if (goal === undefined || !isLessTolerant(toleranceOf(placed, factor), goal)) return null;
 
-  const targets = targetsFor(goal);
   const sharing = ({ location }: ObservedWorker) => countAt(placed, location, 'node');
   const crowded = placed
     .filter(({ location }) => countAt(placed, location, goal) > spare)
     .sort((a, b) => sharing(b) - sharing(a) || b.ordinal - a.ordinal);
   const worker = stranded ?? crowded.find(isMovable);
   const volume = worker?.volume;
-  if (worker === undefined || !volume || targets.length === 0) return null;
-  const keepsVolume = !worker.isOnFailedNode && targets.some((node) => canAttach(node, volume));
+  if (worker === undefined || !volume) return null;
+  const keepsVolume = !worker.isOnFailedNode && targetsFor(goal).some((node) => canAttach(node, volume));
   const full = [
     ...new Set(locations.filter((at) => countAt(placed, at, goal) >= spare).map((at) => at[goal])),
   ];

@@ -4,6 +4,7 @@
 import { describe, expect, it } from '@jest/globals';
 import type { VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
 import { volumeWarnings } from '../../../operator/kubernetes/plans/plan-volume-expansion.js';
+import { trimNode } from '../../../operator/kubernetes/objects/nodes.js';
 import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js';
 import { buildObservedState, type StateDescription } from './observed-state-builder.js';
 
@@ -324,9 +325,13 @@ describe('with two workers on each of the nodes a and b', () => {
 
 describe('after a long absence of the worker on the node c', () => {
   /** Returns the message of the replacement while the worker whose volume is on c has not started. */
-  function plan(nodes: string[], scheduledAt?: string, zones: string[] = []) {
+  function plan(
+    nodes: string[],
+    scheduledAt?: string,
+    { zones = [''], nodeReadyAt = '', second = 'b' } = {},
+  ) {
     const state = buildObservedState({
-      workers: [{ node: 'a' }, { node: 'b' }, { pod: 'unready', holds: false }, { node: 'a' }],
+      workers: [{ node: 'a' }, { node: second }, { pod: 'unready', holds: false }, { node: 'a' }],
       claims: [2, 3].map((ordinal) => ({ ...claim(ordinal), spec: { volumeName: `pv-${ordinal}` } })),
       zones: Object.fromEntries(nodes.map((name, index) => [name, zones[index] ?? ''])),
     });
@@ -334,6 +339,9 @@ describe('after a long absence of the worker on the node c', () => {
       const conditions = [{ type: 'PodScheduled', status: 'True', lastTransitionTime: scheduledAt }];
       Object.assign(state.pods[2] ?? {}, { spec: { nodeName: 'c' }, status: { conditions } });
     }
+    const status = { conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: nodeReadyAt }] };
+    const node = state.nodes?.get('c') ?? {};
+    Object.assign(node, trimNode({ ...node, status }));
     const localTo = (host: string) => {
       const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: [host] }];
       return { spec: { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } } };
@@ -352,6 +360,17 @@ describe('after a long absence of the worker on the node c', () => {
     expect(plan(['a', 'b', 'c', 'd'], '2026-01-01T01:58:00Z')).toContain('Replacing kv-worker-3');
   });
 
+  it('its worker has the replacement delay to start once the node is ready again', () => {
+    const planAt = (nodeReadyAt: string) =>
+      plan(['a', 'b', 'c', 'd'], '2026-01-01T01:00:00Z', { nodeReadyAt });
+    expect(planAt('2026-01-01T01:59:59Z')).toBe('');
+    expect(planAt('2026-01-01T01:58:00Z')).toContain('Replacing kv-worker-3');
+  });
+
+  it('a move that is needed even after its recovery does not wait for it', () => {
+    expect(plan(['a', 'b', 'c'], '2026-01-01T01:00:00Z', { second: 'a' })).toContain('Replacing kv-worker-3');
+  });
+
   it('no running worker is moved to c while its own worker stays unready', () => {
     expect(plan(['a', 'b', 'c'], '2026-01-01T01:00:00Z')).toBe('');
   });
@@ -361,7 +380,9 @@ describe('after a long absence of the worker on the node c', () => {
     ['north', 'node'],
     ['east', 'node'],
   ])('while it is unready in north, a free node in %s is used to tolerate the loss of a %s', (zone, goal) => {
-    const message = plan(['a', 'b', 'c', 'd'], '2026-01-01T01:00:00Z', ['east', 'west', 'north', zone]);
+    const message = plan(['a', 'b', 'c', 'd'], '2026-01-01T01:00:00Z', {
+      zones: ['east', 'west', 'north', zone],
+    });
     expect(message).toContain(
       `Replacing kv-worker-3 because the cluster cannot tolerate the loss of a ${goal}`,
     );
