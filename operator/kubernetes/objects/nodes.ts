@@ -18,8 +18,12 @@ export function trimNode({
 
 /** Returns the milliseconds since a node became ready, or Infinity if it is unknown or not ready. */
 export function nodeReadyMs(node: Node | undefined, wallMs: number): number {
-  const ready = node?.status?.conditions?.find(({ type, status }) => type === 'Ready' && status === 'True');
-  return wallMs - (Date.parse(ready?.lastTransitionTime ?? '') || -Infinity);
+  const { status, lastTransitionTime = '' } = readyCondition(node) ?? {};
+  return status === 'True' ? wallMs - (Date.parse(lastTransitionTime) || -Infinity) : Infinity;
+}
+
+function readyCondition(node: Node | undefined) {
+  return node?.status?.conditions?.find(({ type }) => type === 'Ready');
 }
 
 export function locateNode(node: Node): WorkerLocation {
@@ -27,8 +31,8 @@ export function locateNode(node: Node): WorkerLocation {
 }
 
 /**
- * Returns whether a node is not cordoned, and satisfies the pod's node selector, node affinity and tolerations.
- * The scheduler can still reject the node, for example for a lack of memory.
+ * Returns whether a node is neither cordoned nor down, and satisfies the pod's node selector, node affinity and
+ * tolerations. The scheduler can still reject the node, for example for a lack of memory.
  */
 export function isEligible(
   node: Node,
@@ -45,6 +49,8 @@ export function isEligible(
     );
   return (
     !unschedulable &&
+    // The pod may tolerate the taint of a failed node.
+    (readyCondition(node)?.status ?? 'True') === 'True' &&
     taints.every(isTolerated) &&
     Object.entries(nodeSelector).every(([key, value]) => node.metadata?.labels?.[key] === value) &&
     matches(node, affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms)

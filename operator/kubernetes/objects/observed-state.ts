@@ -31,6 +31,7 @@ import { isEligible, locateNode } from './nodes.js';
 import { podCreationFindingKey, podFailureReason, unreadyMs, type Findings } from './pod-failure-reason.js';
 import {
   clusterObjectNames,
+  leavingLabel,
   parsePodOrdinal,
   reviewAnnotation,
   workerName,
@@ -135,7 +136,12 @@ export interface ObservedWorker {
   location: WorkerLocation;
   /** Time for which the pod has been waiting for a node, in milliseconds; 0 if it is not waiting. */
   unscheduledMs: number;
-  /** Whether the pod has been unready for the replacement delay, on a node that accepts no new pods. */
+  /**
+   * Whether the pod has been unready for the replacement delay. The worker is then unreachable or degraded, so the
+   * controller gives it no replicas, and rebuilds those that it has.
+   */
+  hasFailed: boolean;
+  /** Whether the worker has failed, and its node accepts no new pods. */
   isOnFailedNode: boolean;
   /** Why the pod is broken or cannot be created; '' if it is ready or may still become ready. */
   failure: string;
@@ -144,6 +150,8 @@ export interface ObservedWorker {
   /** Whether the operator, and not the kubelet, marked the pod as not ready. */
   markedNotReady: boolean;
   terminating: boolean;
+  /** Whether the pod has the {@link leavingLabel}, because it is being replaced or removed. */
+  isLeaving: boolean;
   /** Whether the pod was created from an older template; null if that cannot be determined yet. */
   outdated: boolean | null;
   worker: WorkerStatus | null;
@@ -196,7 +204,7 @@ export function observeCluster(observation: ObservedState): ObservedCluster {
     const claim = claimOf.get(workerPvcName(names, ordinal)) ?? null;
     const volumeName = claim?.spec?.volumeName ?? '';
     const node = observation.nodes?.get(pod?.spec?.nodeName ?? '');
-    const isDown =
+    const hasFailed =
       pod !== null && !isPodReady(pod) && unreadyMs(pod, wallMs) > cluster.spec.replacementDelayMs;
     return {
       ordinal,
@@ -207,11 +215,13 @@ export function observeCluster(observation: ObservedState): ObservedCluster {
       volume: volumeName === '' ? null : observation.volumes.get(volumeName),
       location: locateWorker(observation, id, pod),
       unscheduledMs: unscheduledMs(pod, wallMs),
-      isOnFailedNode: isDown && node !== undefined && !isEligible(node, pod.spec),
+      hasFailed,
+      isOnFailedNode: hasFailed && node !== undefined && !isEligible(node, pod.spec),
       failure: pod === null ? finding : podFailureReason(pod, wallMs, finding),
       podReady: pod !== null && !terminating && isPodReady(pod),
       markedNotReady: pod !== null && findPodCondition(pod, 'Ready')?.reason === markedNotReadyReason,
       terminating,
+      isLeaving: pod?.metadata?.labels?.[leavingLabel] !== undefined,
       outdated: pod === null || revision === null ? null : revisionOf(pod) !== revision,
       worker: statusOf.get(id) ?? null,
       isDispensable: statusOf.get(id)?.state === 'degraded' && controller?.isSafeToRestart(id) === true,

@@ -26,12 +26,12 @@ export interface MovePlan {
   record: string | null;
 }
 
-/** Returns whether a worker occupies a node. A brief outage does not change the result. */
-export function isPlaced({ podReady, hasReplicas, pod, isOnFailedNode }: ObservedWorker): boolean {
-  return podReady || (hasReplicas && !isOnFailedNode && (pod?.spec?.nodeName ?? '') !== '');
+/** Returns whether a worker can host replicas on its node. A brief outage does not change the result. */
+export function isPlaced({ podReady, hasReplicas, pod, hasFailed }: ObservedWorker): boolean {
+  return podReady || (hasReplicas && !hasFailed && (pod?.spec?.nodeName ?? '') !== '');
 }
 
-/** Returns whether a worker occupies no node, but is expected to do so soon. */
+/** Returns whether a worker is not placed, but is expected to be soon. */
 export function isStarting({ cluster, nodes, wallMs }: ObservedState, worker: ObservedWorker): boolean {
   if (isPlaced(worker) || worker.isOnFailedNode) return false;
   const { pod, failure } = worker;
@@ -39,7 +39,7 @@ export function isStarting({ cluster, nodes, wallMs }: ObservedState, worker: Ob
   const deletedAt = pod.metadata?.deletionTimestamp;
   const downMs = deletedAt === undefined ? unreadyMs(pod, wallMs) : wallMs - Date.parse(deletedAt);
   // A pod can neither start nor terminate while its node is down.
-  const upMs = nodeReadyMs(nodes?.get(pod.spec?.nodeName ?? ''), wallMs);
+  const upMs = nodeReadyMs(nodes?.get(worker.location.node), wallMs);
   return Math.min(downMs, upMs) <= cluster.spec.replacementDelayMs;
 }
 
@@ -130,8 +130,6 @@ function findMove(observation: ObservedState, workers: ObservedWorker[], factor:
   const podSpec = (stranded ?? workers.find(({ podReady, outdated }) => podReady && outdated !== true))?.pod
     ?.spec;
   if (nodes === null || podSpec === undefined || cluster.spec.acceptDataLoss !== '') return null;
-  // A worker that is about to be scheduled may restore the tolerance by itself.
-  if (workers.some((worker) => isStarting(observation, worker))) return null;
 
   const spare = spareReplicas(factor);
   const placed = workers.filter(isPlaced);
@@ -161,6 +159,8 @@ function findMove(observation: ObservedState, workers: ObservedWorker[], factor:
   const worker = stranded ?? crowded.find(isMovable);
   const volume = worker?.volume;
   if (worker === undefined || !volume) return null;
+  // A starting worker may restore the tolerance by itself. It does not cancel a move, because it may keep failing.
+  if (!worker.isLeaving && workers.some((other) => isStarting(observation, other))) return null;
   const keepsVolume = !worker.isOnFailedNode && targetsFor(goal).some((node) => canAttach(node, volume));
   const full = [
     ...new Set(locations.filter((at) => countAt(placed, at, goal) >= spare).map((at) => at[goal])),

@@ -13,7 +13,7 @@ import { isLessTolerant } from '../../../core/ring/fault-tolerance.js';
 import { safeReplicationFactor } from '../../../core/ring/replication-factor.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 import { isTerminating } from '../api/api-objects.js';
-import { leavingLabel, replaceAnnotation } from '../objects/object-names.js';
+import { replaceAnnotation } from '../objects/object-names.js';
 import {
   mayHaveOnlyCopy,
   type ObservedCluster,
@@ -48,7 +48,7 @@ export interface ReplacementPlan {
   temporary: ObservedWorker[];
   /** The workers whose replicas must move to other workers. */
   vacating: WorkerId[];
-  /** The pods whose {@link leavingLabel} must change. */
+  /** The pods whose leaving label must change. */
   labels: { pod: string; isLeaving: boolean }[];
   /** The new value of the {@link moveAnnotation}, if it must change. */
   record?: string | null;
@@ -78,7 +78,7 @@ export function planReplacement(observation: ObservedState, view: ObservedCluste
   if (wanted < safeReplicationFactor || view.currentReplicas < wanted) return idle;
   const refused = staying.filter((worker) => isRequested(worker) && mayHaveOnlyCopy(observation, worker));
   const requested = staying.find((worker) => isRequested(worker) && !refused.includes(worker));
-  const labeled = staying.find(hasLeavingLabel);
+  const labeled = staying.find(({ isLeaving }) => isLeaving);
   // An operator that has just taken over must not reverse a replacement before it has read the ring and the volume.
   if (labeled && (!controller?.ring || (!requested && nodes !== null && labeled.volume === undefined)))
     return { ...idle, minWorkers: view.currentReplicas, vacating: [labeled.id] };
@@ -170,14 +170,10 @@ function isRequested(worker: ObservedWorker): boolean {
   return worker.claim?.metadata?.annotations?.[replaceAnnotation] === 'true';
 }
 
-function hasLeavingLabel({ pod }: ObservedWorker): boolean {
-  return pod?.metadata?.labels?.[leavingLabel] !== undefined;
-}
-
 function planLabels({ workers }: ObservedCluster, isLeaving: (worker: ObservedWorker) => boolean) {
   return workers
     .filter(({ pod, terminating }) => pod !== null && !terminating)
-    .filter((worker) => isLeaving(worker) !== hasLeavingLabel(worker))
+    .filter((worker) => isLeaving(worker) !== worker.isLeaving)
     .map((worker) => ({ pod: worker.id, isLeaving: isLeaving(worker) }));
 }
 

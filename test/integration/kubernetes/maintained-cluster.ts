@@ -35,6 +35,19 @@ export class MaintainedCluster extends ModelCluster {
     if (!unschedulable) this.draining.delete(name);
   }
 
+  /** Sets the `Ready` condition and the taint of a node, as the node controller does. */
+  setNodeReady(name: string, isReady: boolean): void {
+    const lastTransitionTime = new Date(this.api.wall()).toISOString();
+    this.updateNode(name, (node) => {
+      node.spec = {
+        taints: isReady ? [] : [{ key: 'node.kubernetes.io/unreachable', effect: 'NoSchedule' }],
+      };
+      node.status = {
+        conditions: [{ type: 'Ready', status: isReady ? 'True' : 'Unknown', lastTransitionTime }],
+      };
+    });
+  }
+
   /** Cordons a node and keeps evicting its pods, as `kubectl drain` does. */
   drain(node: string): void {
     this.setCordon(node, true);

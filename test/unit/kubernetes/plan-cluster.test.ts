@@ -341,6 +341,7 @@ describe('after a long absence of the worker on the node c', () => {
     }
     const status = { conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: nodeReadyAt }] };
     const node = state.nodes?.get('c') ?? {};
+    Object.assign(state.controller?.ring?.members ?? {}, { 'kv-worker-2': { zone: '', node: 'c' } });
     Object.assign(node, trimNode({ ...node, status }));
     const localTo = (host: string) => {
       const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: [host] }];
@@ -365,6 +366,10 @@ describe('after a long absence of the worker on the node c', () => {
       plan(['a', 'b', 'c', 'd'], '2026-01-01T01:00:00Z', { nodeReadyAt });
     expect(planAt('2026-01-01T01:59:59Z')).toBe('');
     expect(planAt('2026-01-01T01:58:00Z')).toContain('Replacing kv-worker-3');
+  });
+
+  it('its worker has the replacement delay to be scheduled once the node is ready again', () => {
+    expect(plan(['a', 'b', 'c', 'd'], undefined, { nodeReadyAt: '2026-01-01T01:59:59Z' })).toBe('');
   });
 
   it('a move that is needed even after its recovery does not wait for it', () => {
