@@ -1,4 +1,4 @@
-/** Random sequences of overlapping maintenance operations must finish, and must not break a quorum. */
+/** Random sequences of overlapping maintenance operations must finish, and must neither break a quorum nor block a repair. */
 import { expect, it } from '@jest/globals';
 import fc from 'fast-check';
 import { MaintainedCluster } from './maintained-cluster.js';
@@ -9,12 +9,12 @@ const sequences = fc.record({
   workers: fc.integer({ min: 3, max: 5 }),
   localVolumes: fc.constantFrom(true, true, false),
   copyMs: fc.constantFrom(0, 8_000),
-  /** The node that fails and is deleted. Losing a second one could lose data. */
-  lostNode: fc.constantFrom('a', 'b', 'c'),
+  /** The node that fails and is deleted, or the worker that hangs. A second failure could break a quorum. */
+  victim: fc.constantFrom('a', 'b', 'c', 'kv-worker-0', 'kv-worker-1', 'kv-worker-2'),
   steps: fc.array(
     fc.record({
       operation: fc.constantFrom(
-        ...(['upgrade', 'upgrade', 'lose node', 'lose node', 'add node', 'drain'] as const),
+        ...(['upgrade', 'upgrade', 'fail', 'fail', 'add node', 'drain'] as const),
         ...(['scale', 'change factor', 'replace', 'restart operator'] as const),
       ),
       choice: fc.nat(2),
@@ -24,21 +24,30 @@ const sequences = fc.record({
   ),
 });
 
-/** Returns whether every partition has a quorum of voters that run on other nodes. */
-function toleratesLoss(cluster: MaintainedCluster, node: string): boolean {
+/** Returns whether every partition has a quorum of running voters without a node or a worker. */
+function toleratesLoss(cluster: MaintainedCluster, victim: string): boolean {
   const others = cluster
     .pods()
-    .filter(({ spec, metadata }) => (spec?.nodeName ?? node) !== node && !metadata.deletionTimestamp)
-    .map(({ metadata }) => metadata.name);
+    .filter(({ spec, metadata }) => (spec?.nodeName ?? victim) !== victim && !metadata.deletionTimestamp)
+    .map(({ metadata }) => metadata.name)
+    .filter((name) => name !== victim);
   const partitions = cluster.ring()?.partitions ?? [];
   return partitions.every(
     ({ voters }) => 2 * voters.filter(({ id }) => others.includes(id)).length > voters.length,
   );
 }
 
-it.each(fc.sample(sequences, { numRuns: 20, unbiased: true }))(
+/** Returns whether all voters are running, or too few workers are running to replace the others. */
+function isRepaired(cluster: MaintainedCluster): boolean {
+  const running = [...cluster.workers.values()].filter(({ alive }) => alive).map(({ id }) => id);
+  const { replicationFactor = 0, partitions = [] } = cluster.ring() ?? {};
+  const voters = partitions.flatMap((partition) => partition.voters);
+  return running.length < replicationFactor || voters.every(({ id }) => running.includes(id));
+}
+
+it.each(fc.sample(sequences, { numRuns: 40, unbiased: true }))(
   'sequence %# finishes: %j',
-  async ({ nodes, workers, localVolumes, copyMs, lostNode, steps }) => {
+  async ({ nodes, workers, localVolumes, copyMs, victim, steps }) => {
     const cluster = new MaintainedCluster(nodes.split(''));
     const { workloads, time } = cluster;
     const checker = new SafetyChecker(cluster);
@@ -52,17 +61,20 @@ it.each(fc.sample(sequences, { numRuns: 20, unbiased: true }))(
     cluster.copyMs = copyMs;
 
     let replicationFactor = 3;
+    let hasFailed = false;
     for (const [index, { operation, choice, pauseMs }] of steps.entries()) {
       if (operation === 'upgrade') cluster.patchSpec({ image: `kvorum:next-${index}` });
       else if (operation === 'add node') workloads.addNode(`added-${index}`);
       else if (operation === 'drain') cluster.drain(nodes.charAt(choice));
       else if (operation === 'replace') cluster.requestReplacement(choice);
       else if (operation === 'restart operator') cluster.restartOperator();
-      else if (operation !== 'lose node') {
+      else if (operation !== 'fail') {
         if (operation === 'change factor') replicationFactor = replicationFactor === 3 ? 5 : 3;
         cluster.patchSpec({ replicationFactor, workers: replicationFactor + choice });
-      } else if (!workloads.deadNodes.has(lostNode) && toleratesLoss(cluster, lostNode)) {
-        workloads.deleteNode(lostNode);
+      } else if (!hasFailed && toleratesLoss(cluster, victim)) {
+        hasFailed = true;
+        if (nodes.includes(victim)) workloads.deleteNode(victim);
+        else cluster.workers.get(victim)?.kill();
         // The budget cannot allow for a failure that has not been detected yet.
         checker.suspended = true;
         cluster.after(3_000, () => (checker.suspended = false));
@@ -73,6 +85,9 @@ it.each(fc.sample(sequences, { numRuns: 20, unbiased: true }))(
     await time.run(10_000);
     for (const node of nodes) cluster.setCordon(node, false);
     await time.run(2_000);
+    await time.runUntil(() => isRepaired(cluster), 200_000);
+    expect(isRepaired(cluster) ? 'repaired' : cluster.status.message).toBe('repaired');
+    if (cluster.workers.get(victim)?.alive === false) workloads.killContainer(victim);
     await time.runUntil(isRunning, 400_000);
 
     expect(`${cluster.status.phase}: ${cluster.status.message}`).toMatch(/^Running/);
