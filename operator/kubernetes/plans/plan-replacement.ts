@@ -131,7 +131,10 @@ function planCapacity(
   }: Record<'staying' | 'surplus', ObservedWorker[]> & { replaced: ObservedWorker | null },
   factor: number,
 ) {
-  const others = staying.filter((worker) => worker !== replaced && isPlaced(worker));
+  // A brief outage adds no worker. It does delay a removal, which would not be reversed if the outage lasts.
+  const others = staying.filter((worker) =>
+    replaced === null ? worker.podReady : worker !== replaced && isPlaced(worker),
+  );
   const inUse = surplus.filter(({ podReady, hasReplicas }) => podReady || hasReplicas);
   const tolerance = toleranceOf([...staying.filter(isPlaced), ...inUse], factor);
   const suffice = (workers: ObservedWorker[]) =>
@@ -142,16 +145,16 @@ function planCapacity(
   if (suffice([...others, ...ready])) return { extra: surplus.length, hasCapacity: true };
   const starting = staying.filter((worker) => worker !== replaced && isStarting(observation, worker)).length;
   const needed = Math.max(1, factor - others.length - starting);
-  // A PVC that a scale-down has retained can tie a temporary worker to a node that is cordoned, full or shared.
-  const isTied = (worker: ObservedWorker) =>
-    worker.isOnFailedNode ||
+  // A temporary worker can fail, and a retained PVC can tie it to a node that is cordoned, full or shared.
+  const isUnusable = (worker: ObservedWorker) =>
+    (worker.hasFailed && worker.unscheduledMs === 0) ||
     isStranded(observation, worker) ||
     (worker.pod !== null && !!worker.volume && !hasNewClaim(worker) && !isStarting(observation, worker));
-  const tied = surplus.filter(isTied).slice(0, factor);
+  const unusable = surplus.filter(isUnusable).slice(0, factor);
   return {
-    extra: Math.max(surplus.length, needed + tied.length),
+    extra: Math.max(surplus.length, needed + unusable.length),
     // The scheduler had no better node for the workers that it was free to place. Waiting would not change that.
-    hasCapacity: starting === 0 && ready.filter((worker) => !tied.includes(worker)).length >= needed,
+    hasCapacity: starting === 0 && ready.filter((worker) => !unusable.includes(worker)).length >= needed,
   };
 }
 
@@ -185,7 +188,7 @@ function findBlocker(worker: ObservedWorker, view: ObservedCluster, hasCapacity:
 }
 
 function describeSurplus(staying: readonly ObservedWorker[], surplus: readonly ObservedWorker[]): string {
-  const missing = staying.find((worker) => !isPlaced(worker));
+  const missing = staying.find(({ podReady }) => !podReady);
   const remedy = missing
     ? `waiting for ${missing.id} to become ready`
     : 'move a worker that shares its node or zone with: kubectl kvorum replace WORKER';

@@ -209,15 +209,8 @@ function describeLowReplication({ replicationFactor }: RingRecord): string {
  * failed. Being unreachable does not count as failure while the worker has a pod that is neither failing nor
  * terminating, because a recreated pod is reported as unreachable until its first heartbeat.
  */
-function isJoining({
-  hasReplicas,
-  worker,
-  pod,
-  terminating,
-  failure,
-  isOnFailedNode,
-}: ObservedWorker): boolean {
-  if (hasReplicas || terminating || isOnFailedNode || failure !== '') return false;
+function isJoining({ hasReplicas, worker, pod, terminating, failure, hasFailed }: ObservedWorker): boolean {
+  if (hasReplicas || terminating || hasFailed || failure !== '') return false;
   return worker?.state !== 'unreachable' || pod !== null;
 }
 

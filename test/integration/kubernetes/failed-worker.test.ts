@@ -66,6 +66,25 @@ describe('a worker that stays down on a healthy node', () => {
     await reach(() => cluster.status.phase === 'Running' && cluster.pods().length === 3);
   });
 
+  it('is succeeded by another temporary worker if it is one itself', async () => {
+    await start('abc', { workers: 3 });
+    const before = claimUid('kv-worker-2');
+    cluster.requestReplacement(2);
+    await reach(() => hasVoter('kv-worker-3'));
+    cluster.workers.get('kv-worker-3')?.kill();
+
+    await reach(() => cluster.status.phase === 'Running' && cluster.pods().length === 3);
+    expect(claimUid('kv-worker-2')).not.toBe(before);
+  });
+
+  it('keeps the cluster degraded after its replicas have been rebuilt', async () => {
+    await start('abcd');
+    cluster.workers.get('kv-worker-0')?.kill();
+    await reach(() => !hasVoter('kv-worker-0'));
+    await cluster.time.run(5_000);
+    expect([cluster.status.phase, cluster.condition('Degraded')]).toEqual(['Degraded', 'True']);
+  });
+
   it('causes no temporary worker if it recovers within the replacement delay', async () => {
     await start('abcd');
     let most = 0;

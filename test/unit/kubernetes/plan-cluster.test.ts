@@ -323,6 +323,15 @@ describe('with two workers on each of the nodes a and b', () => {
   });
 });
 
+it.each([
+  ['ready', 3],
+  ['withdrawn', 4],
+] as const)('a scale-down with a remaining pod that is %s leaves %i pods', (pod, replicas) => {
+  const workers = [{ node: 'a' }, { node: 'b', pod }, { node: 'c' }, { node: 'a', holds: false }];
+  const state = buildObservedState({ spec: { workers: 3, replacementDelaySeconds: 600 }, workers });
+  expect(planCluster(state).scale.replicas).toBe(replicas);
+});
+
 describe('after a long absence of the worker on the node c', () => {
   /** Returns the message of the replacement while the worker whose volume is on c has not started. */
   function plan(
