@@ -44,7 +44,7 @@ export class ControllerRole {
     const { record } = updater;
     this.standbyRank = this.assessRank();
     const live = workers.all().filter(({ liveness }) => liveness !== 'dead');
-    // A worker that is reached through a relay sends no heartbeats.
+    // The heartbeats of a worker that is reached through a relay are too infrequent to judge its claims.
     const direct = live.filter(({ via }) => via === null);
     const unclaimed = direct.filter(
       ({ claims, peersAt }) =>

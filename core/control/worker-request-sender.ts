@@ -62,17 +62,18 @@ export class WorkerRequestSender {
 
   /**
    * Periodically asks a worker to report all its replicas. Heartbeats contain only changes, and one may have
-   * been lost.
+   * been lost. A worker that is reached through a relay sends a heartbeat only when asked.
    */
   refreshReport(worker: WorkerRecord, now: number): void {
     const { heartbeatIntervalMs } = this.limits;
-    const pauseMs = worker.complete ? completeReportHeartbeats * heartbeatIntervalMs : heartbeatIntervalMs;
+    const isCurrent = worker.complete && worker.connected;
+    const pauseMs = (isCurrent ? completeReportHeartbeats : 1) * heartbeatIntervalMs;
     if (now - worker.reportRequestedAt >= pauseMs) this.requestFullReport(worker, now);
   }
 
   /**
    * Asks a worker for its ring and the highest epoch that it has promised. This is needed if it has another
-   * controller's elections, or is reachable only through another worker and thus sends no heartbeats.
+   * controller's elections, or is reachable only through another worker and has not sent a heartbeat yet.
    */
   requestRing(worker: WorkerRecord, now: number): void {
     if (now - worker.ringRequestedAt < this.limits.heartbeatIntervalMs) return;

@@ -33,13 +33,8 @@ export class ControllerCommandRouter {
         });
       case 'fetchRing':
         return this.sendRing(controller, request.requestId);
-      case 'reportAll': {
-        const state = context.controllers.get(controller);
-        // The controller may also have lost the local store report.
-        if (state !== undefined)
-          Object.assign(state, { full: true, lastStoreReport: '', reportedConfiguration: null });
-        return heartbeat.sendSoon();
-      }
+      case 'reportAll':
+        return heartbeat.reportAll(controller);
       case 'compared':
         context.eligibility.comparedByController(request);
         return ringReconciler.reviewAll();

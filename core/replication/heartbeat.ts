@@ -46,6 +46,11 @@ export function buildReplicaReport(replica: Replica): ReplicaReport {
   };
 }
 
+/** Returns the state of a controller that needs a full report. */
+export function nothingReported(): ControllerConnectionState {
+  return { reported: new Map(), full: true, lastStoreReport: '', reportedConfiguration: null };
+}
+
 /** Sends heartbeats to controllers, and the position of the local store to peers. */
 export class Heartbeat {
   private dueAt = -Infinity;
@@ -102,6 +107,17 @@ export class Heartbeat {
     const { now, limits } = this.context;
     const others = this.claims.filter((claim) => claim.id !== id).slice(1 - maxControllerClaims);
     this.claims = [...others, { id, rank, until: now + limits.heartbeatTimeoutMs }];
+  }
+
+  /**
+   * Reports everything to a controller again. A controller whose request was relayed has no connection for periodic
+   * heartbeats, so it receives a single one now.
+   */
+  reportAll(controller: string): void {
+    const { controllers } = this.context;
+    if (!controllers.has(controller)) return this.send(controller, nothingReported());
+    controllers.set(controller, nothingReported());
+    this.sendSoon();
   }
 
   /** Requests a heartbeat on the next tick, for a change that the controller is waiting for. */

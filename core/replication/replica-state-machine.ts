@@ -40,6 +40,7 @@ import type { OperationKey } from './primary/reads.js';
 import type { StoredWriteState } from './primary/writes.js';
 import { ControllerCommandRouter } from './controller-command-router.js';
 import type { HealthMonitor } from './health/health-monitor.js';
+import { nothingReported } from './heartbeat.js';
 import { PeerConnections } from './peer-connections.js';
 import { PeerMessageRouter } from './peer-message-router.js';
 import { createReplicaComponents, type ReplicaComponents } from './replica-components.js';
@@ -344,12 +345,7 @@ export class ReplicaStateMachine {
   /** Registers a controller connection. */
   controllerConnected(at: ClockReading, controller: string): ReplicaEffect[] {
     return this.step(at, () => {
-      this.context.controllers.set(controller, {
-        reported: new Map(),
-        full: true,
-        lastStoreReport: '',
-        reportedConfiguration: null,
-      });
+      this.context.controllers.set(controller, nothingReported());
       this.components.access.reportToController(controller);
       this.components.heartbeat.sendSoon();
       this.components.heartbeat.tick();

@@ -48,6 +48,8 @@ export class ControllerRun implements Endpoint {
   readonly controller: Controller;
   /** The last position reported to this controller, by store ID. */
   readonly reportedPositions = new Map<string, number>();
+  /** Whether relayed heartbeats and store reports are lost, while relayed responses arrive. */
+  losesRelayedReports = false;
   /** IDs of the local stores that reported being ineligible to vote. */
   readonly distrusted = new Set<string>();
   private observedRing: RingRecord | null = null;
@@ -185,6 +187,8 @@ export class ControllerRun implements Endpoint {
         continue;
       }
       const relayed = decode(workerReportCodec, report.payload);
+      if (this.losesRelayedReports && (relayed.type === 'store' || relayed.type === 'heartbeat')) continue;
+      if (relayed.type === 'store') this.onStoreReport(relayed);
       if (relayed.type !== 'relayed') this.controller.workerReport(report.worker, relayed, peer.name);
     }
   }

@@ -108,8 +108,7 @@ export function hasIntactQuorum(view: PlannerInput, partition: number): boolean 
   const intact = liveVoters(view, record).filter(({ id }) => {
     const worker = view.workers.get(id);
     if (worker === undefined || hasDiscardedLog(worker, partition)) return false;
-    // A worker that is reached only through a relay sends no heartbeats, so no report is expected from it.
-    return !worker.connected || worker.complete || worker.replicas.has(partition);
+    return worker.complete || worker.replicas.has(partition);
   });
   return intact.length >= commitQuorumSize(record.voters.length);
 }

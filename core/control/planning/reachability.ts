@@ -105,7 +105,7 @@ export interface PrimaryReachability {
 
 /**
  * Counts the followers' reports about their connection to the primary. Followers that are reachable only
- * through a relay are skipped, because they do not report their connections.
+ * through a relay are skipped, because their reports are infrequent.
  */
 export function countPrimaryReachability(
   view: PlannerInput,

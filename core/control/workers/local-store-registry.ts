@@ -244,7 +244,7 @@ export class LocalStoreRegistry {
       worker.isOfAnotherCluster = this.isOfAnotherCluster(worker, store.report, record);
       const { storeId, bootId } = store.report;
       const request = { type: 'compared', storeId, bootId, distrustReason: worker.distrustReason } as const;
-      this.emit({ type: 'send', worker: worker.id, via: null, request });
+      this.emit({ type: 'send', worker: worker.id, via: worker.via, request });
     }
   }
 
@@ -302,9 +302,9 @@ export class LocalStoreRegistry {
       return [{ id, storeId, bootCount, bootId, position }];
     });
     if (stores.length === 0) return;
-    for (const { id, store } of this.workers.all()) {
+    for (const { id, store, via } of this.workers.all()) {
       if (store !== null)
-        this.emit({ type: 'send', worker: id, via: null, request: { type: 'trustBoots', stores } });
+        this.emit({ type: 'send', worker: id, via, request: { type: 'trustBoots', stores } });
     }
   }
 
@@ -359,7 +359,7 @@ export class LocalStoreRegistry {
    */
   isEvidence({ id, storeId, bootId, store }: WorkerRecord, record: RingRecord): boolean {
     if (!hostsAnyReplica(record, { id, storeId })) return false;
-    // A worker that is reachable only through a relay sends neither heartbeats nor store reports.
+    // A relayed response can arrive before the worker's first heartbeat and store report.
     if (bootId === '') return true;
     return store !== null && this.isOwnDeployment(store.report.home);
   }

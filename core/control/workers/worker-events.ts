@@ -75,6 +75,8 @@ export class WorkerEventHandler {
     if (via !== null || worker.connected || worker.liveness !== 'dead') this.handleContact(worker, via, now);
     switch (report.type) {
       case 'heartbeat':
+        // A relayed heartbeat that arrives after a reconnect can be older than the direct ones.
+        if (via !== null && worker.connected) return;
         if (stores.noteRingVersion(worker, report.ringVersion, updater.record, now)) updater.reload(now);
         // Plan on the next tick, so that changes from several workers are handled together.
         if (mergeHeartbeat(worker, report, now)) schedule.planWithNextTick();
@@ -117,10 +119,10 @@ export class WorkerEventHandler {
         return;
       case 'probed':
         recordWorkerIdentity(worker, report.storeId, report.bootCount);
-        // A worker that is reached only through a relay sends no heartbeats.
         recordHealth(worker, report.health, now);
         this.remind(worker);
         if (via !== null && !worker.compared) requests.requestRing(worker, now);
+        if (!worker.connected) requests.refreshReport(worker, now);
         break;
       case 'ringReply':
         initializer.handleResponse(id, report);

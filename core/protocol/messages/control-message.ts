@@ -311,7 +311,7 @@ const fenced = struct({
   requestId: safeIntegerCodec,
   epoch: safeIntegerCodec,
   ...bootIdentityFields,
-  /** The sender's boot history. A controller that reaches it only through a relay has no other source for it. */
+  /** The sender's boot history. Through a relay, this response can arrive before the store report. */
   runs: bootHistoryCodec,
   /** Why the whole fence was rejected, or '' if it was not. */
   refused: ascii(128),

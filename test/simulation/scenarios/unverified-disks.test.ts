@@ -12,6 +12,13 @@ afterEach(() => {
 
 const run = (...commands: string[]) => commands.flatMap((command) => scenario.execute(command));
 
+/** Creates a cluster. A relayed store report would reveal a rollback, but a vote can precede it, so it is lost. */
+function start(): void {
+  scenario = new ScenarioCluster();
+  run('cluster workers=3', 'run 8000', 'store down');
+  present(scenario.cluster.controllers[0]?.run).losesRelayedReports = true;
+}
+
 /** Returns a function that rolls the worker's disk back to its current state. */
 function snapshot(worker: string): () => void {
   const world = scenario.cluster;
@@ -26,8 +33,8 @@ function snapshot(worker: string): () => void {
 
 /** Workers 3 (the primary) and 1 acknowledge a write. Both lose power, and 1 returns without that write. */
 function rollBack(afterwards: string[]): string | undefined {
-  scenario = new ScenarioCluster();
-  run('cluster workers=3', 'run 8000', 'store down', 'crash 1', 'start 1', 'run 5000');
+  start();
+  run('crash 1', 'start 1', 'run 5000');
   run('put 3 key old', 'run 2000', 'partition 2|1,3', 'run 5000');
   const restore = snapshot('w1');
   expect(run('put 3 key new')[0]).toMatch(/^applied/);
@@ -86,8 +93,8 @@ it.each([
   ['approval-carries-promises', losePromise, /^old/],
 ] as const)('survives a rollback that no peer can detect, unless `%s` is disabled', (rule, fault, value) => {
   const read = () => {
-    scenario = new ScenarioCluster();
-    run('cluster workers=3', 'run 8000', 'store down', 'put 3 key old', 'run 2000');
+    start();
+    run('put 3 key old', 'run 2000');
     fault();
     return run('heal', 'store up', 'run 20000', 'get 2 key').at(-1);
   };

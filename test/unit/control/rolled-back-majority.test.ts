@@ -31,7 +31,7 @@ it.each(['whose verification is pending', 'that is reached through a relay'])(
     lagging.start();
     startRolledBack(primary);
     expect(cluster.runUntil(() => (record()?.attempt ?? 0) > epoch, 10_000)).not.toBe(-1);
-    // The controller verifies a disk only over a direct connection, and after it has reread the ring.
+    // The controller verifies a disk only after it has reread the ring. The model relays no store reports.
     if (situation.includes('relay')) cluster.cut('c1', follower.id);
     else cluster.unreadable = 'timeout';
     cluster.run(20);

@@ -214,12 +214,6 @@ describe('a voter with a corrupt replica', () => {
     fixture.worker('b').replicas.clear();
     expect(partitionState(fixture.view(), 0)).toBe('withoutQuorum');
   });
-
-  it('is not assumed for a relayed worker, which never reports', () => {
-    const fixture = new PlannerFixture((changed) => changed.dead('c', 1_000));
-    Object.assign(fixture.worker('b'), { connected: false, via: 'a', complete: false, replicas: new Map() });
-    expect(partitionState(fixture.view(), 0)).toBe('underReplicated');
-  });
 });
 
 describe('recovery of a partition after all its voters have lost their disks', () => {
