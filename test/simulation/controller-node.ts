@@ -157,6 +157,10 @@ export class ControllerRun implements Endpoint {
     const reaches = !network.isBlocked(this.place, worker) && !network.isBlocked(worker, this.place);
     const machineUp = this.world.node(worker)?.machineUp ?? false;
     const roundTripMs = network.delay(this.place, worker) + network.delay(worker, this.place);
+    if (!reaches && network.refusesBlocked) {
+      this.process.later(network.delay(this.place, worker), 'probe refused', () => done('refused'));
+      return;
+    }
     if (!reaches || !machineUp || roundTripMs > timeoutMs) {
       this.process.later(timeoutMs, 'probe silent', () => done('silent'));
       return;

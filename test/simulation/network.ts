@@ -69,6 +69,8 @@ function pairKey(x: string, y: string): string {
 }
 
 export class Network {
+  /** Whether a blocked link refuses new connections, as a firewall's REJECT rule does, instead of dropping them. */
+  refusesBlocked = false;
   private readonly endpoints = new Map<string, Endpoint>();
   private readonly streams = new Map<string, Stream>();
   private readonly blocked = new Set<string>();

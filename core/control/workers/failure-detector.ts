@@ -1,8 +1,8 @@
 /**
  * Distinguishes dead workers from slow ones. Missed heartbeats, a closed connection, a failed readiness check
  * and peer reports raise a suspicion, which a direct probe then verifies. A refused connection means dead
- * immediately. Timeouts mean dead after `maxFailedProbes` probes, unless the worker responds to a probe relayed by
- * another worker.
+ * immediately, and timeouts mean dead after `maxFailedProbes` probes. Neither applies to a worker that responds to
+ * probes relayed by another worker.
  *
  *   unknown, alive --(missed heartbeats, disconnect, peer reports)--> suspected --(refused, timeouts)--> dead
  *      ^                                                                  |                               |
@@ -95,6 +95,8 @@ export class FailureDetector {
     const suspicion = this.suspicions.get(worker);
     const workerRecord = this.workers.get(worker);
     if (workerRecord === undefined || suspicion?.token !== token) return;
+    // A firewall can refuse connections to a worker that responds through a relay. Let this probe time out instead.
+    if (outcome === 'refused' && workerRecord.via !== null && this.relays(workerRecord).length > 0) return;
     suspicion.token = null;
     if (outcome === 'answered') {
       suspicion.timeouts = 0;

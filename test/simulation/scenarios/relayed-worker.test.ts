@@ -13,24 +13,47 @@ const voters = () =>
 
 afterEach(() => scenario.end());
 
-describe.each([
-  ['was connected before', []],
-  ['has restarted since', ['crash 1', 'start 1']],
-  ['has lost its disk since', ['wipe 1', 'start 1']],
-  ['is unknown to a new controller', ['controller stop', 'controller start']],
-])('with a relayed worker that %s', (_, history) => {
-  it.each([
-    ['another worker is drained', 'remove 4'],
-    ['a failed worker is replaced', 'crash 4'],
-  ])('%s', (_title, command) => {
-    scenario = new ScenarioCluster();
-    run('cluster workers=4 partitions=16', 'put 2 key one', 'partition c|1', 'run 5000');
-    run(...history, 'run 30000', command, 'run 40000');
+/** Worker 1 is not used: no real peer dials the lowest ID, so it has no relay after it has lost its disk. */
+function cutOffWorker2(firewall: string): void {
+  scenario.cluster.network.refusesBlocked = firewall === 'rejects';
+  run('partition c|2');
+}
 
-    expect(voters()).toEqual(new Set(['w1', 'w2', 'w3']));
-    expect(status().partitions).toMatchObject({ fullyReplicated: 16, withoutQuorum: 0, moving: 0 });
-    expect(run('get 1 key')[0]).toMatch(/^one/);
-    expect(checkVersions(scenario.history())).toBeUndefined();
+describe.each(['drops', 'rejects'])('behind a firewall that %s packets', (firewall) => {
+  describe.each([
+    ['was connected before', []],
+    ['has restarted since', ['crash 2', 'start 2']],
+    ['has lost its disk since', ['wipe 2', 'start 2']],
+    ['is unknown to a new controller', ['controller stop', 'controller start']],
+  ])('with a relayed worker that %s', (_, history) => {
+    it.each([
+      ['another worker is drained', 'remove 4'],
+      ['a failed worker is replaced', 'crash 4'],
+    ])('%s', (_title, command) => {
+      scenario = new ScenarioCluster();
+      run('cluster workers=4 partitions=16', 'put 1 key one');
+      cutOffWorker2(firewall);
+      run('run 5000', ...history, 'run 30000', command, 'run 40000');
+
+      expect(voters()).toEqual(new Set(['w1', 'w2', 'w3']));
+      expect(status().partitions).toMatchObject({ fullyReplicated: 16, withoutQuorum: 0, moving: 0 });
+      expect(run('get 2 key')[0]).toMatch(/^one/);
+      expect(checkVersions(scenario.history())).toBeUndefined();
+    });
+  });
+
+  it('a worker stays in service, and is declared dead when it crashes', () => {
+    scenario = new ScenarioCluster();
+    run('cluster workers=4 partitions=16', 'run 15000');
+    cutOffWorker2(firewall);
+    run('run 60000');
+    for (let sample = 0; sample < 20; sample += 1) {
+      run('run 200');
+      expect(status().phase).toBe('ready');
+    }
+    run('crash 2', 'run 4000');
+    expect(status().workers[1]).toMatchObject({ id: 'w2', state: 'unreachable' });
+    expect(status().partitions.withoutQuorum).toBe(0);
   });
 });
 
@@ -38,7 +61,7 @@ it('moves no primary while the relayed worker serves its partitions', () => {
   scenario = new ScenarioCluster();
   run('cluster workers=4 partitions=16', 'run 15000');
   const before = run('status');
-  run('partition c|1', 'run 60000');
+  run('partition c|2', 'run 60000');
   expect(run('status')).toEqual(before);
   expect(status().phase).toBe('ready');
 });
