@@ -10,7 +10,8 @@ import { nextFormat } from '../support/next-format.js';
 const restartMs = 30;
 
 export class Upgrade {
-  private hasStarted = false;
+  /** Whether workers start with the new release. */
+  hasStarted = false;
 
   constructor(private readonly world: World) {}
 

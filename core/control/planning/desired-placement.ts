@@ -8,7 +8,7 @@
 import { planPlacement, type PartitionPlacement, type PlacementMember } from '../../ring/placement.js';
 import type { PartitionRecord, RingRecord, WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
-import { supportsDataFormat } from '../ring/data-format-upgrade-gate.js';
+import { lacksDataFormat } from '../ring/data-format-upgrade-gate.js';
 import { toPlacementMember } from '../ring/membership.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
 
@@ -74,7 +74,7 @@ export class DesiredPlacement {
  */
 function canRead({ formatVersion }: RingRecord, worker: WorkerRecord): boolean {
   if (!isRuleEnabled('placement-needs-format-support')) return true;
-  return worker.bootId === '' || supportsDataFormat(worker, formatVersion);
+  return !lacksDataFormat(worker, formatVersion);
 }
 
 function hasVoter(record: PartitionRecord, id: WorkerId): boolean {

@@ -15,10 +15,13 @@ import { dataFormatCapability } from '../../protocol/model/negotiation.js';
  * Returns whether a worker is known to support the given data format version. Every worker supports the
  * oldest version.
  */
-export function supportsDataFormat({ bootId, capabilities }: WorkerRecord, format: number): boolean {
-  if (format <= oldestDataFormat) return true;
-  // Without a heartbeat from the current boot, the capabilities may be those of an earlier process.
-  return bootId !== '' && capabilities.includes(dataFormatCapability(format));
+function supportsDataFormat({ capabilities }: WorkerRecord, format: number): boolean {
+  return format <= oldestDataFormat || capabilities?.includes(dataFormatCapability(format)) === true;
+}
+
+/** Returns whether a worker's current process has reported that it does not read the given data format. */
+export function lacksDataFormat(worker: WorkerRecord, format: number): boolean {
+  return worker.capabilities !== null && !supportsDataFormat(worker, format);
 }
 
 /** Returns the latest data format that all of the given workers read. */
@@ -40,11 +43,6 @@ export function allWorkersReadLatestFormat(record: RingRecord, workers: WorkerDi
   });
 }
 
-/** Returns whether a worker has reported that it does not read the latest format. */
-function isUnable(worker: WorkerRecord): boolean {
-  return worker.bootId !== '' && !supportsDataFormat(worker, latestDataFormat());
-}
-
 export class DataFormatUpgradeGate {
   /**
    * Monotonic time at which the rollback window started, in milliseconds. The cluster switches to the latest
@@ -63,7 +61,7 @@ export class DataFormatUpgradeGate {
    */
   isDue(record: RingRecord, now: number): boolean {
     if (record.formatVersion >= latestDataFormat()) return false;
-    if (this.workers.all().some(isUnable)) {
+    if (this.workers.all().some((worker) => lacksDataFormat(worker, latestDataFormat()))) {
       this.supportedSince = null;
       return false;
     }

@@ -30,6 +30,8 @@ export interface Fault {
 /** The fields of a `WorkerRecord` that are reset whenever the worker restarts. */
 class BootState {
   bootId = '';
+  /** The capabilities from the handshake, or null if the current process has had no direct connection. */
+  capabilities: readonly string[] | null = null;
   ringVersion = 0;
   ringEpochSum = 0;
   /** The controllers' claims in the latest heartbeat, or null if there was no heartbeat. */
@@ -88,8 +90,6 @@ export class WorkerRecord extends BootState {
   /** ID of the local store, or '' until the worker has reported it. */
   storeId = '';
   bootCount = 0;
-  /** The capabilities from the worker's latest handshake. */
-  capabilities: readonly string[] = [];
   lastSeenAt: number;
   /** The value of `lastSeenAt` when the worker's current process replaced the previous one. */
   previousBootSeenAt: number;

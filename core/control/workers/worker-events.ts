@@ -37,9 +37,8 @@ export class WorkerEventHandler {
     const { workers, requests, schedule } = this.components;
     const worker = workers.ensure(id, now);
     if (worker === undefined) return;
-    worker.connected = false;
-    worker.capabilities = capabilities;
     recordWorkerIdentity(worker, storeId, bootCount);
+    worker.capabilities = capabilities;
     worker.connected = true;
     worker.complete = false;
     this.handleContact(worker, null, now);

@@ -1,5 +1,6 @@
 /** Replica moves and repairs while the controller reaches one worker only through the others. */
-import { afterEach, describe, expect, it } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { nextFormat } from '../../support/next-format.js';
 import { checkVersions } from '../checkers/version-witness.js';
 import { present } from '../present.js';
 import { ScenarioCluster } from './scenario-cluster.js';
@@ -64,4 +65,31 @@ it('moves no primary while the relayed worker serves its partitions', () => {
   run('partition c|2', 'run 60000');
   expect(run('status')).toEqual(before);
   expect(status().phase).toBe('ready');
+});
+
+describe('after an upgrade to a release with a new data format', () => {
+  const format = () => present(scenario.cluster.ring).formatVersion;
+
+  beforeEach(() => {
+    scenario = new ScenarioCluster((profile) => {
+      profile.upgrades = true;
+      profile.limits = { ...profile.limits, rollbackWindowMs: 30_000 };
+    });
+    run('cluster workers=4 partitions=4');
+    scenario.cluster.upgrade.hasStarted = true;
+    run('crash 1 2 3 4', 'start 1 2 3 4', 'run 5000', 'partition c|2', 'run 5000');
+  });
+
+  it('keeps the format if the relayed worker returns to the previous release', () => {
+    scenario.cluster.upgrade.hasStarted = false;
+    run('crash 2', 'start 2', 'run 40000');
+    expect(format()).toBe(nextFormat - 1);
+  });
+
+  it('leaves the replicas on a relayed worker whose capabilities are unknown', () => {
+    run('run 30000');
+    expect(format()).toBe(nextFormat);
+    run('controller stop', 'controller start', 'run 40000');
+    expect(voters()).toContain('w2');
+  });
 });
