@@ -43,11 +43,15 @@ export function allWorkersReadLatestFormat(record: RingRecord, workers: WorkerDi
   });
 }
 
+/** Returns whether a worker has sent a heartbeat, but is not known to read the latest format. */
+function mayRunPreviousRelease(worker: WorkerRecord): boolean {
+  return worker.bootId !== '' && !supportsDataFormat(worker, latestDataFormat());
+}
+
 export class DataFormatUpgradeGate {
   /**
    * Monotonic time at which the rollback window started, in milliseconds. The cluster switches to the latest
-   * data format only after that window. Reset to null whenever a worker reports that it cannot read the
-   * latest format.
+   * data format only after that window. Reset to null whenever a worker may run the previous release.
    */
   private supportedSince: number | null = null;
 
@@ -61,7 +65,7 @@ export class DataFormatUpgradeGate {
    */
   isDue(record: RingRecord, now: number): boolean {
     if (record.formatVersion >= latestDataFormat()) return false;
-    if (this.workers.all().some((worker) => lacksDataFormat(worker, latestDataFormat()))) {
+    if (this.workers.all().some(mayRunPreviousRelease)) {
       this.supportedSince = null;
       return false;
     }

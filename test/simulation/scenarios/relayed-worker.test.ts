@@ -84,6 +84,13 @@ describe('after an upgrade to a release with a new data format', () => {
     scenario.cluster.upgrade.hasStarted = false;
     run('crash 2', 'start 2', 'run 40000');
     expect(format()).toBe(nextFormat - 1);
+
+    // The rollback window starts again with that worker's upgrade.
+    scenario.cluster.upgrade.hasStarted = true;
+    run('crash 2', 'start 2', 'heal', 'run 20000');
+    expect(format()).toBe(nextFormat - 1);
+    run('run 15000');
+    expect(format()).toBe(nextFormat);
   });
 
   it('leaves the replicas on a relayed worker whose capabilities are unknown', () => {
