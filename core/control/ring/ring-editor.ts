@@ -5,7 +5,12 @@
  */
 import type { LogFields } from '../../log-event.js';
 import { minReleaseForFormat, latestDataFormat } from '../../ring/data-format.js';
-import { includesReplica, isSameReplicaIdentity, type RingRecord } from '../../ring/ring-record.js';
+import {
+  includesReplica,
+  isSameReplicaIdentity,
+  type RingRecord,
+  type WorkerId,
+} from '../../ring/ring-record.js';
 import { allWorkersReadLatestFormat } from './data-format-upgrade-gate.js';
 import { withDesiredMembers } from './membership.js';
 import {
@@ -17,6 +22,7 @@ import {
 import type { PlannerInput } from '../planning/planner-input.js';
 import type { LearnerChange } from '../reconfiguration-task.js';
 import type { RingChange } from './ring-updater.js';
+import type { WorkerRecord } from '../workers/worker-directory.js';
 import type { ControllerComponents } from '../controller-components.js';
 
 /** Identifies an edit. A number stands for a change of that partition's learners. */
@@ -27,6 +33,8 @@ export class RingEditor {
   private isSavingMetadata = false;
   /** Token of the data loss that the last planning pass found, if any. */
   private lossToken: string | undefined;
+  /** Each worker's `completeReports` when `lossToken` last changed. */
+  private readonly reportsBeforeLoss = new Map<WorkerId, number>();
 
   constructor(
     private readonly components: ControllerComponents,
@@ -59,16 +67,24 @@ export class RingEditor {
     const loss = findUnconfirmedDataLoss(view);
     // Incremental heartbeats omit the growth of a log, on which the token and the choice of survivors depend.
     if (loss !== null && loss.code !== this.lossToken)
-      for (const worker of view.workers.all())
+      for (const worker of view.workers.all()) {
+        this.reportsBeforeLoss.set(worker.id, worker.completeReports);
         if (worker.connected) requests.requestFullReport(worker, view.now);
+      }
     this.lossToken = loss?.code;
     if (loss === null || this.pending.has('loss') || updater.unreadable !== '') return;
     if (!matchesDataLossToken(loss, this.confirmedLossToken())) return;
+    if (view.workers.all().some((worker) => this.hasOutdatedReport(worker))) return;
     updater.assumeLatest();
     // The missing disks may return while the edit waits for the ring store.
     const apply = (current: RingRecord) =>
       this.lossToken === loss.code ? applyConfirmedDataLoss(current, loss) : null;
     this.queue('loss', apply, dataLossConfirmedEvent(loss));
+  }
+
+  /** Returns whether the choice of survivors uses a report that the worker sent before the data loss was found. */
+  private hasOutdatedReport({ id, liveness, complete, completeReports }: WorkerRecord): boolean {
+    return liveness === 'alive' && complete && completeReports === this.reportsBeforeLoss.get(id);
   }
 
   /** Enables the latest data format. Afterwards workers write data that the previous release cannot read. */

@@ -1,19 +1,47 @@
-import { expect, it } from '@jest/globals';
+/** The token that confirms a data loss, while incremental heartbeats have omitted the last writes. */
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { ScenarioCluster } from './scenario-cluster.js';
 
-it('offers the same token after a controller restart, although heartbeats omitted the last writes', () => {
-  const scenario = new ScenarioCluster();
-  const run = (...commands: string[]) => commands.flatMap((command) => scenario.execute(command));
+let scenario: ScenarioCluster;
+
+const run = (...commands: string[]) => commands.flatMap((command) => scenario.execute(command));
+const token = () => scenario.cluster.controllers[0]?.run?.controller.status().unconfirmedDataLoss?.token;
+
+function runUntil(condition: () => boolean): void {
+  for (let waitedMs = 0; waitedMs < 30_000 && !condition(); waitedMs += 10) run('run 10');
+  expect(condition()).toBe(true);
+}
+
+beforeEach(() => {
+  scenario = new ScenarioCluster();
+});
+
+afterEach(() => scenario.end());
+
+it('offers the same token after a controller restart', () => {
   const puts = (worker: number) => ['a', 'c', 'd', 'e', 'f', 'g'].map((key) => `put ${worker} ${key} value`);
-  const token = () => scenario.cluster.controllers[0]?.run?.controller.status().unconfirmedDataLoss?.token;
-  try {
-    run('cluster workers=4 partitions=4', ...puts(3), 'run 2000', 'crash 3', 'run 1000', ...puts(4));
-    run('crash 4 2', 'wipe 2', 'start 2 3', 'run 20000');
-    const first = token();
-    expect(first).toBeDefined();
-    run('controller stop', 'controller start', 'run 30000');
-    expect(token()).toBe(first);
-  } finally {
-    scenario.end();
-  }
+  run('cluster workers=4 partitions=4', ...puts(3), 'run 2000', 'crash 3', 'run 1000', ...puts(4));
+  run('crash 4 2', 'wipe 2', 'start 2 3', 'run 20000');
+  const first = token();
+  expect(first).toBeDefined();
+  run('controller stop', 'controller start', 'run 30000');
+  expect(token()).toBe(first);
+});
+
+it('keeps the writes of a learner whose report arrives after the confirmation', () => {
+  // Without the ring store, worker 2 remains a learner.
+  run('cluster workers=4 partitions=1', 'put 3 key old', 'remove 4');
+  runUntil(() => scenario.cluster.ring?.partitions[0]?.learners.length === 1);
+  run('store down', 'run 2000', 'crash 1', 'run 2000', 'put 3 key new', 'run 100');
+  run('crash 3 4', 'store up', 'start 1');
+  scenario.cluster.network.slowDown('c1', 'w2', 300);
+  runUntil(() => token() !== undefined);
+
+  const outdated = token();
+  run('accept', 'run 5000');
+  expect(token()).toBeDefined();
+  expect(token()).not.toBe(outdated);
+
+  run('accept', 'run 10000');
+  expect(run('get 1 key')[0]).toMatch(/^new/);
 });
