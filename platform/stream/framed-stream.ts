@@ -43,6 +43,8 @@ const maxHelloBytes = 4_096;
 const maxFrameBytes = messageBytesMax + 1024 * 1024;
 const lingerMs = 1_000;
 const emptyFrame = new Uint8Array(0);
+/** Enough empty frames to exceed a jumbo packet. Each consists of four zero bytes. */
+const padding = new Uint8Array(9_216);
 
 export interface StreamSettings {
   /**
@@ -175,6 +177,15 @@ export class FramedStream {
   /** Raises the frame size limit to its maximum. Call it after the handshake. */
   raiseFrameLimit(): void {
     this.parser.maxFrameBytes = maxFrameBytes;
+  }
+
+  /**
+   * Sends padding that the peer ignores. Call it before sending the handshake, so that the connection does not open on
+   * a path that drops full-size packets (an MTU black hole, RFC 2923). It would stall at its first large message.
+   */
+  sendPadding(): void {
+    this.outgoing.raw(padding);
+    this.scheduleFlush();
   }
 
   /** Sends `payload` as a separate frame. It is dropped if the connection is closed. */

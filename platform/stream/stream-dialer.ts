@@ -128,6 +128,7 @@ export class StreamDialer {
       },
     });
     this.stream = stream;
+    stream.sendPadding();
     stream.sendFrame(encodeHandshakeHello(self, this.handler.seen()));
   }
 

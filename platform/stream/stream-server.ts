@@ -128,6 +128,7 @@ export class StreamServer {
     }
     const mismatch = validateHandshakeHello(self, hello);
     const isMember = mismatch === null || mismatch === 'duplicate_id';
+    if (stream.purpose === 'stream') stream.sendPadding();
     stream.sendFrame(
       isMember ? encodeHandshakeHello(self, this.handler.seen(hello)) : encodeRedactedHandshakeHello(self),
     );

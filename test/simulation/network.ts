@@ -276,9 +276,15 @@ export class Network {
     if (wasOpen) at.process.enter(() => at.disconnected(other));
   }
 
+  /** The handshake is padded, so it needs a link that can deliver full-size packets. */
+  private passesHandshake(from: string, to: string): boolean {
+    return !this.isBlocked(from, to) && this.packetLoss.get(`${from}>${to}`)?.(packetBytesMax) !== 1;
+  }
+
   private tryConnect(one: Endpoint, other: Endpoint): void {
     if (one.process.silent || other.process.silent) return;
-    if (this.isBlocked(one.place, other.place) || this.isBlocked(other.place, one.place)) return;
+    if (!this.passesHandshake(one.place, other.place) || !this.passesHandshake(other.place, one.place))
+      return;
     const before = this.streams.get(pairKey(one.name, other.name));
     const sameEnds = before !== undefined && this.isAttached(before.a) && this.isAttached(before.b);
     if (before !== undefined && sameEnds && before.openAtA && before.openAtB) return;

@@ -58,6 +58,20 @@ describe.each(['drops', 'rejects'])('behind a firewall that %s packets', (firewa
   });
 });
 
+it.each([
+  ['c1', 'w2'],
+  ['w2', 'c1'],
+])('replaces a failed worker while large packets from %s to %s are dropped', (from, to) => {
+  scenario = new ScenarioCluster();
+  run('cluster workers=4 partitions=128', 'run 15000');
+  scenario.cluster.network.dropPackets(from, to, (bytes) => (bytes > 1_400 ? 1 : 0));
+  run('crash 4', 'run 8000');
+  expect(status().partitions.withoutQuorum).toBe(0);
+  run('run 60000');
+  expect(voters()).toEqual(new Set(['w1', 'w2', 'w3']));
+  expect(status().partitions.fullyReplicated).toBe(128);
+});
+
 it('moves no primary while the relayed worker serves its partitions', () => {
   scenario = new ScenarioCluster();
   run('cluster workers=4 partitions=16', 'run 15000');

@@ -25,6 +25,7 @@ export interface Fault {
 }
 
 const stallMs = 1e9;
+const largePackets = 'meta length > 1400';
 
 export const singleFaults = {
   crash: { title: 'Crash', inject: ({ victim }) => victim.stop() },
@@ -42,7 +43,7 @@ export const singleFaults = {
   'loss-20': { title: '20% packet loss', inject: lose('numgen random mod 100 < 20') },
   'cut-from-peers': { title: 'Cut off from its peers', inject: ({ victim, peers }) => cut(victim, peers) },
   'broken-pair': { title: 'One broken pair', inject: ({ victim, peers }) => cut(victim, peers.slice(0, 1)) },
-  'mtu-black-hole': { title: 'MTU black hole', inject: lose('meta length > 1400'), valueBytes: 2_000 },
+  'mtu-black-hole': { title: 'MTU black hole', inject: lose(largePackets), valueBytes: 2_000 },
   flapping: {
     title: 'Network down 3 s of every 6',
     inject: ({ victim, others }) =>
@@ -63,6 +64,12 @@ const extraFaults = {
   'ring-down-crash': ringStoreFault('Ring store down, crash', stallMs, (victim) => victim.stop()),
   // A ring update syncs twice.
   'ring-slow-crash': ringStoreFault('Ring update takes 2.4 s, crash', 1_200, (victim) => victim.stop()),
+  'controller-mtu-out-crash': controllerLinkFault('MTU black hole from the controller, crash', (own, peer) =>
+    drop(own, peer, largePackets),
+  ),
+  'controller-mtu-in-crash': controllerLinkFault('MTU black hole to the controller, crash', (own, peer) =>
+    drop(peer, own, largePackets),
+  ),
   'all-disks-200ms': {
     title: 'Control: all syncs take 200 ms',
     inject: ({ victim, peers }) => [victim, ...peers].forEach((host) => host.setDiskFault(200)),
@@ -83,6 +90,18 @@ function ringStoreFault(title: string, syncMs: number, disturb: (victim: Host) =
   const inject = ({ controller, victim }: Targets) => {
     controller?.setDiskFault(syncMs);
     disturb(victim);
+  };
+  return { title, inject };
+}
+
+/** Returns a fault that disturbs the link between the controller and one peer, and then stops the victim. */
+function controllerLinkFault(
+  title: string,
+  disturb: (controller: Host[], peer: Host[]) => Promise<unknown>,
+): Fault {
+  const inject = async ({ controller, peers, victim }: Targets) => {
+    await disturb(controller === undefined ? [] : [controller], peers.slice(0, 1));
+    victim.stop();
   };
   return { title, inject };
 }
