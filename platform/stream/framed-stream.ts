@@ -43,8 +43,11 @@ const maxHelloBytes = 4_096;
 const maxFrameBytes = messageBytesMax + 1024 * 1024;
 const lingerMs = 1_000;
 const emptyFrame = new Uint8Array(0);
-/** Enough empty frames to exceed a jumbo packet. Each consists of four zero bytes. */
-const padding = new Uint8Array(9_216);
+/**
+ * Enough empty frames, of four zero bytes each, to exceed an Ethernet frame. More would disconnect a cluster with
+ * mismatched jumbo frames, which works as long as its messages are small.
+ */
+const padding = new Uint8Array(1_600);
 
 export interface StreamSettings {
   /**
@@ -180,8 +183,8 @@ export class FramedStream {
   }
 
   /**
-   * Sends padding that the peer ignores. Call it before sending the handshake, so that the connection does not open on
-   * a path that drops full-size packets (an MTU black hole, RFC 2923). It would stall at its first large message.
+   * Sends padding that the peer ignores. Call it before sending the handshake, so that the handshake fails on a path
+   * that drops full-size packets (an MTU black hole, RFC 2923). The connection would stall at its first large message.
    */
   sendPadding(): void {
     this.outgoing.raw(padding);

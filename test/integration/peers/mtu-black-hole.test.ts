@@ -1,4 +1,4 @@
-/** Tests that a connection does not open on a path that drops full-size packets. */
+/** Tests that the dialer opens no connection on a path that drops full-size packets. */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { afterEach, expect, it } from '@jest/globals';
@@ -7,15 +7,15 @@ import { closeAll, closeLater, host, members, startWorker } from './peer-fixture
 
 afterEach(closeAll);
 
-/** The TCP payload of a packet that is slightly too large for an overlay network on jumbo frames. */
-const packetBytes = 8_900;
+/** The largest write that passes an overlay network with a mismatched MTU. */
+const packetBytes = 1_400;
 
-/** Forwards the first `limit` bytes. As with a lost TCP segment, nothing behind them is delivered. */
+/** Forwards writes of at most `limit` bytes. As with a lost TCP segment, nothing behind a larger one is delivered. */
 function forward(from: Socket, to: Socket, limit: number): void {
-  let left = limit;
+  let isStalled = false;
   from.on('data', (chunk: Buffer) => {
-    to.write(chunk.subarray(0, left));
-    left = Math.max(0, left - chunk.length);
+    isStalled ||= chunk.length > limit;
+    if (!isStalled) to.write(chunk);
   });
   from.on('error', () => undefined).on('close', () => to.destroy());
   closeLater(() => from.destroy());
@@ -49,8 +49,8 @@ it.each([
   },
 );
 
-it('opens the connection through a proxy that loses nothing', async () => {
-  const dialer = await connectThroughProxy(Infinity, Infinity);
+it('opens the connection if only jumbo packets are lost', async () => {
+  const dialer = await connectThroughProxy(8_900, 8_900);
   await until('the connection', () => dialer.inbox.connected.length > 0);
   expect(dialer.inbox.connected[0]?.id).toBe('b');
 });
