@@ -111,7 +111,7 @@ function lostPartitions(view: PlannerInput): LostPartition[] {
 
 /**
  * Returns whether the partition is unavailable and cannot recover automatically. Returns false while any
- * unresponsive voter may still return with its data.
+ * unresponsive voter or dead learner may still return with its data.
  */
 function isLost(view: PlannerInput, partition: number): boolean {
   const record = view.record.partitions[partition];
@@ -119,6 +119,7 @@ function isLost(view: PlannerInput, partition: number): boolean {
   if (view.unavailableReason(partition) === '') return false;
   const answering = record.voters.filter((voter) => hasReported(view.workers.get(voter.id), voter));
   const others = record.voters.filter((voter) => !answering.includes(voter));
+  others.push(...record.learners.filter(({ id }) => view.workers.get(id)?.liveness === 'dead'));
   if (!others.every((voter) => voterLossReason(view, voter) !== '')) return false;
   const trusted = answering.filter((voter) => {
     const worker = view.workers.get(voter.id);

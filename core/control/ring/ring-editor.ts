@@ -22,7 +22,7 @@ import {
 import type { PlannerInput } from '../planning/planner-input.js';
 import type { LearnerChange } from '../reconfiguration-task.js';
 import type { RingChange } from './ring-updater.js';
-import type { WorkerRecord } from '../workers/worker-directory.js';
+import { isLocalStoreVerified } from '../workers/worker-directory.js';
 import type { ControllerComponents } from '../controller-components.js';
 
 /** Identifies an edit. A number stands for a change of that partition's learners. */
@@ -33,8 +33,8 @@ export class RingEditor {
   private isSavingMetadata = false;
   /** Token of the data loss that the last planning pass found, if any. */
   private lossToken: string | undefined;
-  /** Each worker's `completeReports` when `lossToken` last changed. */
-  private readonly reportsBeforeLoss = new Map<WorkerId, number>();
+  /** When `lossToken` was first seen confirmed, and each worker's `completeReports` at that time. */
+  private confirmation: { at: number; reports: Map<WorkerId, number> } | null = null;
 
   constructor(
     private readonly components: ControllerComponents,
@@ -66,15 +66,14 @@ export class RingEditor {
     const { updater, requests } = this.components;
     const loss = findUnconfirmedDataLoss(view);
     // Incremental heartbeats omit the growth of a log, on which the token and the choice of survivors depend.
-    if (loss !== null && loss.code !== this.lossToken)
-      for (const worker of view.workers.all()) {
-        this.reportsBeforeLoss.set(worker.id, worker.completeReports);
+    if (loss !== null && loss.code !== this.lossToken) {
+      this.confirmation = null;
+      for (const worker of view.workers.all())
         if (worker.connected) requests.requestFullReport(worker, view.now);
-      }
+    }
     this.lossToken = loss?.code;
     if (loss === null || this.pending.has('loss') || updater.unreadable !== '') return;
-    if (!matchesDataLossToken(loss, this.confirmedLossToken())) return;
-    if (view.workers.all().some((worker) => this.hasOutdatedReport(worker))) return;
+    if (!matchesDataLossToken(loss, this.confirmedLossToken()) || this.awaitsReports(view)) return;
     updater.assumeLatest();
     // The missing disks may return while the edit waits for the ring store.
     const apply = (current: RingRecord) =>
@@ -82,9 +81,28 @@ export class RingEditor {
     this.queue('loss', apply, dataLossConfirmedEvent(loss));
   }
 
-  /** Returns whether the choice of survivors uses a report that the worker sent before the data loss was found. */
-  private hasOutdatedReport({ id, liveness, complete, completeReports }: WorkerRecord): boolean {
-    return liveness === 'alive' && complete && completeReports === this.reportsBeforeLoss.get(id);
+  /**
+   * Returns whether a confirmed data loss must wait for a worker that may have a more up-to-date replica, which would
+   * change the token. Each worker that is not dead must send a full report after the confirmation, and have its local
+   * store checked. The wait ends after the replacement delay.
+   */
+  private awaitsReports({ workers, now }: PlannerInput): boolean {
+    const { limits, requests } = this.components;
+    this.confirmation ??= {
+      at: now,
+      reports: new Map(workers.all().map((one) => [one.id, one.completeReports])),
+    };
+    const { at, reports } = this.confirmation;
+    if (now - at >= limits.replacementDelayMs) return false;
+    const awaited = workers.all().filter((worker) => {
+      if (worker.liveness === 'dead') return false;
+      const isChecked = isLocalStoreVerified(worker) || worker.distrustReason !== '';
+      return !isChecked || !worker.complete || worker.completeReports === reports.get(worker.id);
+    });
+    for (const worker of awaited)
+      if (now - worker.reportRequestedAt >= limits.heartbeatIntervalMs)
+        requests.requestFullReport(worker, now);
+    return awaited.length > 0;
   }
 
   /** Enables the latest data format. Afterwards workers write data that the previous release cannot read. */

@@ -1,11 +1,12 @@
 /** The token that confirms a data loss, while incremental heartbeats have omitted the last writes. */
-import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { ScenarioCluster } from './scenario-cluster.js';
 
 let scenario: ScenarioCluster;
 
 const run = (...commands: string[]) => commands.flatMap((command) => scenario.execute(command));
-const token = () => scenario.cluster.controllers[0]?.run?.controller.status().unconfirmedDataLoss?.token;
+const status = () => scenario.cluster.controllers[0]?.run?.controller.status();
+const token = () => status()?.unconfirmedDataLoss?.token;
 
 function runUntil(condition: () => boolean): void {
   for (let waitedMs = 0; waitedMs < 30_000 && !condition(); waitedMs += 10) run('run 10');
@@ -28,20 +29,50 @@ it('offers the same token after a controller restart', () => {
   expect(token()).toBe(first);
 });
 
-it('keeps the writes of a learner whose report arrives after the confirmation', () => {
+describe('if only a learner has the last write', () => {
   // Without the ring store, worker 2 remains a learner.
-  run('cluster workers=4 partitions=1', 'put 3 key old', 'remove 4');
-  runUntil(() => scenario.cluster.ring?.partitions[0]?.learners.length === 1);
-  run('store down', 'run 2000', 'crash 1', 'run 2000', 'put 3 key new', 'run 100');
-  run('crash 3 4', 'store up', 'start 1');
-  scenario.cluster.network.slowDown('c1', 'w2', 300);
-  runUntil(() => token() !== undefined);
+  beforeEach(() => {
+    run('cluster workers=4 partitions=1', 'put 3 key old', 'remove 4');
+    runUntil(() => scenario.cluster.ring?.partitions[0]?.learners.length === 1);
+    run('store down', 'run 2000', 'crash 1', 'run 2000', 'put 3 key new', 'run 100');
+    run('crash 3 4', 'store up', 'start 1');
+  });
 
-  const outdated = token();
-  run('accept', 'run 5000');
-  expect(token()).toBeDefined();
-  expect(token()).not.toBe(outdated);
+  function awaitSettledToken(): void {
+    runUntil(() => token() !== undefined);
+    run('run 3000');
+  }
 
-  run('accept', 'run 10000');
-  expect(run('get 1 key')[0]).toMatch(/^new/);
+  /** Confirms the current token, which must have no effect, and then the one that replaces it. */
+  function expectWriteKept(): void {
+    const outdated = token();
+    run('accept', 'run 5000');
+    expect(token()).toBeDefined();
+    expect(token()).not.toBe(outdated);
+    run('accept', 'run 10000');
+    expect(run('get 1 key')[0]).toMatch(/^new/);
+  }
+
+  it('keeps it if the learner reports after the confirmation', () => {
+    scenario.cluster.network.slowDown('c1', 'w2', 300);
+    runUntil(() => token() !== undefined);
+    expectWriteKept();
+  });
+
+  it('keeps it if the learner has just returned', () => {
+    run('crash 2');
+    awaitSettledToken();
+    scenario.cluster.network.slowDown('w2', 'c1', 300);
+    run('start 2');
+    runUntil(() => status()?.workers[1]?.state !== 'unreachable');
+    expectWriteKept();
+  });
+
+  it('keeps it if the learner is paused', () => {
+    awaitSettledToken();
+    const settled = token();
+    run('pause 2 2400');
+    runUntil(() => token() !== settled);
+    expectWriteKept();
+  });
 });
