@@ -45,7 +45,7 @@ const lingerMs = 1_000;
 const emptyFrame = new Uint8Array(0);
 /**
  * Enough empty frames, of four zero bytes each, to exceed an Ethernet frame. More would disconnect a cluster with
- * mismatched jumbo frames, which works as long as its messages are small.
+ * slightly mismatched jumbo frames, which works as long as its messages are small.
  */
 const padding = new Uint8Array(1_600);
 

@@ -70,7 +70,9 @@ export interface UnconfirmedDataLoss {
 export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss | null {
   const partitions = lostPartitions(view);
   if (partitions.length === 0) return null;
-  const unreachable = new Set<WorkerId>();
+  // Any member may have been a learner, with a more up-to-date replica than the surviving voters.
+  const members = Object.keys(view.record.members);
+  const unreachable = new Set(members.filter((id) => view.workers.get(id)?.liveness !== 'alive'));
   const replaced = new Set<WorkerId>();
   const stale = new Set<WorkerId>();
   for (const { partition, record } of partitions) {
@@ -111,7 +113,7 @@ function lostPartitions(view: PlannerInput): LostPartition[] {
 
 /**
  * Returns whether the partition is unavailable and cannot recover automatically. Returns false while any
- * unresponsive voter or dead learner may still return with its data.
+ * unresponsive voter may still return with its data.
  */
 function isLost(view: PlannerInput, partition: number): boolean {
   const record = view.record.partitions[partition];
@@ -119,7 +121,6 @@ function isLost(view: PlannerInput, partition: number): boolean {
   if (view.unavailableReason(partition) === '') return false;
   const answering = record.voters.filter((voter) => hasReported(view.workers.get(voter.id), voter));
   const others = record.voters.filter((voter) => !answering.includes(voter));
-  others.push(...record.learners.filter(({ id }) => view.workers.get(id)?.liveness === 'dead'));
   if (!others.every((voter) => voterLossReason(view, voter) !== '')) return false;
   const trusted = answering.filter((voter) => {
     const worker = view.workers.get(voter.id);

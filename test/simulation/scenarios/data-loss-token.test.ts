@@ -59,6 +59,12 @@ describe('if only a learner has the last write', () => {
     expectWriteKept();
   });
 
+  it('names the learner while it is down, even after the ring has dropped it', () => {
+    run('crash 2', 'run 20000');
+    expect(scenario.cluster.ring?.partitions[0]?.learners).toEqual([]);
+    expect(status()?.unconfirmedDataLoss?.message).toContain('w2, w3, w4 unreachable');
+  });
+
   it('keeps it if the learner has just returned', () => {
     run('crash 2');
     awaitSettledToken();
@@ -68,10 +74,10 @@ describe('if only a learner has the last write', () => {
     expectWriteKept();
   });
 
-  it('keeps it if the learner is paused', () => {
+  it('keeps it if the learner is only suspected', () => {
     awaitSettledToken();
     const settled = token();
-    run('pause 2 2400');
+    run('pause 2 1400');
     runUntil(() => token() !== settled);
     expectWriteKept();
   });
