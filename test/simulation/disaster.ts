@@ -133,12 +133,14 @@ export class Disaster {
     this.world.restartLater(node, 20);
   }
 
-  /** Confirms the data loss. The local stores of workers that are down count as lost. */
+  /** Confirms the data loss. The local stores of workers that are down or reported as unreachable count as lost. */
   give(code: string): void {
     this.code = code;
     this.codes.add(code);
     for (const { run, disk } of this.world.nodes)
       if (run === null) this.world.lostStores.add(disk.engine.storeId);
+    for (const { state, storeId } of this.world.controllers[0]?.run?.controller.status().workers ?? [])
+      if (state === 'unreachable') this.world.lostStores.add(storeId);
   }
 
   ringChanged(before: RingRecord | null, after: RingRecord): void {

@@ -22,19 +22,27 @@ import {
 import type { PlannerInput } from '../planning/planner-input.js';
 import type { LearnerChange } from '../reconfiguration-task.js';
 import type { RingChange } from './ring-updater.js';
-import { isLocalStoreVerified } from '../workers/worker-directory.js';
+import { isLocalStoreVerified, type WorkerRecord } from '../workers/worker-directory.js';
 import type { ControllerComponents } from '../controller-components.js';
 
 /** Identifies an edit. A number stands for a change of that partition's learners. */
 type Edit = 'members' | 'loss' | 'format' | number;
+
+/** The wait between the confirmation of a data loss and its application. */
+interface Confirmation {
+  /** Monotonic time after which workers that have not reported are ignored. */
+  deadline: number;
+  /** Each worker's `completeReports` at the time of the confirmation. */
+  reports: ReadonlyMap<WorkerId, number>;
+}
 
 export class RingEditor {
   private readonly pending = new Set<Edit>();
   private isSavingMetadata = false;
   /** Token of the data loss that the last planning pass found, if any. */
   private lossToken: string | undefined;
-  /** When `lossToken` was first seen confirmed, and each worker's `completeReports` at that time. */
-  private confirmation: { at: number; reports: Map<WorkerId, number> } | null = null;
+  /** Null unless `lossToken` is confirmed. */
+  private confirmation: Confirmation | null = null;
 
   constructor(
     private readonly components: ControllerComponents,
@@ -61,48 +69,42 @@ export class RingEditor {
   /**
    * Performs unsafe recovery: reinitializes the partitions that have lost a majority of their disks. Does
    * nothing unless an administrator has supplied the confirmation token that matches the current data loss.
+   * It then waits, for at most the replacement delay, for a new report from every worker that is not dead.
    */
   acceptLoss(view: PlannerInput): void {
-    const { updater, requests } = this.components;
+    const { updater, requests, limits } = this.components;
     const loss = findUnconfirmedDataLoss(view);
     // Incremental heartbeats omit the growth of a log, on which the token and the choice of survivors depend.
-    if (loss !== null && loss.code !== this.lossToken) {
-      this.confirmation = null;
+    if (loss !== null && loss.code !== this.lossToken)
       for (const worker of view.workers.all())
         if (worker.connected) requests.requestFullReport(worker, view.now);
-    }
+    const isConfirmed = loss !== null && matchesDataLossToken(loss, this.confirmedLossToken());
+    if (!isConfirmed || loss.code !== this.lossToken) this.confirmation = null;
     this.lossToken = loss?.code;
-    if (loss === null || this.pending.has('loss') || updater.unreadable !== '') return;
-    if (!matchesDataLossToken(loss, this.confirmedLossToken()) || this.awaitsReports(view)) return;
+    if (!isConfirmed || this.pending.has('loss') || updater.unreadable !== '') return;
+    const { deadline, reports } = (this.confirmation ??= this.beginConfirmation(view));
+    const unreported = view.workers.all().filter((worker) => owesReport(worker, reports));
+    if (unreported.length > 0 && view.now < deadline) {
+      for (const worker of unreported)
+        if (view.now - worker.reportRequestedAt >= limits.heartbeatIntervalMs)
+          requests.requestFullReport(worker, view.now);
+      return;
+    }
     updater.assumeLatest();
     // The missing disks may return while the edit waits for the ring store.
     const apply = (current: RingRecord) =>
       this.lossToken === loss.code ? applyConfirmedDataLoss(current, loss) : null;
-    this.queue('loss', apply, dataLossConfirmedEvent(loss));
+    const { message, fields } = dataLossConfirmedEvent(loss);
+    const names = unreported.map(({ id }) => id).join();
+    this.queue('loss', apply, { message, fields: { ...fields, unreported: names } });
   }
 
-  /**
-   * Returns whether a confirmed data loss must wait for a worker that may have a more up-to-date replica, which would
-   * change the token. Each worker that is not dead must send a full report after the confirmation, and have its local
-   * store checked. The wait ends after the replacement delay.
-   */
-  private awaitsReports({ workers, now }: PlannerInput): boolean {
-    const { limits, requests } = this.components;
-    this.confirmation ??= {
-      at: now,
-      reports: new Map(workers.all().map((one) => [one.id, one.completeReports])),
-    };
-    const { at, reports } = this.confirmation;
-    if (now - at >= limits.replacementDelayMs) return false;
-    const awaited = workers.all().filter((worker) => {
-      if (worker.liveness === 'dead') return false;
-      const isChecked = isLocalStoreVerified(worker) || worker.distrustReason !== '';
-      return !isChecked || !worker.complete || worker.completeReports === reports.get(worker.id);
-    });
-    for (const worker of awaited)
-      if (now - worker.reportRequestedAt >= limits.heartbeatIntervalMs)
-        requests.requestFullReport(worker, now);
-    return awaited.length > 0;
+  /** Starts the wait for workers that may have a more up-to-date replica, which would change the token. */
+  private beginConfirmation({ workers, now }: PlannerInput): Confirmation {
+    const timeoutMs = this.components.limits.replacementDelayMs;
+    this.components.logEvent('data loss token received; waiting for worker reports', { timeoutMs });
+    const reports = new Map(workers.all().map((worker) => [worker.id, worker.completeReports]));
+    return { deadline: now + timeoutMs, reports };
   }
 
   /** Enables the latest data format. Afterwards workers write data that the previous release cannot read. */
@@ -159,6 +161,13 @@ export class RingEditor {
       },
     });
   }
+}
+
+/** Returns whether a worker that is not dead has yet to send a new full report, or to have its local store checked. */
+function owesReport(worker: WorkerRecord, reports: Confirmation['reports']): boolean {
+  if (worker.liveness === 'dead') return false;
+  const isChecked = isLocalStoreVerified(worker) || worker.distrustReason !== '';
+  return !isChecked || !worker.complete || worker.completeReports === reports.get(worker.id);
 }
 
 /** Returns the ring with a learner added or removed, or null if the partition has changed since planning. */

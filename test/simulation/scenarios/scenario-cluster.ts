@@ -264,9 +264,6 @@ export class ScenarioCluster {
     const status = this.cluster.controllers[0]?.run?.controller.status();
     const loss = status?.unconfirmedDataLoss ?? null;
     if (loss === null) return ['nothing to accept'];
-    // Confirming the loss also abandons the local stores of workers that are running but unreachable.
-    for (const { state, storeId } of status?.workers ?? [])
-      if (state !== 'ready') this.cluster.lostStores.add(storeId);
     this.cluster.disaster.give(loss.token);
     return [`accepted: ${loss.message}`];
   }

@@ -93,6 +93,40 @@ describe('after two of three disks are lost', () => {
   });
 });
 
+describe('if a reachable worker sends no full report after the confirmation', () => {
+  const accepted = (cluster: FakeCluster) =>
+    cluster.notes.filter(({ fields }) => fields.event === 'data_loss_accepted').map(({ fields }) => fields);
+
+  function confirmed(): FakeCluster {
+    const { cluster } = withTwoDisksGone();
+    cluster.run(20_000);
+    cluster.worker('w3').losesReportRequests = true;
+    cluster.confirmedLossToken = loss(cluster)?.token ?? '';
+    cluster.run(cluster.limits.replacementDelayMs - 1_000);
+    expect(accepted(cluster)).toEqual([]);
+    return cluster;
+  }
+
+  it('the loss is accepted after the replacement delay, and the log names the worker', () => {
+    const cluster = confirmed();
+    cluster.run(3_000);
+    expect(accepted(cluster)).toMatchObject([{ unreported: 'w3' }]);
+  });
+
+  it('withdrawing the confirmation restarts the wait', () => {
+    const cluster = confirmed();
+    const token = cluster.confirmedLossToken;
+    cluster.confirmedLossToken = '';
+    cluster.run(10_000);
+    cluster.confirmedLossToken = token;
+    cluster.run(2_000);
+    expect(accepted(cluster)).toEqual([]);
+    cluster.worker('w3').losesReportRequests = false;
+    cluster.run(2_000);
+    expect(accepted(cluster)).toMatchObject([{ unreported: '' }]);
+  });
+});
+
 it('no code for confirming data loss is offered until the worker replacement delay has passed', () => {
   const cluster = settledCluster({ ...small, limits: { replacementDelayMs: 60_000 } });
   for (const id of lostWorkers) cluster.worker(id).kill();
