@@ -84,7 +84,7 @@ export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss
     }
   }
   return {
-    code: dataLossConfirmationToken(view.workers, partitions),
+    code: dataLossConfirmationToken(view.workers, view.record, partitions),
     partitions,
     unreachable: [...unreachable].sort(),
     replaced: [...replaced].sort(),
@@ -245,29 +245,29 @@ function freshVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
 
 /**
  * Computes the token that an administrator must supply to accept a data loss. It is a short hash of the
- * affected partitions, the state of their replicas, and the strings in `others`. If any of these changes, an
- * earlier token is no longer valid.
+ * available disks, the affected partitions, the commit positions of their voters, and the strings in `others`. If any
+ * of these changes, an earlier token is no longer valid.
  *
- * The token survives a controller restart, so it omits the desired placement and the last state of unreachable workers.
+ * The token identifies what is discarded, and must stay the same while the administrator reviews it. It therefore omits
+ * the length of the logs, because a primary without a quorum keeps appending, and the choice of survivors, which depends
+ * on that length. To survive a controller restart, it also omits the last state of unreachable workers.
  */
 export function dataLossConfirmationToken(
   workers: WorkerDirectory,
+  ring: RingRecord,
   partitions: readonly LostPartition[],
   ...others: string[]
 ): string {
-  const lines = partitions.map(({ partition, record, voters, isEmpty }) => {
-    const stores = (list: readonly ReplicaIdentity[]) =>
-      list.map(({ id, storeId }) => {
-        const found = workers.get(id);
-        if (found?.liveness !== 'alive') return `${id} ${storeId}`;
-        const { syncedEpoch = 0, lastSeq = 0 } = found.replicas.get(partition) ?? {};
-        return [id, storeId, found.storeId, syncedEpoch, lastSeq].join(' ');
-      });
-    return [partition, record.epoch, ...stores(record.voters), '|', ...stores(isEmpty ? [] : voters)].join(
-      ' ',
-    );
+  const reachable = (id: WorkerId) => (workers.get(id)?.liveness === 'alive' ? workers.get(id) : undefined);
+  const disks = Object.keys(ring.members).flatMap((id) => reachable(id)?.storeId ?? []);
+  const lines = partitions.map(({ partition, record, isEmpty }) => {
+    const voters = record.voters.flatMap(({ id, storeId }) => {
+      const { syncedEpoch = 0, commitSeq = 0 } = reachable(id)?.replicas.get(partition) ?? {};
+      return [id, storeId, syncedEpoch, commitSeq];
+    });
+    return [partition, record.epoch, isEmpty, ...voters].join(' ');
   });
-  const text = [...lines, ...others].join('\n');
+  const text = [...disks.sort(), ...lines, ...others].join('\n');
   const { high } = hashKey(Uint8Array.from(text, (character) => character.charCodeAt(0)));
   const digits = high.toString(16).padStart(8, '0');
   return `${digits.slice(0, 4)}-${digits.slice(4)}`;

@@ -18,6 +18,7 @@ import {
   findUnconfirmedDataLoss,
   matchesDataLossToken,
   applyConfirmedDataLoss,
+  type UnconfirmedDataLoss,
 } from '../planning/unsafe-recovery.js';
 import type { PlannerInput } from '../planning/planner-input.js';
 import type { LearnerChange } from '../reconfiguration-task.js';
@@ -39,9 +40,10 @@ interface Confirmation {
 export class RingEditor {
   private readonly pending = new Set<Edit>();
   private isSavingMetadata = false;
-  /** Token of the data loss that the last planning pass found, if any. */
-  private lossToken: string | undefined;
-  /** Null unless `lossToken` is confirmed. */
+  /** The data loss that the last planning pass found, and the token that an administrator had supplied by then. */
+  private loss: UnconfirmedDataLoss | null = null;
+  private suppliedToken = '';
+  /** Null unless `loss` is confirmed. */
   private confirmation: Confirmation | null = null;
 
   constructor(
@@ -73,15 +75,8 @@ export class RingEditor {
    */
   acceptLoss(view: PlannerInput): void {
     const { updater, requests, limits } = this.components;
-    const loss = findUnconfirmedDataLoss(view);
-    // Incremental heartbeats omit the growth of a log, on which the token and the choice of survivors depend.
-    if (loss !== null && loss.code !== this.lossToken)
-      for (const worker of view.workers.all())
-        if (worker.connected) requests.requestFullReport(worker, view.now);
-    const isConfirmed = loss !== null && matchesDataLossToken(loss, this.confirmedLossToken());
-    if (!isConfirmed || loss.code !== this.lossToken) this.confirmation = null;
-    this.lossToken = loss?.code;
-    if (!isConfirmed || this.pending.has('loss') || updater.unreadable !== '') return;
+    const loss = this.findConfirmedLoss(view);
+    if (loss === null || this.pending.has('loss') || updater.unreadable !== '') return;
     const { deadline, reports } = (this.confirmation ??= this.beginConfirmation(view));
     const unreported = view.workers.all().filter((worker) => owesReport(worker, reports));
     if (unreported.length > 0 && view.now < deadline) {
@@ -93,13 +88,31 @@ export class RingEditor {
     updater.assumeLatest();
     // The missing disks may return while the edit waits for the ring store.
     const apply = (current: RingRecord) =>
-      this.lossToken === loss.code ? applyConfirmedDataLoss(current, loss) : null;
+      this.loss?.code === loss.code ? applyConfirmedDataLoss(current, this.loss) : null;
     const { message, fields } = dataLossConfirmedEvent(loss);
     const names = unreported.map(({ id }) => id).join();
     this.queue('loss', apply, { message, fields: { ...fields, unreported: names } });
   }
 
-  /** Starts the wait for workers that may have a more up-to-date replica, which would change the token. */
+  /** Returns the current data loss if the supplied token matches it. A change of either cancels the confirmation. */
+  private findConfirmedLoss(view: PlannerInput): UnconfirmedDataLoss | null {
+    const loss = findUnconfirmedDataLoss(view);
+    const supplied = this.confirmedLossToken();
+    const hasChanged = loss?.code !== this.loss?.code || supplied !== this.suppliedToken;
+    this.loss = loss;
+    this.suppliedToken = supplied;
+    if (hasChanged) this.confirmation = null;
+    if (loss === null) return null;
+    // Incremental heartbeats omit the positions of a log, on which the token and the choice of survivors depend.
+    for (const worker of hasChanged ? view.workers.all() : [])
+      if (worker.connected) this.components.requests.requestFullReport(worker, view.now);
+    if (matchesDataLossToken(loss, supplied)) return loss;
+    if (hasChanged && supplied !== '')
+      this.components.logEvent('data loss token does not match', { supplied, current: loss.code });
+    return null;
+  }
+
+  /** Starts the wait for workers that may have a more up-to-date replica. */
   private beginConfirmation({ workers, now }: PlannerInput): Confirmation {
     const timeoutMs = this.components.limits.replacementDelayMs;
     this.components.logEvent('data loss token received; waiting for worker reports', { timeoutMs });

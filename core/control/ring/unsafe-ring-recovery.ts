@@ -46,7 +46,7 @@ export function findRingRecoveryDataLoss(
   if (!unreachable.every((id) => isGone(id, input))) return null;
   const partitions = uncertain.flatMap((partition) => planPartitionRecovery(ring, partition, holders) ?? []);
   const ringState = `${ring.version} ${[...missing].sort().join()}`;
-  const code = dataLossConfirmationToken(input.workers, partitions, ringState);
+  const code = dataLossConfirmationToken(input.workers, ring, partitions, ringState);
   return { code, partitions, unreachable, replaced, stale: [], foreign };
 }
 
@@ -78,7 +78,7 @@ function planPartitionRecovery(
     return syncedEpoch === 0 && lastSeq === 0 ? [] : [{ voter: { id, storeId }, syncedEpoch, lastSeq }];
   });
   if (survivors.length === 0) return null;
-  // Workers respond in any order, which must not affect the token.
+  // Workers respond in any order, which must not affect the choice of voters.
   survivors.sort((a, b) => (a.voter.id < b.voter.id ? -1 : 1));
   return { partition, record, voters: selectResumingVoters(survivors, ring), isEmpty: false };
 }

@@ -29,6 +29,44 @@ it('offers the same token after a controller restart', () => {
   expect(token()).toBe(first);
 });
 
+describe.each([3, 5])('if the primary of %i voters survives without a quorum', (factor) => {
+  let primary: number;
+
+  /** Appends entries that cannot be committed, for longer than the interval between full reports. */
+  function write(): void {
+    for (let round = 0; round < 12; round++) run(`put ${primary} other${round} value`);
+  }
+
+  beforeEach(() => {
+    run(`cluster workers=${factor} partitions=1 factor=${factor}`, 'put 1 key kept');
+    primary = Number(scenario.cluster.ring?.partitions[0]?.primary.id.slice(1));
+    const followers = [1, 2, 3, 4, 5].slice(0, factor).filter((worker) => worker !== primary);
+    run(`crash ${followers.slice(0, (factor + 1) / 2).join(' ')}`);
+    runUntil(() => token() !== undefined);
+    run('run 1000');
+  });
+
+  it('accepts a token that was read before further writes', () => {
+    const first = token() ?? '';
+    const lastSeq = () => scenario.cluster.node(`w${primary}`)?.disk.engine.logView(0)?.lastSeq ?? 0;
+    const before = lastSeq();
+    write();
+    expect(lastSeq()).toBeGreaterThan(before);
+    scenario.cluster.disaster.give(first);
+    write();
+    expect(run(`get ${primary} key`)[0]).toMatch(/^kept/);
+    expect(run(`put ${primary} key new`)[0]).toMatch(/^applied/);
+  });
+
+  it('offers the same token after a restart of the primary and the controller', () => {
+    write();
+    const first = token();
+    expect(first).toBeDefined();
+    run(`crash ${primary}`, 'controller stop', `start ${primary}`, 'controller start', 'run 30000');
+    expect(token()).toBe(first);
+  });
+});
+
 describe('if only a learner has the last write', () => {
   // Without the ring store, worker 2 remains a learner.
   beforeEach(() => {
@@ -43,13 +81,9 @@ describe('if only a learner has the last write', () => {
     run('run 3000');
   }
 
-  /** Confirms the current token, which must have no effect, and then the one that replaces it. */
+  /** Confirms the current token, and then the one that replaces it, if any. */
   function expectWriteKept(): void {
-    const outdated = token();
-    run('accept', 'run 5000');
-    expect(token()).toBeDefined();
-    expect(token()).not.toBe(outdated);
-    run('accept', 'run 10000');
+    run('accept', 'run 5000', 'accept', 'run 10000');
     expect(run('get 1 key')[0]).toMatch(/^new/);
   }
 

@@ -34,8 +34,6 @@ export class FakeWorker {
   /** Time to sync the voters of a partition that this worker leads, in milliseconds. */
   syncMs: (partition: number) => number = () => 4;
   diskFull = false;
-  /** Whether requests for a full heartbeat are lost. */
-  losesReportRequests = false;
   /** Partitions that are reported as having a corrupt row. */
   readonly corrupt = new Set<number>();
   ring: RingRecord | null = null;
@@ -138,7 +136,6 @@ export class FakeWorker {
       case 'ring':
         return this.takeRing(decodeRing(request.payload));
       case 'reportAll':
-        if (this.losesReportRequests) return;
         this.all = true;
         return this.heartbeat();
       case 'fence':

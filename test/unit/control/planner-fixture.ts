@@ -107,6 +107,7 @@ export class PlannerFixture {
   }
 
   view(): PlannerInput {
+    const member = { host: 'h', peerPort: 1, clientPort: 2, zone: 'z', node: '', state: 'active' } as const;
     const record: RingRecord = {
       formatVersion: oldestDataFormat,
       clusterId: 'cluster',
@@ -114,7 +115,7 @@ export class PlannerFixture {
       epochCounter: 20,
       partitionCount: 1,
       replicationFactor: this.replicationFactor,
-      members: {},
+      members: Object.fromEntries(this.workers.all().map(({ id }) => [id, member])),
       partitions: [this.partition],
     };
     return {

@@ -97,10 +97,17 @@ describe('if a reachable worker sends no full report after the confirmation', ()
   const accepted = (cluster: FakeCluster) =>
     cluster.notes.filter(({ fields }) => fields.event === 'data_loss_accepted').map(({ fields }) => fields);
 
+  let losesRequests: boolean;
+
   function confirmed(): FakeCluster {
     const { cluster } = withTwoDisksGone();
     cluster.run(20_000);
-    cluster.worker('w3').losesReportRequests = true;
+    const worker = cluster.worker('w3');
+    const receive = worker.receive.bind(worker);
+    losesRequests = true;
+    worker.receive = (controller, request) => {
+      if (request.type !== 'reportAll' || !losesRequests) receive(controller, request);
+    };
     cluster.confirmedLossToken = loss(cluster)?.token ?? '';
     cluster.run(cluster.limits.replacementDelayMs - 1_000);
     expect(accepted(cluster)).toEqual([]);
@@ -113,6 +120,14 @@ describe('if a reachable worker sends no full report after the confirmation', ()
     expect(accepted(cluster)).toMatchObject([{ unreported: 'w3' }]);
   });
 
+  it('an outdated token is logged once', () => {
+    const cluster = confirmed();
+    cluster.confirmedLossToken = '0000-0000';
+    cluster.run(10_000);
+    const notes = cluster.notes.filter(({ fields }) => fields.supplied === '0000-0000');
+    expect(notes.map(({ fields }) => fields.current)).toEqual([loss(cluster)?.token]);
+  });
+
   it('withdrawing the confirmation restarts the wait', () => {
     const cluster = confirmed();
     const token = cluster.confirmedLossToken;
@@ -121,7 +136,7 @@ describe('if a reachable worker sends no full report after the confirmation', ()
     cluster.confirmedLossToken = token;
     cluster.run(2_000);
     expect(accepted(cluster)).toEqual([]);
-    cluster.worker('w3').losesReportRequests = false;
+    losesRequests = false;
     cluster.run(2_000);
     expect(accepted(cluster)).toMatchObject([{ unreported: '' }]);
   });
@@ -155,13 +170,15 @@ it.each([
   expectFullyReplicated(cluster);
 });
 
-it('the confirmation code for accepting data loss changes whenever the affected disks, log positions or epoch change', () => {
+it('the confirmation code for accepting data loss changes whenever the available disks, commit positions or epoch change', () => {
   const others: ((fixture: PlannerFixture) => void)[] = [
     () => undefined,
     ({ partition }) => (partition.epoch += 1),
     (fixture) => (fixture.worker('a').storeId = 'yet another'),
     (fixture) => (fixture.worker('c').storeId = 'new-c'),
-    (fixture) => fixture.worker('c').replicas.set(0, { ...report(false), lastSeq: 11 }),
+    (fixture) => fixture.worker('c').replicas.set(0, { ...report(false), commitSeq: 9 }),
+    (fixture) => fixture.dead('d', 1_000),
+    (fixture) => (fixture.worker('d').storeId = 'new-d'),
     (fixture) => fixture.worker('c').replicas.set(0, { ...report(false), syncedEpoch: 4 }),
   ];
   const codes = others.map((change) => {
