@@ -47,7 +47,10 @@ export function findRingRecoveryDataLoss(
   const partitions = uncertain.flatMap((partition) => planPartitionRecovery(ring, partition, holders) ?? []);
   const ringState = `${ring.version} ${[...missing].sort().join()}`;
   const code = dataLossConfirmationToken(input.workers, ring, partitions, ringState);
-  return { code, partitions, unreachable, replaced, stale: [], foreign };
+  // A worker may also have failed after it responded.
+  const down = [...unreachable, ...holders.map(({ id }) => id).filter((id) => !isAlive(id))];
+  const stale = holders.filter(({ isDistrusted }) => isDistrusted).map(({ id }) => id);
+  return { code, partitions, unreachable: [...new Set(down)].sort(), replaced, stale: stale.sort(), foreign };
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The token that confirms a data loss, while incremental heartbeats have omitted the last writes. */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { present } from '../present.js';
 import { ScenarioCluster } from './scenario-cluster.js';
 
 let scenario: ScenarioCluster;
@@ -64,6 +65,38 @@ describe.each([3, 5])('if the primary of %i voters survives without a quorum', (
     expect(first).toBeDefined();
     run(`crash ${primary}`, 'controller stop', `start ${primary}`, 'controller start', 'run 30000');
     expect(token()).toBe(first);
+  });
+});
+
+describe('if the ring was lost too', () => {
+  const message = () => status()?.unconfirmedDataLoss?.message;
+  const voters = () => present(scenario.cluster.ring?.partitions[0]).voters.map(({ id }) => id.slice(1));
+
+  it('names a worker that fails after it has responded', () => {
+    run('cluster workers=4 partitions=1', 'put 1 key value');
+    const [survivor, ...lost] = voters();
+    run('controller stop', `crash ${lost.join(' ')}`);
+    scenario.cluster.ringStore.lose();
+    run('controller start', 'run 15000', `crash ${survivor}`, 'run 15000');
+    const names = [survivor, ...lost].sort().map((worker) => `w${worker}`);
+    expect(message()).toContain(`${names.join(', ')} unreachable`);
+  });
+
+  it('names a stale disk, which is not used', () => {
+    run('cluster workers=4 partitions=1', 'put 1 key value', 'run 2000', 'controller stop');
+    const [wiped, stale] = voters();
+    const { engine } = present(scenario.cluster.node(`w${stale}`)).disk;
+    const image = engine.image();
+    for (let round = 0; round < 20; round++) run(`put ${wiped} other${round} value`, 'run 500');
+    run(`crash ${stale}`);
+    scenario.cluster.lostStores.add(engine.storeId);
+    scenario.cluster.invariants.storeRestored(engine.storeId);
+    engine.restore(image);
+    run(`start ${stale}`, 'run 3000', `wipe ${wiped}`, `start ${wiped}`);
+    scenario.cluster.ringStore.lose();
+    run('controller start', 'run 15000');
+    expect(scenario.cluster.ringStore.record).toBeNull();
+    expect(message()).toContain(`w${wiped} on new disks; w${stale} on stale disks`);
   });
 });
 
