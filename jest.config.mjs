@@ -16,7 +16,7 @@ const slow = [
   'integration/(kubernetes/operator-faults|launcher/launcher)\\.test',
   'unit/(backup/retention-guarantees|kubernetes/fuzz-objects|repository/(layering|release))\\.test',
 ];
-/** Tests that saturate the CPU and check failure detection, so no other test may run at the same time. */
+/** Tests that need the whole CPU to meet the timeouts of the product, so no other test may run at the same time. */
 const exclusive = ['.*\\.exclusive\\.test'];
 const smoke = ['system/process/smoke\\.test'];
 

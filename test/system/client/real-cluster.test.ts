@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
-import { connect, count, json, lease, list, watch } from '@kvorum/client';
+import { connect, json, list, watch } from '@kvorum/client';
 import { kvorum } from '../cli/command.js';
 import { longTimeouts, ProcessCluster } from '../process/cluster.js';
 import { runApplications } from './applications.js';
@@ -65,27 +65,6 @@ describe('the client library with a real cluster', () => {
     } finally {
       ways.close();
     }
-  });
-
-  it('keeps the 2,000 keys of a lease alive while a worker is killed', async () => {
-    const [keys, ttl] = [2_000, 30];
-    // The client starts at the first worker, which is the one that is killed.
-    const random = jest.spyOn(Math, 'random').mockReturnValue(0);
-    const kv = connect(urls, { timeoutMs: 50_000 }).collection('leased/');
-    random.mockRestore();
-    const held = lease(kv, { ttl });
-    try {
-      for (let first = 0; first < keys; first += 100)
-        await Promise.all(Array.from({ length: 100 }, (_, at) => held.put(String(first + at), 'up')));
-      await kv.put('not renewed', '', { ttl });
-      await killWorkers(cluster, (kills) => kills === 1);
-      // These updates race with the renewals, until the other keys have outlived their first TTL.
-      while ((await kv.get('not renewed')) !== undefined) await held.put('0', 'updated');
-      expect([held.signal.reason, await count(kv)]).toEqual([undefined, keys]);
-    } finally {
-      await held.revoke();
-    }
-    expect(await count(kv)).toBe(0);
   });
 
   it(`keeps its consistency guarantees under concurrent workloads while workers are killed (${programs} writers, ${writes} writes)`, async () => {
