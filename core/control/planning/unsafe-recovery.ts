@@ -35,7 +35,10 @@ export interface LostPartition {
   partition: number;
   /** The partition's current configuration in the ring. */
   record: PartitionRecord;
-  /** The surviving replicas from which the partition would be rebuilt, most up-to-date first. */
+  /**
+   * The surviving replicas from which the partition would be rebuilt, most up-to-date first. If there are none, the
+   * confirmation leaves the partition unchanged.
+   */
   voters: ReplicaIdentity[];
   /** Whether no data of the partition remains, so that it would restart empty. */
   isEmpty: boolean;
@@ -74,21 +77,24 @@ export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss
   const members = Object.keys(view.record.members);
   const unreachable = new Set(members.filter((id) => view.workers.get(id)?.liveness !== 'alive'));
   const replaced = new Set<WorkerId>();
-  const stale = new Set<WorkerId>();
-  for (const { partition, record } of partitions) {
-    for (const voter of record.voters) {
-      const worker = view.workers.get(voter.id);
-      if (worker?.liveness !== 'alive') unreachable.add(voter.id);
-      else if (worker.storeId !== voter.storeId) replaced.add(voter.id);
-      else if (worker.distrustReason !== '' || hasDiscardedLog(worker, partition)) stale.add(voter.id);
-    }
+  for (const voter of partitions.flatMap(({ record }) => record.voters)) {
+    const worker = view.workers.get(voter.id);
+    if (worker?.liveness !== 'alive') unreachable.add(voter.id);
+    else if (worker.storeId !== voter.storeId) replaced.add(voter.id);
   }
+  const isStale = (worker: WorkerRecord) =>
+    worker.distrustReason !== '' || partitions.some(({ partition }) => hasDiscardedLog(worker, partition));
+  const stale = view.workers
+    .all()
+    .filter((worker) => worker.liveness === 'alive' && !replaced.has(worker.id) && isStale(worker))
+    .map(({ id }) => id)
+    .sort();
   return {
-    code: dataLossConfirmationToken(view.workers, view.record, partitions),
+    code: dataLossConfirmationToken(view.workers, view.record, partitions, ...stale),
     partitions,
     unreachable: [...unreachable].sort(),
     replaced: [...replaced].sort(),
-    stale: [...stale].sort(),
+    stale,
     foreign: [],
   };
 }
@@ -289,7 +295,8 @@ export function applyConfirmedDataLoss(
   for (const { partition, record: seen, voters } of partitions) {
     const current = record.partitions[partition];
     if (current === undefined || !isSamePartitionConfig(current, seen)) return null;
-    const primary = { id: voters[0]?.id ?? '', storeId: code, bootCount: 0 };
+    if (voters[0] === undefined) continue;
+    const primary = { id: voters[0].id, storeId: code, bootCount: 0 };
     // The lost disks may have taken part in an unrecorded election, in any epoch up to the counter.
     next[partition] = { epoch: 0, attempt: record.epochCounter, primary, voters, learners: [] };
   }

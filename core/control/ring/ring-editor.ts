@@ -40,10 +40,10 @@ interface Confirmation {
 export class RingEditor {
   private readonly pending = new Set<Edit>();
   private isSavingMetadata = false;
-  /** The data loss that the last planning pass found, and the token that an administrator had supplied by then. */
-  private loss: UnconfirmedDataLoss | null = null;
+  /** The token of the data loss that the last planning pass found, and the one that an administrator had supplied. */
+  private offeredToken: string | undefined;
   private suppliedToken = '';
-  /** Null unless `loss` is confirmed. */
+  /** Null unless that loss is confirmed. */
   private confirmation: Confirmation | null = null;
 
   constructor(
@@ -76,8 +76,9 @@ export class RingEditor {
   acceptLoss(view: PlannerInput): void {
     const { updater, requests, limits } = this.components;
     const loss = this.findConfirmedLoss(view);
-    if (loss === null || this.pending.has('loss') || updater.unreadable !== '') return;
-    const { deadline, reports } = (this.confirmation ??= this.beginConfirmation(view));
+    if (loss === null || this.pending.has('loss')) return;
+    const confirmation = (this.confirmation ??= this.beginConfirmation(view));
+    const { deadline, reports } = confirmation;
     const unreported = view.workers.all().filter((worker) => owesReport(worker, reports));
     if (unreported.length > 0 && view.now < deadline) {
       for (const worker of unreported)
@@ -86,27 +87,32 @@ export class RingEditor {
       return;
     }
     updater.assumeLatest();
-    // The missing disks may return while the edit waits for the ring store.
-    const apply = (current: RingRecord) =>
-      this.loss?.code === loss.code ? applyConfirmedDataLoss(current, this.loss) : null;
+    // The confirmation may be canceled while the edit waits for the ring store.
+    const isConfirmed = () =>
+      this.confirmation === confirmation && matchesDataLossToken(loss, this.confirmedLossToken());
+    const apply = (current: RingRecord) => (isConfirmed() ? applyConfirmedDataLoss(current, loss) : null);
     const { message, fields } = dataLossConfirmedEvent(loss);
     const names = unreported.map(({ id }) => id).join();
     this.queue('loss', apply, { message, fields: { ...fields, unreported: names } });
   }
 
-  /** Returns the current data loss if the supplied token matches it. A change of either cancels the confirmation. */
+  /**
+   * Returns the current data loss if the supplied token matches it. A change of either cancels the confirmation. So
+   * does an outage of the ring store, during which the local store of a returning worker cannot be checked.
+   */
   private findConfirmedLoss(view: PlannerInput): UnconfirmedDataLoss | null {
     const loss = findUnconfirmedDataLoss(view);
     const supplied = this.confirmedLossToken();
-    const hasChanged = loss?.code !== this.loss?.code || supplied !== this.suppliedToken;
-    this.loss = loss;
+    const hasChanged = loss?.code !== this.offeredToken || supplied !== this.suppliedToken;
+    this.offeredToken = loss?.code;
     this.suppliedToken = supplied;
-    if (hasChanged) this.confirmation = null;
+    const isReadable = this.components.updater.unreadable === '';
+    if (hasChanged || !isReadable) this.confirmation = null;
     if (loss === null) return null;
     // Incremental heartbeats omit the positions of a log, on which the token and the choice of survivors depend.
     for (const worker of hasChanged ? view.workers.all() : [])
       if (worker.connected) this.components.requests.requestFullReport(worker, view.now);
-    if (matchesDataLossToken(loss, supplied)) return loss;
+    if (matchesDataLossToken(loss, supplied)) return isReadable ? loss : null;
     if (hasChanged && supplied !== '')
       this.components.logEvent('data loss token does not match', { supplied, current: loss.code });
     return null;

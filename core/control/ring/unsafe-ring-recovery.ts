@@ -46,11 +46,19 @@ export function findRingRecoveryDataLoss(
   if (!unreachable.every((id) => isGone(id, input))) return null;
   const partitions = uncertain.flatMap((partition) => planPartitionRecovery(ring, partition, holders) ?? []);
   const ringState = `${ring.version} ${[...missing].sort().join()}`;
-  const code = dataLossConfirmationToken(input.workers, ring, partitions, ringState);
-  // A worker may also have failed after it responded.
-  const down = [...unreachable, ...holders.map(({ id }) => id).filter((id) => !isAlive(id))];
-  const stale = holders.filter(({ isDistrusted }) => isDistrusted).map(({ id }) => id);
-  return { code, partitions, unreachable: [...new Set(down)].sort(), replaced, stale: stale.sort(), foreign };
+  const stale = holders
+    .filter((holder) => uncertain.some((partition) => !isIntact(holder, partition)))
+    .map(({ id }) => id)
+    .sort();
+  const code = dataLossConfirmationToken(input.workers, ring, partitions, ringState, ...stale);
+  // Any member may have been a learner, and a worker may have failed after it responded.
+  const known = new Set([...missing, ...Object.keys(ring.members), ...holders.map(({ id }) => id)]);
+  const down = [...known].filter((id) => !isAlive(id)).sort();
+  return { code, partitions, unreachable: down, replaced, stale, foreign };
+}
+
+function isIntact({ isDistrusted, replicas }: RingRecoveryResponse, partition: number): boolean {
+  return !isDistrusted && replicas.get(partition)?.corrupt !== true;
 }
 
 /**
@@ -64,8 +72,8 @@ function isGone(id: WorkerId, { workers, now, since, replacementDelayMs }: Unsaf
 
 /**
  * Selects the new voters of a partition during unsafe recovery: the surviving replicas with the most recent
- * logs, most recent first. Returns null if no intact replica has any data, in which case this recovery leaves
- * the partition unchanged.
+ * logs, most recent first. There are none if no intact replica has any data. The partition is then handled like any
+ * other lost partition once the ring has been recovered.
  */
 function planPartitionRecovery(
   ring: RingRecord,
@@ -74,14 +82,12 @@ function planPartitionRecovery(
 ): LostPartition | null {
   const record = ring.partitions[partition];
   if (record === undefined) return null;
-  const survivors = holders.flatMap(({ id, storeId, replicas, isDistrusted }) => {
-    const replica = replicas.get(partition);
-    if (replica === undefined || isDistrusted || replica.corrupt) return [];
-    const { syncedEpoch, lastSeq } = replica;
-    return syncedEpoch === 0 && lastSeq === 0 ? [] : [{ voter: { id, storeId }, syncedEpoch, lastSeq }];
+  const copies = holders.flatMap((voter) => {
+    const { syncedEpoch = 0, lastSeq = 0 } = voter.replicas.get(partition) ?? {};
+    return syncedEpoch === 0 && lastSeq === 0 ? [] : [{ voter, syncedEpoch, lastSeq }];
   });
-  if (survivors.length === 0) return null;
+  const survivors = copies.filter(({ voter }) => isIntact(voter, partition));
   // Workers respond in any order, which must not affect the choice of voters.
   survivors.sort((a, b) => (a.voter.id < b.voter.id ? -1 : 1));
-  return { partition, record, voters: selectResumingVoters(survivors, ring), isEmpty: false };
+  return { partition, record, voters: selectResumingVoters(survivors, ring), isEmpty: copies.length === 0 };
 }

@@ -82,6 +82,18 @@ describe('if the ring was lost too', () => {
     expect(message()).toContain(`${names.join(', ')} unreachable`);
   });
 
+  it('names a worker that has discarded a corrupt log', () => {
+    run('cluster workers=4 partitions=1', 'put 1 key one', 'run 70000');
+    const [corrupt] = voters();
+    const others = ['1', '2', '3', '4'].filter((worker) => worker !== corrupt);
+    run('put 1 key two', 'put 1 key three', 'put 1 key four', 'controller stop');
+    run(`crash ${others.join(' ')}`, `corrupt-log ${corrupt}`, `start ${corrupt}`);
+    scenario.cluster.ringStore.lose();
+    run('controller start', 'run 15000');
+    expect(scenario.cluster.ringStore.record).toBeNull();
+    expect(message()).toContain(`w${corrupt} on stale disks`);
+  });
+
   it('names a stale disk, which is not used', () => {
     run('cluster workers=4 partitions=1', 'put 1 key value', 'run 2000', 'controller stop');
     const [wiped, stale] = voters();

@@ -65,6 +65,8 @@ export class FakeCluster {
   document: RingRecord | null = null;
   /** Reason why loading the ring fails, or '' if it succeeds. */
   unreadable = '';
+  loads = 0;
+  loadLatencyMs = 5;
   swaps = 0;
   /** The data loss confirmation code that an administrator has given to the controllers. */
   confirmedLossToken = '';
@@ -287,7 +289,8 @@ export class FakeCluster {
   private ringStore(isCurrent: () => boolean): RingStore {
     return {
       load: (done) => {
-        this.after(5, () => {
+        this.loads += 1;
+        this.after(this.loadLatencyMs, () => {
           if (!isCurrent()) return;
           const { document: record, unreadable: reason } = this;
           if (reason !== '') done({ status: 'failed', reason });

@@ -17,6 +17,12 @@ function loss(cluster: FakeCluster) {
   return cluster.controllers.get('c1')?.status().unconfirmedDataLoss ?? null;
 }
 
+function accepted(cluster: FakeCluster) {
+  return cluster.notes
+    .filter(({ fields }) => fields.event === 'data_loss_accepted')
+    .map(({ fields }) => fields);
+}
+
 /** Returns the partitions that have a voter on both of the lost disks. */
 function hit(cluster: FakeCluster): number[] {
   const partitions = cluster.document?.partitions ?? [];
@@ -66,8 +72,7 @@ describe('after two of three disks are lost', () => {
     cluster.run(30_000);
     expect(loss(cluster)).toBeNull();
     expectFullyReplicated(cluster);
-    const accepted = cluster.notes.filter(({ fields }) => fields.event === 'data_loss_accepted');
-    expect(accepted.map(({ fields }) => fields.count)).toEqual([partitions.length]);
+    expect(accepted(cluster)).toMatchObject([{ count: partitions.length }]);
     expectIntact(cluster);
     partitions.forEach((partition, index) => {
       const { primary } = cluster.document?.partitions[partition] ?? { primary: { id: '' } };
@@ -93,10 +98,46 @@ describe('after two of three disks are lost', () => {
   });
 });
 
-describe('if a reachable worker sends no full report after the confirmation', () => {
-  const accepted = (cluster: FakeCluster) =>
-    cluster.notes.filter(({ fields }) => fields.event === 'data_loss_accepted').map(({ fields }) => fields);
+describe('if the confirmed loss waits for a slow read of the ring', () => {
+  function queued(): FakeCluster {
+    const { cluster } = withTwoDisksGone();
+    cluster.run(20_000);
+    cluster.loadLatencyMs = 950;
+    for (const { loads } = cluster; cluster.loads === loads;) cluster.run(10);
+    cluster.loadLatencyMs = 5;
+    cluster.confirmedLossToken = loss(cluster)?.token ?? '';
+    cluster.run(600);
+    expect(accepted(cluster)).toEqual([]);
+    return cluster;
+  }
 
+  it('it is accepted after the read', () => {
+    const cluster = queued();
+    cluster.run(2_000);
+    expect(accepted(cluster)).toHaveLength(1);
+  });
+
+  it('it is not accepted if the token is withdrawn in the meantime', () => {
+    const cluster = queued();
+    cluster.confirmedLossToken = '';
+    cluster.run(10_000);
+    expect(accepted(cluster)).toEqual([]);
+  });
+
+  it('the controller waits for new reports if the read fails', () => {
+    const cluster = queued();
+    cluster.unreadable = 'the ring store is down';
+    cluster.run(10_000);
+    cluster.unreadable = '';
+    cluster.run(3_000);
+    expect(
+      cluster.notes.filter(({ message }) => message.includes('waiting for worker reports')),
+    ).toHaveLength(2);
+    expect(accepted(cluster)).toMatchObject([{ unreported: '' }]);
+  });
+});
+
+describe('if a reachable worker sends no full report after the confirmation', () => {
   let losesRequests: boolean;
 
   function confirmed(): FakeCluster {
@@ -179,6 +220,7 @@ it('the confirmation code for accepting data loss changes whenever the available
     (fixture) => fixture.worker('c').replicas.set(0, { ...report(false), commitSeq: 9 }),
     (fixture) => fixture.dead('d', 1_000),
     (fixture) => (fixture.worker('d').storeId = 'new-d'),
+    (fixture) => (fixture.worker('d').distrustReason = 'it was rolled back'),
     (fixture) => fixture.worker('c').replicas.set(0, { ...report(false), syncedEpoch: 4 }),
   ];
   const codes = others.map((change) => {
@@ -210,7 +252,7 @@ it.each<[string, (fixture: PlannerFixture) => void]>([
   expect(findUnconfirmedDataLoss(fixture.view())?.code).toBe(token);
 });
 
-describe('a voter with a corrupt replica', () => {
+describe('a corrupt replica', () => {
   const discardedLog = { ...report(false), syncedEpoch: 0, lastSeq: 0, corrupt: true };
 
   /** Returns the data loss that is reported while the partition is unavailable. */
@@ -233,6 +275,15 @@ describe('a voter with a corrupt replica', () => {
       for (const id of ['a', 'b']) fixture.worker(id).replicas.set(0, discardedLog);
     });
     expect(found).toMatchObject({ stale: ['a', 'b'], partitions: [{ voters: [{ id: 'c' }] }] });
+  });
+
+  it('is named even if it is only a learner', () => {
+    const found = lossAfter((fixture) => {
+      for (const id of ['a', 'b']) fixture.wiped(id);
+      fixture.partition.learners.push({ id: 'd', storeId: 'sd' });
+      fixture.worker('d').replicas.set(0, discardedLog);
+    });
+    expect(found).toMatchObject({ replaced: ['a', 'b'], stale: ['d'] });
   });
 
   it('does not count as lost if only its table is corrupt', () => {

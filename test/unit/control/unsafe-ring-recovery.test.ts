@@ -63,3 +63,39 @@ it('the confirmation code for forced recovery of a lost ring configuration becom
   expectFullyReplicated(cluster);
   expectIntact(cluster);
 });
+
+it('reports the partitions of which no replica remains, and restarts them empty', () => {
+  const cluster = settledCluster({ partitionCount: 16, workers: 5 });
+  cluster.writeAll();
+  const wiped = ['w1', 'w2', 'w3', 'w4'];
+  const empty = (cluster.document?.partitions ?? []).flatMap(({ voters }, partition) =>
+    voters.every(({ id }) => wiped.includes(id)) ? [partition] : [],
+  );
+  expect(empty).not.toEqual([]);
+  cluster.stopController('c1');
+  cluster.document = null;
+  for (const id of wiped) cluster.worker(id).kill();
+  for (const id of wiped) cluster.worker(id).start({ wiped: true });
+  const controller = cluster.startController('c2');
+  cluster.run(15_000);
+  expect(controller.status().unconfirmedDataLoss?.emptyPartitions).toEqual(empty);
+  for (let given = 0; given < 2; given += 1) {
+    cluster.confirmedLossToken = controller.status().unconfirmedDataLoss?.token ?? '';
+    cluster.run(20_000);
+  }
+  expectFullyReplicated(cluster);
+});
+
+it('names an unreachable member that is neither expected nor a voter', () => {
+  const cluster = settledCluster({ partitionCount: 1, workers: 4 });
+  const voters = cluster.document?.partitions[0]?.voters.map(({ id }) => id) ?? [];
+  const spare = [...cluster.workers.keys()].find((id) => !voters.includes(id)) ?? '';
+  const down = [spare, ...voters.slice(1)].sort();
+  cluster.stopController('c1');
+  cluster.document = null;
+  for (const id of down) cluster.worker(id).kill();
+  cluster.desiredState(spare, 'gone');
+  const controller = cluster.startController('c2');
+  cluster.run(15_000);
+  expect(controller.status().unconfirmedDataLoss?.message).toContain(`${down.join(', ')} unreachable`);
+});
