@@ -10,8 +10,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '19'
-    kvorum.dev/schema-digest: ada7d2a9d87f3ce7
+    kvorum.dev/schema-revision: '20'
+    kvorum.dev/schema-digest: fef3a63d44f322f5
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -69,7 +69,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 19
+          title: KvorumCluster, schema revision 20
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -269,9 +269,9 @@ spec:
                       description: If false, node drains evict workers even if partitions become unavailable. Defaults to true.
                 acceptDataLoss:
                   type: string
-                  description: Confirms the loss of data that no remaining volume contains. Set it to the token shown in status.message. A
-                    token applies only to that loss, so it is safe to leave it set. Unlike a point-in-time restore, this
-                    can leave cross-partition transactions partially applied.
+                  description: Confirms the loss of data that no remaining volume contains. Set it to the token shown in status.message.
+                    Remove the token if the workers return before it has been applied. Unlike a point-in-time restore,
+                    this can leave cross-partition transactions partially applied.
                   maxLength: 9
                   pattern: ^([0-9a-f]{4}-[0-9a-f]{4})?$
                 allowedHosts:
@@ -1141,6 +1141,8 @@ spec:
                     revision18:
                       type: boolean
                     revision19:
+                      type: boolean
+                    revision20:
                       type: boolean
                 observedGeneration:
                   type: integer

@@ -70,7 +70,7 @@ cluster:
     # Delays the eviction of a worker while a partition needs it for a quorum. If false, node drains never wait.
     enabled: true
   # Confirms the loss of data that no remaining volume contains. Set it to the token in the message of `kubectl get kv`.
-  # A token applies only to that loss. Unlike a point-in-time restore, this can leave cross-partition transactions
+  # Remove it if the workers return first. Unlike a point-in-time restore, this can leave cross-partition transactions
   # partially applied. See docs/runbooks/KvorumQuorumLost.md.
   acceptDataLoss: null
   # Creates the cluster from a backup; it has no effect on an existing cluster. See docs/how-to/restore.md. Examples:

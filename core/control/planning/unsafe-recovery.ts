@@ -84,18 +84,16 @@ export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss
   }
   const isStale = (worker: WorkerRecord) =>
     worker.distrustReason !== '' || partitions.some(({ partition }) => hasDiscardedLog(worker, partition));
-  const stale = view.workers
-    .all()
-    .filter((worker) => worker.liveness === 'alive' && !replaced.has(worker.id) && isStale(worker))
-    .map(({ id }) => id)
-    .sort();
+  const others = view.workers.all().filter(({ id, liveness }) => liveness === 'alive' && !replaced.has(id));
+  const names = (workers: WorkerRecord[]) => workers.map(({ id }) => id).sort();
+  const stale = names(others.filter((worker) => !worker.isOfAnotherCluster && isStale(worker)));
   return {
     code: dataLossConfirmationToken(view.workers, view.record, partitions, ...stale),
     partitions,
     unreachable: [...unreachable].sort(),
     replaced: [...replaced].sort(),
     stale,
-    foreign: [],
+    foreign: names(others.filter((worker) => worker.isOfAnotherCluster)),
   };
 }
 

@@ -77,8 +77,7 @@ export class RingEditor {
     const { updater, requests, limits } = this.components;
     const loss = this.findConfirmedLoss(view);
     if (loss === null || this.pending.has('loss')) return;
-    const confirmation = (this.confirmation ??= this.beginConfirmation(view));
-    const { deadline, reports } = confirmation;
+    const { deadline, reports } = (this.confirmation ??= this.beginConfirmation(view));
     const unreported = view.workers.all().filter((worker) => owesReport(worker, reports));
     if (unreported.length > 0 && view.now < deadline) {
       for (const worker of unreported)
@@ -87,10 +86,10 @@ export class RingEditor {
       return;
     }
     updater.assumeLatest();
-    // The confirmation may be canceled while the edit waits for the ring store.
-    const isConfirmed = () =>
-      this.confirmation === confirmation && matchesDataLossToken(loss, this.confirmedLossToken());
-    const apply = (current: RingRecord) => (isConfirmed() ? applyConfirmedDataLoss(current, loss) : null);
+    // The decision depends on the workers, so it must not wait in the queue. Every read or write of the ring store
+    // replaces `updater.record`. If one comes first, the edit is void and the next planning pass decides again.
+    const apply = (current: RingRecord) =>
+      updater.record === view.record ? applyConfirmedDataLoss(current, loss) : null;
     const { message, fields } = dataLossConfirmedEvent(loss);
     const names = unreported.map(({ id }) => id).join();
     this.queue('loss', apply, { message, fields: { ...fields, unreported: names } });

@@ -295,7 +295,7 @@ export const clusterSpec = z
       .optional()
       .describe(
         'Confirms the loss of data that no remaining volume contains. Set it to the token shown in ' +
-          'status.message. A token applies only to that loss, so it is safe to leave it set. Unlike a ' +
+          'status.message. Remove the token if the workers return before it has been applied. Unlike a ' +
           'point-in-time restore, this can leave cross-partition transactions partially applied.',
       ),
     allowedHosts: stringList(/^(\*|[A-Za-z0-9_.-]+)$/)

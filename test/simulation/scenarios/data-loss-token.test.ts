@@ -82,6 +82,18 @@ describe('if the ring was lost too', () => {
     expect(message()).toContain(`${names.join(', ')} unreachable`);
   });
 
+  it('drops a confirmation that could not be persisted once the missing disks have returned', () => {
+    run('cluster workers=3 partitions=1', 'put 1 key old', 'run 1000');
+    const [primary, lagging, current] = voters();
+    run(`crash ${lagging}`, 'run 500');
+    expect(run(`put ${primary} key new`)[0]).toMatch(/^applied/);
+    run(`crash ${primary} ${current}`, `start ${lagging}`, 'run 15000');
+    scenario.cluster.ringStore.lose();
+    expect(run('accept', 'run 15000')[0]).toMatch(/^accepted/);
+    run(`start ${primary} ${current}`, 'run 20000');
+    expect(run(`get ${lagging} key`)[0]).toMatch(/^new/);
+  });
+
   it('names a worker that has discarded a corrupt log', () => {
     run('cluster workers=4 partitions=1', 'put 1 key one', 'run 70000');
     const [corrupt] = voters();

@@ -183,6 +183,15 @@ describe('if a reachable worker sends no full report after the confirmation', ()
   });
 });
 
+it('reports a disk of another cluster as foreign, not as stale', () => {
+  const fixture = new PlannerFixture((changed) => {
+    for (const id of ['a', 'b']) changed.wiped(id);
+    changed.unserved = 'its primary has another store';
+    Object.assign(changed.worker('d'), { distrustReason: 'it belongs to a clone', isOfAnotherCluster: true });
+  });
+  expect(findUnconfirmedDataLoss(fixture.view())).toMatchObject({ stale: [], foreign: ['d'] });
+});
+
 it('no code for confirming data loss is offered until the worker replacement delay has passed', () => {
   const cluster = settledCluster({ ...small, limits: { replacementDelayMs: 60_000 } });
   for (const id of lostWorkers) cluster.worker(id).kill();
