@@ -34,6 +34,9 @@ interface StoredDocument {
 const backupsMax = 40;
 
 export class SimulatedRingStore {
+  /** Number of reads that have started. */
+  loads = 0;
+  private readonly lastRead = new WeakMap<SimulatedProcess, { text: string; record: RingRecord }>();
   record: RingRecord | null = null;
   /** Whether the document was rolled back and has not been recovered yet. */
   isRolledBack = false;
@@ -146,11 +149,20 @@ export class SimulatedRingStore {
     };
   }
 
+  /** Returns the same object while the ring is unchanged, as the real stores do. */
+  private parsed(process: SimulatedProcess, text: string): RingRecord {
+    const last = this.lastRead.get(process);
+    const record = last?.text === text ? last.record : parseRing(text);
+    this.lastRead.set(process, { text, record });
+    return record;
+  }
+
   private delay(): number {
     return this.random.between(0.2, 2 * this.profile.delayMs);
   }
 
   private load(process: SimulatedProcess, done: (result: RingLoadOutcome) => void): void {
+    this.loads += 1;
     this.scheduler.schedule(this.delay(), 'ring load', () => {
       if (this.unreachable) {
         process.later(this.profile.timeoutMs, 'ring load failed', () =>
@@ -163,7 +175,13 @@ export class SimulatedRingStore {
       const { notes } = this;
       process.later(this.delay(), 'ring loaded', () => {
         if (text === null) done({ status: 'absent' });
-        else done({ status: 'loaded', record: parseRing(text), notes: structuredClone(notes), revision });
+        else
+          done({
+            status: 'loaded',
+            record: this.parsed(process, text),
+            notes: structuredClone(notes),
+            revision,
+          });
       });
     });
   }

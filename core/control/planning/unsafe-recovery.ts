@@ -80,7 +80,7 @@ export function findUnconfirmedDataLoss(view: PlannerInput): UnconfirmedDataLoss
   for (const voter of partitions.flatMap(({ record }) => record.voters)) {
     const worker = view.workers.get(voter.id);
     if (worker?.liveness !== 'alive') unreachable.add(voter.id);
-    else if (worker.storeId !== voter.storeId) replaced.add(voter.id);
+    else if (worker.storeId !== voter.storeId && !worker.isOfAnotherCluster) replaced.add(voter.id);
   }
   const isStale = (worker: WorkerRecord) =>
     worker.distrustReason !== '' || partitions.some(({ partition }) => hasDiscardedLog(worker, partition));
@@ -310,7 +310,8 @@ export function matchesDataLossToken(loss: UnconfirmedDataLoss, code: string): b
 
 /** Returns the event to log when an administrator has confirmed a data loss. */
 export function dataLossConfirmedEvent({ code, partitions }: UnconfirmedDataLoss) {
-  const first = partitions[0]?.partition ?? 0;
-  const fields = { event: 'data_loss_accepted', code, count: partitions.length, first } as const;
+  const reset = partitions.filter(({ voters }) => voters.length > 0);
+  const first = reset[0]?.partition ?? 0;
+  const fields = { event: 'data_loss_accepted', code, count: reset.length, first } as const;
   return { message: 'data loss confirmed', fields };
 }

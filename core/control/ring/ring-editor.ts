@@ -65,7 +65,7 @@ export class RingEditor {
     const { workers, topology } = this.components;
     const { replicationFactor } = topology;
     const apply = (current: RingRecord) => withDesiredMembers(current, workers, replicationFactor);
-    if (!this.pending.has('members') && apply(record) !== null) this.queue('members', apply);
+    if (!this.pending.has('members') && apply(record) !== null) this.queue('members', { apply });
   }
 
   /**
@@ -86,13 +86,14 @@ export class RingEditor {
       return;
     }
     updater.assumeLatest();
-    // The decision depends on the workers, so it must not wait in the queue. Every read or write of the ring store
-    // replaces `updater.record`. If one comes first, the edit is void and the next planning pass decides again.
-    const apply = (current: RingRecord) =>
-      updater.record === view.record ? applyConfirmedDataLoss(current, loss) : null;
+    // A disk may return at any time. Unless the write starts right away, a later planning pass must decide again.
+    const change = {
+      apply: (current: RingRecord) => applyConfirmedDataLoss(current, loss),
+      expiresAt: view.now,
+    };
     const { message, fields } = dataLossConfirmedEvent(loss);
     const names = unreported.map(({ id }) => id).join();
-    this.queue('loss', apply, { message, fields: { ...fields, unreported: names } });
+    this.queue('loss', change, { message, fields: { ...fields, unreported: names } });
   }
 
   /**
@@ -134,7 +135,7 @@ export class RingEditor {
         ? { ...current, formatVersion: format }
         : null;
     const fields = { format, minRollbackVersion: minReleaseForFormat(format) };
-    this.queue('format', apply, { message: 'data format upgraded', fields });
+    this.queue('format', { apply }, { message: 'data format upgraded', fields });
   }
 
   /** Persists the ring metadata without changing the ring. */
@@ -156,19 +157,19 @@ export class RingEditor {
         : withLearner(current, change, epoch);
     const message = action === 'add' ? 'learner added' : 'learner dropped';
     const event = action === 'add' ? 'learner_added' : 'learner_dropped';
-    this.queue(partition, apply, { message, fields: { event, partition, worker: learner.id, reason } });
+    this.queue(partition, { apply }, { message, fields: { event, partition, worker: learner.id, reason } });
   }
 
   /** Queues an edit. Once it has been persisted, logs `event` and publishes the new ring. */
   private queue(
     edit: Edit,
-    apply: RingChange['apply'],
+    change: Omit<RingChange, 'done'>,
     event?: { message: string; fields: LogFields },
   ): void {
     const { updater, schedule, requests } = this.components;
     this.pending.add(edit);
     updater.queue({
-      apply,
+      ...change,
       done: (outcome, _record, now) => {
         this.pending.delete(edit);
         if (outcome !== 'swapped') return;

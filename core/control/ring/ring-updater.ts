@@ -30,6 +30,11 @@ export type RingChangeOutcome = 'swapped' | 'conflict' | 'unknown' | 'void';
 export interface RingChange {
   /** True if this change increments the ring configuration's epoch counter to reserve a new epoch number. */
   allocates?: boolean;
+  /**
+   * Monotonic time after which the change is void if its write has not started. For changes whose precondition
+   * `apply` cannot check, because it depends on the workers.
+   */
+  expiresAt?: number;
   /** Returns the changed ring, or null if the change's precondition is not met. Must not mutate `record`. */
   apply(record: RingRecord): RingRecord | null;
   done(outcome: RingChangeOutcome, record: RingRecord, now: number): void;
@@ -382,7 +387,7 @@ export class RingUpdater {
     const changes: RingChange[] = [];
     const idle: RingChange[] = [];
     for (const change of this.waiting.splice(0)) {
-      const next = change.apply(record);
+      const next = now > (change.expiresAt ?? now) ? null : change.apply(record);
       if (next === null) {
         idle.push(change);
       } else {

@@ -8,6 +8,7 @@ let scenario: ScenarioCluster;
 const run = (...commands: string[]) => commands.flatMap((command) => scenario.execute(command));
 const status = () => scenario.cluster.controllers[0]?.run?.controller.status();
 const token = () => status()?.unconfirmedDataLoss?.token;
+const voters = () => present(scenario.cluster.ring?.partitions[0]).voters.map(({ id }) => id.slice(1));
 
 function runUntil(condition: () => boolean): void {
   for (let waitedMs = 0; waitedMs < 30_000 && !condition(); waitedMs += 10) run('run 10');
@@ -68,9 +69,56 @@ describe.each([3, 5])('if the primary of %i voters survives without a quorum', (
   });
 });
 
+describe('if the confirmation cannot be persisted', () => {
+  let lagging: string;
+  let missing: string;
+
+  // Only the missing disks have the last write.
+  beforeEach(() => {
+    run('cluster workers=3 partitions=1', 'put 1 key old', 'run 1000');
+    const [primary, first, second] = voters();
+    [lagging, missing] = [present(first), `${primary} ${second}`];
+    run(`crash ${lagging}`, 'run 500');
+    expect(run(`put ${primary} key new`)[0]).toMatch(/^applied/);
+    run(`crash ${missing}`, `start ${lagging}`, 'run 25000');
+  });
+
+  function confirmDuringFailingRead(): void {
+    const { ringStore } = scenario.cluster;
+    for (const { loads } = ringStore; ringStore.loads === loads;) run('run 0.1');
+    expect(run('store down', 'accept', 'run 5000')[1]).toMatch(/^accepted/);
+  }
+
+  const value = () => run('run 20000', `get ${lagging} key`)[1];
+
+  it('drops it if the disks return while the ring is lost', () => {
+    scenario.cluster.ringStore.lose();
+    expect(run('accept', 'run 15000', `start ${missing}`)[0]).toMatch(/^accepted/);
+    expect(value()).toMatch(/^new/);
+  });
+
+  it('drops it if a disk returns during an outage of the ring store', () => {
+    confirmDuringFailingRead();
+    run(`start ${missing.slice(-1)}`, 'run 10000', 'store up');
+    expect(value()).toMatch(/^new/);
+  });
+
+  it('drops it if the token is withdrawn during the outage', () => {
+    confirmDuringFailingRead();
+    scenario.cluster.disaster.give('');
+    run('run 5000', 'store up', 'run 3000', `start ${missing}`);
+    expect(value()).toMatch(/^new/);
+  });
+
+  it('applies it after the outage if nothing has changed', () => {
+    confirmDuringFailingRead();
+    run('store up');
+    expect(value()).toMatch(/^old/);
+  });
+});
+
 describe('if the ring was lost too', () => {
   const message = () => status()?.unconfirmedDataLoss?.message;
-  const voters = () => present(scenario.cluster.ring?.partitions[0]).voters.map(({ id }) => id.slice(1));
 
   it('names a worker that fails after it has responded', () => {
     run('cluster workers=4 partitions=1', 'put 1 key value');
@@ -80,18 +128,6 @@ describe('if the ring was lost too', () => {
     run('controller start', 'run 15000', `crash ${survivor}`, 'run 15000');
     const names = [survivor, ...lost].sort().map((worker) => `w${worker}`);
     expect(message()).toContain(`${names.join(', ')} unreachable`);
-  });
-
-  it('drops a confirmation that could not be persisted once the missing disks have returned', () => {
-    run('cluster workers=3 partitions=1', 'put 1 key old', 'run 1000');
-    const [primary, lagging, current] = voters();
-    run(`crash ${lagging}`, 'run 500');
-    expect(run(`put ${primary} key new`)[0]).toMatch(/^applied/);
-    run(`crash ${primary} ${current}`, `start ${lagging}`, 'run 15000');
-    scenario.cluster.ringStore.lose();
-    expect(run('accept', 'run 15000')[0]).toMatch(/^accepted/);
-    run(`start ${primary} ${current}`, 'run 20000');
-    expect(run(`get ${lagging} key`)[0]).toMatch(/^new/);
   });
 
   it('names a worker that has discarded a corrupt log', () => {

@@ -183,13 +183,19 @@ describe('if a reachable worker sends no full report after the confirmation', ()
   });
 });
 
-it('reports a disk of another cluster as foreign, not as stale', () => {
+it.each([
+  ['a', ['b']],
+  ['d', ['a', 'b']],
+])('reports a disk of another cluster on %s only as foreign', (worker, replaced) => {
   const fixture = new PlannerFixture((changed) => {
     for (const id of ['a', 'b']) changed.wiped(id);
     changed.unserved = 'its primary has another store';
-    Object.assign(changed.worker('d'), { distrustReason: 'it belongs to a clone', isOfAnotherCluster: true });
+    Object.assign(changed.worker(worker), {
+      distrustReason: 'it belongs to a clone',
+      isOfAnotherCluster: true,
+    });
   });
-  expect(findUnconfirmedDataLoss(fixture.view())).toMatchObject({ stale: [], foreign: ['d'] });
+  expect(findUnconfirmedDataLoss(fixture.view())).toMatchObject({ replaced, stale: [], foreign: [worker] });
 });
 
 it('no code for confirming data loss is offered until the worker replacement delay has passed', () => {

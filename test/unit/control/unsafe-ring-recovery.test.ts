@@ -84,6 +84,8 @@ it('reports the partitions of which no replica remains, and restarts them empty'
     cluster.run(20_000);
   }
   expectFullyReplicated(cluster);
+  const accepted = cluster.notes.filter(({ fields }) => fields.event === 'data_loss_accepted');
+  expect(accepted.map(({ fields }) => fields.count)).toEqual([16 - empty.length, empty.length]);
 });
 
 it('names an unreachable member that is neither expected nor a voter', () => {
