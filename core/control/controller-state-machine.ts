@@ -121,6 +121,7 @@ export class ControllerStateMachine {
     access.publish(null, now);
     initializer.found();
     updater.cancelWaiting(now);
+    this.components.edits.cancelConfirmation();
   }
 
   private handleRingRead(now: number): void {

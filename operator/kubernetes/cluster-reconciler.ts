@@ -189,6 +189,8 @@ export class ClusterReconciler {
     const observation = this.observe(deploymentId, resource);
     const { cluster } = observation;
     events.setCluster(cluster);
+    // A withdrawal must take effect even if the rest of the spec cannot be applied.
+    host.confirmedLossToken = cluster.problems.length === 0 ? cluster.spec.acceptDataLoss : '';
     if (!(await clusterKey.read(cluster, active))) return false;
     // Without a valid `issuerRef`, the operator would replace cert-manager's certificate with its own.
     const isTrusted = resource.isComplete && !cluster.hasInvalidClients;

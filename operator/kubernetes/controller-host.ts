@@ -67,10 +67,10 @@ const settleMs = 5_000;
 export class ControllerHost {
   /** Why the API server rejected the last write of the ring configuration; '' if it did not. */
   ringProblem = '';
+  /** The token with which an administrator has confirmed a data loss; '' if there is none. */
+  confirmedLossToken = '';
   private running: RunningController | null = null;
   private hasLease = false;
-  /** The current `spec.acceptDataLoss` of the KvorumCluster. */
-  private confirmedLossToken = '';
   private access: SerializedPolicy | null = null;
 
   constructor(private readonly options: ControllerHostOptions) {}
@@ -81,7 +81,6 @@ export class ControllerHost {
    * workers that the controller should connect to.
    */
   ensure(cluster: KvorumCluster, expected: ExpectedWorker[]): void {
-    this.confirmedLossToken = cluster.spec.acceptDataLoss;
     const limits = limitsOfCluster(cluster.spec, this.options.limits);
     const { replicationFactor, restore } = cluster.spec;
     const key = JSON.stringify([cluster.uid, limits, replicationFactor, restore]);

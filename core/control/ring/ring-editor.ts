@@ -118,6 +118,11 @@ export class RingEditor {
     return null;
   }
 
+  /** Makes a confirmed data loss wait for new reports again. */
+  cancelConfirmation(): void {
+    this.confirmation = null;
+  }
+
   /** Starts the wait for workers that may have a more up-to-date replica. */
   private beginConfirmation({ workers, now }: PlannerInput): Confirmation {
     const timeoutMs = this.components.limits.replacementDelayMs;

@@ -189,7 +189,7 @@ export function limitsOfCluster(spec: ClusterSpec, base: Limits): Limits {
  */
 export function fallbackSpec(spec: ClusterSpec, ring: RingRecord): ClusterSpec {
   const { replicationFactor, partitionCount: partitions } = ring;
-  const existing = { ...spec, replicationFactor, partitions, restore: null, acceptDataLoss: '' };
+  const existing = { ...spec, replicationFactor, partitions, restore: null };
   if (validateLimits(limitsOfCluster(spec, defaultLimits)).length === 0) return existing;
   const { heartbeatIntervalMs, heartbeatTimeoutMs } = defaultLimits;
   const replacementDelayMs = Math.max(spec.replacementDelayMs, defaultLimits.replacementDelayMs);

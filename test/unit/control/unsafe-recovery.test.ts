@@ -169,6 +169,17 @@ describe('if a reachable worker sends no full report after the confirmation', ()
     expect(notes.map(({ fields }) => fields.current)).toEqual([loss(cluster)?.token]);
   });
 
+  it('losing the Lease restarts the wait', () => {
+    const cluster = confirmed();
+    cluster.controllers.get('c1')?.setLease(false);
+    cluster.run(10_000);
+    cluster.controllers.get('c1')?.setLease(true);
+    cluster.run(2_000);
+    expect(accepted(cluster)).toEqual([]);
+    cluster.run(20_000);
+    expect(accepted(cluster)).toHaveLength(1);
+  });
+
   it('withdrawing the confirmation restarts the wait', () => {
     const cluster = confirmed();
     const token = cluster.confirmedLossToken;
