@@ -30,6 +30,7 @@ import { clusterObjectNames } from './objects/object-names.js';
 import type { OperatorStats, ReconcileResult } from '../metrics/operator-stats.js';
 import type { ObservedState } from './objects/observed-state.js';
 import { validateRestoreField } from './objects/restore-source.js';
+import { asObject } from './objects/untrusted-fields.js';
 import { planCluster, type ClusterPlan } from './plans/plan-cluster.js';
 import { planStatus, isSameStatus, plannedStatusFields } from './plans/plan-status.js';
 import { reconcileErrorFields } from './reconcile-loop.js';
@@ -66,6 +67,8 @@ export class ClusterReconciler {
   private readonly deploymentId: DeploymentIdResolver;
   private observed: KvorumCluster | null = null;
   private wasSuspended = false;
+  /** The `acceptDataLoss` of the last observed spec; '' if that spec was invalid. */
+  private lossToken = '';
 
   constructor(private readonly options: ClusterReconcilerOptions) {
     this.scheduler = new ReconcileScheduler(options.timers, () => this.reconcileOnce());
@@ -103,6 +106,17 @@ export class ClusterReconciler {
   /** Schedules a reconciliation because a watched object has changed. */
   changed(): void {
     this.scheduler.wake(debounceMs);
+  }
+
+  /**
+   * Returns the token that confirms a data loss, or '' if there is none. Unlike other settings, it does not stay in
+   * effect until a reconciliation replaces it: both the watch cache and the last read since the Lease was acquired
+   * must still contain it.
+   */
+  confirmedLossToken(): string {
+    const { source, watches, cluster } = this.options;
+    const specs = [source.current()?.object, watches.clusters.get(cluster)].map((one) => asObject(one).spec);
+    return specs.every((spec) => asObject(spec).acceptDataLoss === this.lossToken) ? this.lossToken : '';
   }
 
   /** Runs one reconciliation, and returns the delay until the next one, in milliseconds. */
@@ -189,8 +203,7 @@ export class ClusterReconciler {
     const observation = this.observe(deploymentId, resource);
     const { cluster } = observation;
     events.setCluster(cluster);
-    // A withdrawal must take effect even if the rest of the spec cannot be applied.
-    host.confirmedLossToken = cluster.problems.length === 0 ? cluster.spec.acceptDataLoss : '';
+    this.lossToken = cluster.problems.length === 0 ? cluster.spec.acceptDataLoss : '';
     if (!(await clusterKey.read(cluster, active))) return false;
     // Without a valid `issuerRef`, the operator would replace cert-manager's certificate with its own.
     const isTrusted = resource.isComplete && !cluster.hasInvalidClients;

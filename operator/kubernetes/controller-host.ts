@@ -49,6 +49,8 @@ export interface ControllerHostOptions {
   ) => ClosableWorkerConnections;
   /** The cluster keys, which authenticate the controller's connections to workers. */
   keys: ClusterKeys;
+  /** Returns the token with which an administrator has confirmed a data loss, or '' if there is none. */
+  confirmedLossToken: () => string;
   onLogEvent: (event: ControllerLogEvent) => void;
   stats: OperatorStats;
 }
@@ -67,8 +69,6 @@ const settleMs = 5_000;
 export class ControllerHost {
   /** Why the API server rejected the last write of the ring configuration; '' if it did not. */
   ringProblem = '';
-  /** The token with which an administrator has confirmed a data loss; '' if there is none. */
-  confirmedLossToken = '';
   private running: RunningController | null = null;
   private hasLease = false;
   private access: SerializedPolicy | null = null;
@@ -212,7 +212,7 @@ export class ControllerHost {
       limits,
       partitionCount: cluster.spec.partitions,
       replicationFactor: cluster.spec.replicationFactor,
-      confirmedLossToken: () => this.confirmedLossToken,
+      confirmedLossToken: this.options.confirmedLossToken,
       restore: cluster.spec.restore?.spec ?? '',
       release: packageVersion(),
       clock: timers,

@@ -108,7 +108,8 @@ export class KubernetesOperator {
       this.reconciler.changed();
     };
     this.clusterKey = new ClusterKeySecret(context);
-    this.host = new ControllerHost({ ...context, keys: this.keys, onLogEvent });
+    const confirmedLossToken = () => this.reconciler.confirmedLossToken();
+    this.host = new ControllerHost({ ...context, keys: this.keys, confirmedLossToken, onLogEvent });
     this.watches = new ClusterWatches({ ...context, changed: () => this.changed() });
     this.guards = new Map(customResources.map((resource) => [resource, this.createGuard(context, resource)]));
     this.source = new ClusterResourceProvider({

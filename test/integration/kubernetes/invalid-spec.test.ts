@@ -1,4 +1,4 @@
-/** Tests the operator while the spec of an existing cluster is invalid. */
+/** Tests an operator that starts while the spec of an existing cluster is invalid. */
 import { expect, it } from '@jest/globals';
 import { ModelCluster } from './model-cluster.js';
 
@@ -36,29 +36,3 @@ it.each([
   },
   120_000,
 );
-
-/** Applies changes to the spec of a new cluster, and then kills two of its three nodes. */
-async function loseQuorumAfter(...changes: object[]): Promise<ModelCluster> {
-  const cluster = new ModelCluster();
-  cluster.workloads.localVolumes = true;
-  cluster.createCluster({ workers: 3 });
-  cluster.startOperator();
-  await cluster.time.runUntil(() => cluster.condition('Ready') === 'True', 120_000);
-  cluster.writeAll();
-  for (const change of changes) {
-    cluster.patchSpec(change);
-    await cluster.time.run(10_000);
-  }
-  for (const pod of cluster.pods().slice(1)) cluster.workloads.killNode(pod.spec?.nodeName ?? '');
-  await cluster.time.run(180_000);
-  return cluster;
-}
-
-it('the operator honors the withdrawal of a data loss token while the spec is invalid', async () => {
-  const voters = (cluster: ModelCluster) => cluster.ring()?.partitions[0]?.voters;
-  // The model is deterministic, so the same outage has the same token in every cluster.
-  const { message = '' } = (await loseQuorumAfter({})).status;
-  const confirmation = { acceptDataLoss: /token (\w{4}-\w{4})/.exec(message)?.[1] };
-  expect(voters(await loseQuorumAfter(confirmation))).toHaveLength(1);
-  expect(voters(await loseQuorumAfter(confirmation, { workers: 2, acceptDataLoss: '' }))).toHaveLength(3);
-}, 120_000);

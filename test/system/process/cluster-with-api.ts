@@ -86,6 +86,7 @@ export class ClusterWithApi {
     const host = new ControllerHost({
       ...{ transport, timers, identity: 'operator', limits: defaultLimits, keys: testKeys },
       stats: new OperatorStats(),
+      confirmedLossToken: () => '',
       onLogEvent: () => undefined,
       createConnections: (id, cluster, limits, inbox) => {
         const self = { id, clusterId: clusterIdOf(cluster), storeId: '', bootCount: 0, pid: 0 };

@@ -1,0 +1,76 @@
+/** Tests that a data loss is applied only while the KvorumCluster is known to confirm it. */
+import { expect, it } from '@jest/globals';
+import { ModelCluster } from './model-cluster.js';
+
+interface Scene {
+  cluster: ModelCluster;
+  /** Makes the operators' reads of the KvorumCluster fail. Their watches continue. */
+  failReads: () => void;
+}
+
+/** Sets the token in a new cluster with two operators, runs `change`, and then kills two of the three nodes. */
+async function loseQuorum(acceptDataLoss: string, change: (scene: Scene) => void) {
+  const cluster = new ModelCluster();
+  let canRead = true;
+  cluster.workloads.localVolumes = true;
+  cluster.createCluster({ workers: 3, acceptDataLoss });
+  for (let count = 0; count < 2; count += 1) {
+    cluster.startOperator({ forbidden: ({ path }) => !canRead && path.endsWith('/kvorumclusters/kv') });
+    await cluster.time.run(10_000);
+  }
+  await cluster.time.runUntil(() => cluster.condition('Ready') === 'True', 120_000);
+  cluster.writeAll();
+  change({ cluster, failReads: () => (canRead = false) });
+  await cluster.time.run(20_000);
+  for (const pod of cluster.pods().slice(1)) cluster.workloads.killNode(pod.spec?.nodeName ?? '');
+  await cluster.time.run(180_000);
+  const token = cluster.operators.find(({ alive }) => alive)?.operator.status()?.unconfirmedDataLoss?.token;
+  return { token, voters: cluster.ring()?.partitions[0]?.voters.length };
+}
+
+/** Returns the token of the outage. The model is deterministic, so the same outage always has the same token. */
+async function tokenOf(change: (scene: Scene) => void): Promise<string> {
+  const { token = '' } = await loseQuorum('0000-0000', change);
+  expect(token).toMatch(/^\w{4}-\w{4}$/);
+  return token;
+}
+
+it.each<[string, (scene: Scene) => void]>([
+  ['nothing else happens', () => undefined],
+  ['the KvorumCluster cannot be reread', ({ failReads }) => failReads()],
+  ['the standby operator takes over', ({ cluster }) => cluster.operators[0]?.kill()],
+])(
+  'a confirmed data loss is applied if %s',
+  async (_title, change) => {
+    expect(await loseQuorum(await tokenOf(change), change)).toEqual({ token: undefined, voters: 1 });
+  },
+  120_000,
+);
+
+it.each<[string, (scene: Scene) => void]>([
+  ['from an invalid spec', ({ cluster }) => cluster.patchSpec({ workers: 2, acceptDataLoss: '' })],
+  [
+    'while only the watch works',
+    ({ cluster, failReads }) => {
+      failReads();
+      cluster.patchSpec({ acceptDataLoss: '' });
+    },
+  ],
+  [
+    'without the knowledge of the standby operator that takes over',
+    ({ cluster, failReads }) => {
+      failReads();
+      for (const { transport } of cluster.operators)
+        transport.watchDelayMs = (collection) => (collection.endsWith('/kvorumclusters') ? 600_000 : 0);
+      cluster.patchSpec({ acceptDataLoss: '' });
+      cluster.operators[0]?.kill();
+    },
+  ],
+])(
+  'a data loss is not applied if its token was removed %s',
+  async (_title, change) => {
+    const token = await tokenOf(change);
+    expect(await loseQuorum(token, change)).toEqual({ token, voters: 3 });
+  },
+  120_000,
+);
