@@ -254,10 +254,14 @@ function lossText({ code, partitions, unreachable, replaced, stale, foreign }: U
   ];
   const cause = causes.length === 0 ? 'disks lost acknowledged writes' : causes.join('; ');
   const emptyText = empty === 0 ? '' : `, and ${formatPartitionCount(empty)} would restart empty`;
-  const lost = `writes to ${formatPartitionCount(partitions.length)} that are on no intact replica`;
+  // A lost ring is recovered first. Only then is it known which partitions have too few disks.
+  const lost =
+    partitions.length === 0
+      ? 'the ring would be recovered without the missing disks, and a second confirmation may then give up writes'
+      : `writes to ${formatPartitionCount(partitions.length)} that are on no intact replica would be lost`;
   const atomicity =
     'cross-partition transactions could be left partially applied, which a point-in-time restore avoids';
-  return `${lost} would be lost${emptyText} (${cause}); ${atomicity}; to confirm, use the token ${code}`;
+  return `${lost}${emptyText} (${cause}); ${atomicity}; to confirm, use the token ${code}`;
 }
 
 function phaseOf(
