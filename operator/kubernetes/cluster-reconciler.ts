@@ -88,10 +88,11 @@ export class ClusterReconciler {
 
   setLease(isHeld: boolean): void {
     this.active = isHeld;
+    // The promoted controller plans at once, and must not see the spec of the standby.
+    if (isHeld) this.options.source.reset();
     this.options.host.setLease(isHeld);
     if (!isHeld) return this.inspector.update([]);
     this.executor.reset();
-    this.options.source.reset();
     this.backoffMs = backoffMinMs;
     this.scheduler.wake(0);
   }
@@ -109,14 +110,11 @@ export class ClusterReconciler {
   }
 
   /**
-   * Returns the token that confirms a data loss, or '' if there is none. Unlike other settings, it does not stay in
-   * effect until a reconciliation replaces it: both the watch cache and the last read since the Lease was acquired
-   * must still contain it.
+   * Returns the token that confirms a data loss, or '' if there is none. Unlike other settings, it expires if the
+   * KvorumCluster cannot be reread, because the administrator may have removed it.
    */
   confirmedLossToken(): string {
-    const { source, watches, cluster } = this.options;
-    const specs = [source.current()?.object, watches.clusters.get(cluster)].map((one) => asObject(one).spec);
-    return specs.every((spec) => asObject(spec).acceptDataLoss === this.lossToken) ? this.lossToken : '';
+    return asObject(this.options.source.recentSpec()).acceptDataLoss === this.lossToken ? this.lossToken : '';
   }
 
   /** Runs one reconciliation, and returns the delay until the next one, in milliseconds. */

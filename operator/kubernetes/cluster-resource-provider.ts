@@ -38,6 +38,8 @@ export interface ClusterResource {
  * causing a watch event.
  */
 const rereadMs = 5_000;
+/** Time for which a read counts as recent, in milliseconds. It allows for a slow or failed reread. */
+const recentMs = 3 * rereadMs;
 
 export class ClusterResourceProvider {
   /**
@@ -49,6 +51,8 @@ export class ClusterResourceProvider {
   /** Whether the last read returned the marker. */
   private isMarked = false;
   private readAt = -Infinity;
+  /** When the last successful read was sent. */
+  private verifiedAt = -Infinity;
 
   constructor(private readonly options: ClusterResourceProviderOptions) {}
 
@@ -78,6 +82,14 @@ export class ClusterResourceProvider {
     };
   }
 
+  /** Returns the spec, or null if it was not read recently or the watch has seen a later one. */
+  recentSpec(): unknown {
+    const { latest, options } = this;
+    const watched = options.watch.get(options.cluster)?.metadata?.generation ?? Infinity;
+    const isRecent = options.timers.now() - this.verifiedAt < recentMs;
+    return isRecent && watched <= (latest?.metadata?.generation ?? -1) ? asObject(latest).spec : null;
+  }
+
   /**
    * Rereads the KvorumCluster. After a failure, the result of the previous read stays in effect.
    *
@@ -87,6 +99,7 @@ export class ClusterResourceProvider {
     const { timers, cluster, watch } = this.options;
     const cached = watch.get(cluster);
     if (cached === undefined || isTerminating(cached) || this.isFresh(cached)) return;
+    const sentAt = timers.now();
     const response = await getObject(this.options, 'kvorumclusters', cluster);
     if (response.type !== 'done') return;
     const found = response.body as ApiObject;
@@ -96,6 +109,7 @@ export class ClusterResourceProvider {
     // An unchanged spec is not replaced by a copy in which an outdated CRD may hide fields.
     if (this.isMarked || !this.isLatestGeneration(object)) this.latest = object;
     this.readAt = timers.now();
+    this.verifiedAt = sentAt;
     // Restoring the CRD changes no resource version, so the watch would keep its pruned copy.
     if (this.isMarked && !this.hasMarker(cached)) watch.relist();
     this.options.refreshed();

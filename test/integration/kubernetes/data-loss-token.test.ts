@@ -6,6 +6,8 @@ interface Scene {
   cluster: ModelCluster;
   /** Makes the operators' reads of the KvorumCluster fail. Their watches continue. */
   failReads: () => void;
+  /** Stops the events of the operators' watches on the KvorumCluster. */
+  stallWatches: () => void;
 }
 
 /** Sets the token in a new cluster with two operators, runs `change`, and then kills two of the three nodes. */
@@ -20,7 +22,11 @@ async function loseQuorum(acceptDataLoss: string, change: (scene: Scene) => void
   }
   await cluster.time.runUntil(() => cluster.condition('Ready') === 'True', 120_000);
   cluster.writeAll();
-  change({ cluster, failReads: () => (canRead = false) });
+  const stallWatches = () => {
+    for (const { transport } of cluster.operators)
+      transport.watchDelayMs = (collection) => (collection.endsWith('/kvorumclusters') ? 600_000 : 0);
+  };
+  change({ cluster, failReads: () => (canRead = false), stallWatches });
   await cluster.time.run(20_000);
   for (const pod of cluster.pods().slice(1)) cluster.workloads.killNode(pod.spec?.nodeName ?? '');
   await cluster.time.run(180_000);
@@ -37,7 +43,6 @@ async function tokenOf(change: (scene: Scene) => void): Promise<string> {
 
 it.each<[string, (scene: Scene) => void]>([
   ['nothing else happens', () => undefined],
-  ['the KvorumCluster cannot be reread', ({ failReads }) => failReads()],
   ['the standby operator takes over', ({ cluster }) => cluster.operators[0]?.kill()],
 ])(
   'a confirmed data loss is applied if %s',
@@ -46,6 +51,29 @@ it.each<[string, (scene: Scene) => void]>([
   },
   120_000,
 );
+
+it('a data loss is applied if the watch has missed its confirmation', async () => {
+  const token = await tokenOf(({ stallWatches }) => stallWatches());
+  const outcome = await loseQuorum('', ({ cluster, stallWatches }) => {
+    stallWatches();
+    cluster.patchSpec({ acceptDataLoss: token });
+  });
+  expect(outcome).toEqual({ token: undefined, voters: 1 });
+}, 120_000);
+
+it('the first report after the loss of the ring announces a second confirmation', async () => {
+  const cluster = new ModelCluster();
+  cluster.workloads.localVolumes = true;
+  cluster.createCluster({ workers: 3 });
+  const { operator } = cluster.startOperator();
+  await cluster.time.runUntil(() => cluster.condition('Ready') === 'True', 120_000);
+  for (const pod of cluster.pods().slice(1)) cluster.workloads.killNode(pod.spec?.nodeName ?? '');
+  cluster.api.handle({ method: 'DELETE', path: '/api/v1/namespaces/default/configmaps/kv-ring', query: {} });
+  await cluster.time.run(60_000);
+  expect(operator.status()?.unconfirmedDataLoss?.message).toContain(
+    'a second confirmation may then give up writes',
+  );
+}, 120_000);
 
 it.each<[string, (scene: Scene) => void]>([
   ['from an invalid spec', ({ cluster }) => cluster.patchSpec({ workers: 2, acceptDataLoss: '' })],
@@ -57,11 +85,18 @@ it.each<[string, (scene: Scene) => void]>([
     },
   ],
   [
-    'without the knowledge of the standby operator that takes over',
-    ({ cluster, failReads }) => {
+    'without the knowledge of the active operator',
+    ({ cluster, failReads, stallWatches }) => {
       failReads();
-      for (const { transport } of cluster.operators)
-        transport.watchDelayMs = (collection) => (collection.endsWith('/kvorumclusters') ? 600_000 : 0);
+      stallWatches();
+      cluster.patchSpec({ acceptDataLoss: '' });
+    },
+  ],
+  [
+    'without the knowledge of the standby operator that takes over',
+    ({ cluster, failReads, stallWatches }) => {
+      failReads();
+      stallWatches();
       cluster.patchSpec({ acceptDataLoss: '' });
       cluster.operators[0]?.kill();
     },
