@@ -35,10 +35,10 @@ export interface ControllerMachineOptions extends ConfiguredTopology {
   home: string;
   limits: Limits;
   /**
-   * Returns the token that an administrator has set to confirm a data loss, or '' if none is set. See
-   * `planning/unsafe-recovery.ts`.
+   * Returns the token that an administrator has set to confirm a data loss, '' if none is set, or null while
+   * the setting cannot be read. See `planning/unsafe-recovery.ts`.
    */
-  confirmedLossToken?: () => string;
+  confirmedLossToken?: () => string | null;
   /**
    * The backup from which to restore a new cluster, as a JSON-encoded `RestoreSpec`. '' starts an empty
    * cluster.

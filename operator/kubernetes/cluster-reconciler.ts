@@ -110,11 +110,13 @@ export class ClusterReconciler {
   }
 
   /**
-   * Returns the token that confirms a data loss, or '' if there is none. Unlike other settings, it expires if the
-   * KvorumCluster cannot be reread, because the administrator may have removed it.
+   * Returns the token that confirms a data loss, or '' if there is none. Unlike other settings, it is unknown
+   * (null) without a recent read of the KvorumCluster, because the administrator may have removed it.
    */
-  confirmedLossToken(): string {
-    return asObject(this.options.source.recentSpec()).acceptDataLoss === this.lossToken ? this.lossToken : '';
+  confirmedLossToken(): string | null {
+    const spec = this.options.source.recentSpec();
+    if (spec === null) return null;
+    return asObject(spec).acceptDataLoss === this.lossToken ? this.lossToken : '';
   }
 
   /** Runs one reconciliation, and returns the delay until the next one, in milliseconds. */

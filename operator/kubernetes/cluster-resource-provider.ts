@@ -51,8 +51,8 @@ export class ClusterResourceProvider {
   /** Whether the last read returned the marker. */
   private isMarked = false;
   private readAt = -Infinity;
-  /** When the last successful read was sent. */
-  private verifiedAt = -Infinity;
+  /** The result of the last successful read, which an outdated CRD may have pruned. */
+  private lastRead: { object: ApiObject; sentAt: number } | null = null;
 
   constructor(private readonly options: ClusterResourceProviderOptions) {}
 
@@ -62,6 +62,7 @@ export class ClusterResourceProvider {
    */
   reset(): void {
     this.latest = null;
+    this.lastRead = null;
   }
 
   /** Makes the next {@link refresh} read from the API server. */
@@ -82,12 +83,13 @@ export class ClusterResourceProvider {
     };
   }
 
-  /** Returns the spec, or null if it was not read recently or the watch has seen a later one. */
+  /** Returns the spec exactly as last read, or null if that read is not recent or the watch has seen a later spec. */
   recentSpec(): unknown {
-    const { latest, options } = this;
-    const watched = options.watch.get(options.cluster)?.metadata?.generation ?? Infinity;
-    const isRecent = options.timers.now() - this.verifiedAt < recentMs;
-    return isRecent && watched <= (latest?.metadata?.generation ?? -1) ? asObject(latest).spec : null;
+    const { watch, cluster, timers } = this.options;
+    if (this.lastRead === null || timers.now() - this.lastRead.sentAt >= recentMs) return null;
+    const { object } = this.lastRead;
+    const watched = watch.get(cluster)?.metadata?.generation ?? Infinity;
+    return watched <= (object.metadata?.generation ?? 0) ? asObject(object).spec : null;
   }
 
   /**
@@ -109,7 +111,7 @@ export class ClusterResourceProvider {
     // An unchanged spec is not replaced by a copy in which an outdated CRD may hide fields.
     if (this.isMarked || !this.isLatestGeneration(object)) this.latest = object;
     this.readAt = timers.now();
-    this.verifiedAt = sentAt;
+    this.lastRead = { object, sentAt };
     // Restoring the CRD changes no resource version, so the watch would keep its pruned copy.
     if (this.isMarked && !this.hasMarker(cached)) watch.relist();
     this.options.refreshed();

@@ -49,8 +49,8 @@ export interface ControllerHostOptions {
   ) => ClosableWorkerConnections;
   /** The cluster keys, which authenticate the controller's connections to workers. */
   keys: ClusterKeys;
-  /** Returns the token with which an administrator has confirmed a data loss, or '' if there is none. */
-  confirmedLossToken: () => string;
+  /** Returns the token with which an administrator has confirmed a data loss, '' if there is none, or null if unknown. */
+  confirmedLossToken: () => string | null;
   onLogEvent: (event: ControllerLogEvent) => void;
   stats: OperatorStats;
 }

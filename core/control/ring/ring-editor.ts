@@ -48,7 +48,7 @@ export class RingEditor {
 
   constructor(
     private readonly components: ControllerComponents,
-    private readonly confirmedLossToken: () => string,
+    private readonly confirmedLossToken: () => string | null,
   ) {}
 
   /** Returns whether adding or removing a learner of this partition is pending. */
@@ -75,7 +75,8 @@ export class RingEditor {
    */
   acceptLoss(view: PlannerInput): void {
     const { updater, requests, limits } = this.components;
-    const loss = this.findConfirmedLoss(view);
+    const token = this.confirmedLossToken();
+    const loss = this.findConfirmedLoss(view, token ?? this.suppliedToken);
     if (loss === null || this.pending.has('loss')) return;
     const { deadline, reports } = (this.confirmation ??= this.beginConfirmation(view));
     const unreported = view.workers.all().filter((worker) => owesReport(worker, reports));
@@ -85,6 +86,8 @@ export class RingEditor {
           requests.requestFullReport(worker, view.now);
       return;
     }
+    // The wait continues while the token is unknown, but the administrator may have removed it.
+    if (token === null) return;
     updater.assumeLatest();
     // A disk may return at any time. Unless the write starts right away, a later planning pass must decide again.
     const change = {
@@ -100,9 +103,8 @@ export class RingEditor {
    * Returns the current data loss if the supplied token matches it. A change of either cancels the confirmation. So
    * does an outage of the ring store, during which the local store of a returning worker cannot be checked.
    */
-  private findConfirmedLoss(view: PlannerInput): UnconfirmedDataLoss | null {
+  private findConfirmedLoss(view: PlannerInput, supplied: string): UnconfirmedDataLoss | null {
     const loss = findUnconfirmedDataLoss(view);
-    const supplied = this.confirmedLossToken();
     const hasChanged = loss?.code !== this.offeredToken || supplied !== this.suppliedToken;
     this.offeredToken = loss?.code;
     this.suppliedToken = supplied;

@@ -31,8 +31,8 @@ export interface RingRecoveryOptions {
   topology: ClusterTopology;
   home: string;
   replacementDelayMs: number;
-  /** Returns the token that an administrator has set to confirm a data loss, or '' if none is set. */
-  confirmedLossToken: () => string;
+  /** Returns the token that an administrator has set to confirm a data loss, '' if none is set, or null if unknown. */
+  confirmedLossToken: () => string | null;
 }
 
 interface WorkerResponse extends Pick<RingRecoveryResponse, 'id' | 'storeId' | 'ring'> {
@@ -110,7 +110,7 @@ export class RingRecovery {
     const loss = findRingRecoveryDataLoss(plan, { workers, now, since: this.since, replacementDelayMs });
     this.loss = loss;
     const accepted =
-      loss !== null && matchesDataLossToken(loss, this.options.confirmedLossToken()) ? loss : null;
+      loss !== null && matchesDataLossToken(loss, this.options.confirmedLossToken() ?? '') ? loss : null;
     if (missing.length > 0 && accepted === null)
       return { type: 'wait', waitingFor: describeMissing(missing) };
     if (ring === null) return this.withoutRing();

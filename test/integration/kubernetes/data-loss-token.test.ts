@@ -1,6 +1,8 @@
 /** Tests that a data loss is applied only while the KvorumCluster is known to confirm it. */
-import { expect, it } from '@jest/globals';
-import { ModelCluster } from './model-cluster.js';
+import { describe, expect, it } from '@jest/globals';
+import { crdPath } from '../../../operator/kubernetes/api/resource-paths.js';
+import { schemaOf } from '../../support/fake-api/fake-pruning.js';
+import { definitions, ModelCluster } from './model-cluster.js';
 
 interface Scene {
   cluster: ModelCluster;
@@ -109,3 +111,47 @@ it.each<[string, (scene: Scene) => void]>([
   },
   120_000,
 );
+
+describe('while the controller waits for a worker that does not report', () => {
+  /** Confirms the loss of two of three nodes, and returns during the wait, which lasts one minute. */
+  async function confirm(readDelayMs: number): Promise<ModelCluster> {
+    const cluster = new ModelCluster();
+    cluster.workloads.localVolumes = true;
+    cluster.createCluster({ workers: 3, replacementDelaySeconds: 60 });
+    const { operator, transport } = cluster.startOperator();
+    await cluster.time.runUntil(() => cluster.condition('Ready') === 'True', 120_000);
+    cluster.writeAll();
+    for (const pod of cluster.pods().slice(1)) cluster.workloads.killNode(pod.spec?.nodeName ?? '');
+    await cluster.time.run(150_000);
+    for (const worker of cluster.workers.values()) {
+      const receive = worker.receive.bind(worker);
+      worker.receive = (controller, request) => {
+        if (request.type !== 'reportAll') receive(controller, request);
+      };
+    }
+    transport.requestDelayMs = ({ path }) => (path.endsWith('/kvorumclusters/kv') ? readDelayMs : 0);
+    cluster.patchSpec({ acceptDataLoss: operator.status()?.unconfirmedDataLoss?.token });
+    await cluster.time.run(20_000);
+    expect(cluster.log.join()).toContain('waiting for worker reports');
+    return cluster;
+  }
+
+  it('slow reads of the KvorumCluster do not restart the wait', async () => {
+    const cluster = await confirm(6_000);
+    await cluster.time.run(70_000);
+    expect(cluster.ring()?.partitions[0]?.voters).toHaveLength(1);
+  }, 120_000);
+
+  it('a token that an outdated CRD hides is not used', async () => {
+    const cluster = await confirm(0);
+    const body = structuredClone(definitions.kvorumclusters);
+    const { spec, status } = schemaOf(body).properties ?? {};
+    delete spec?.properties?.acceptDataLoss;
+    delete status?.properties?.schema;
+    const path = crdPath(body.metadata?.name ?? '');
+    const contentType = 'application/apply-patch+yaml';
+    cluster.api.handle({ method: 'PATCH', path, query: { fieldManager: 'other' }, body, contentType });
+    await cluster.time.run(120_000);
+    expect(cluster.ring()?.partitions[0]?.voters).toHaveLength(3);
+  }, 120_000);
+});

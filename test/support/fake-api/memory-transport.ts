@@ -51,6 +51,8 @@ export class MemoryTransport implements ApiTransport {
   down = false;
   /** Returns the additional delay of the watch events of a collection. It must not decrease. */
   watchDelayMs: (collection: string) => number = () => 0;
+  /** Returns the additional time that a request takes to arrive. */
+  requestDelayMs: (request: ApiRequest) => number = () => 0;
   private dead = false;
   private events = 0;
   private readonly bornAt: number;
@@ -84,7 +86,7 @@ export class MemoryTransport implements ApiTransport {
           this.time.settled();
         });
       };
-      this.time.after(latencyMs, () => {
+      this.time.after(latencyMs + this.requestDelayMs(request), () => {
         if (this.dead) return;
         if (this.down) return respond({ type: 'unanswered', reason: 'connection refused' });
         if (this.faults.forbidden?.(request) === true) {

@@ -69,7 +69,7 @@ export class FakeCluster {
   loadLatencyMs = 5;
   swaps = 0;
   /** The data loss confirmation code that an administrator has given to the controllers. */
-  confirmedLossToken = '';
+  confirmedLossToken: string | null = '';
   /** If set, controllers restore a backup, and workers fail to read it with this error. */
   restoreError = '';
   swapOutcome: (count: number) => SwapOutcome = () => 'normal';

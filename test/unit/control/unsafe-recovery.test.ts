@@ -180,6 +180,17 @@ describe('if a reachable worker sends no full report after the confirmation', ()
     expect(accepted(cluster)).toHaveLength(1);
   });
 
+  it('the wait continues while the token is unknown, but the loss is not accepted', () => {
+    const cluster = confirmed();
+    const token = cluster.confirmedLossToken;
+    cluster.confirmedLossToken = null;
+    cluster.run(10_000);
+    expect(accepted(cluster)).toEqual([]);
+    cluster.confirmedLossToken = token;
+    cluster.run(2_000);
+    expect(accepted(cluster)).toMatchObject([{ unreported: 'w3' }]);
+  });
+
   it('withdrawing the confirmation restarts the wait', () => {
     const cluster = confirmed();
     const token = cluster.confirmedLossToken;
