@@ -35,7 +35,7 @@ export interface ControllerMachineOptions extends ConfiguredTopology {
   home: string;
   limits: Limits;
   /**
-   * Returns the token that an administrator has set to confirm a data loss, '' if none is set, or null while
+   * Returns the token that an administrator has set to confirm a data loss, '' if none is set, or null if
    * the setting cannot be read. See `planning/unsafe-recovery.ts`.
    */
   confirmedLossToken?: () => string | null;
