@@ -23,7 +23,7 @@ afterEach(() => opened.splice(0).forEach((source) => source.close()));
 async function encryptedBackup(): Promise<BackupHarness> {
   const source = new BackupHarness(undefined, [testKeyPair.recipient]);
   opened.push(source);
-  source.write(0, { key: 'users/42', value: 'Ada' });
+  source.write(0, { key: 'users/42', value: 'Ada Lovelace' });
   source.apply(0);
   source.write(0, { key: 'orders/7', value: 'a secret' });
   source.run.handleCommand({ type: 'archive', run: 'r', target: '', directory: '', id: '', partitions: [0] });
@@ -66,7 +66,7 @@ it('the files of an encrypted backup contain no stored keys or values in plainte
   expect(names.filter((name) => !name.endsWith('.sqlite.gz.age'))).toEqual(['manifest.json']);
   for (const name of names) {
     const text = readFileSync(path.join(directory, name), 'latin1');
-    expect(text).not.toMatch(/users|orders|Ada|secret/);
+    expect(text).not.toMatch(/users\/4|orders|Lovelace|secret/);
     if (name !== 'manifest.json') expect(text).toMatch(/^age-encryption\.org\/v1\n/);
   }
   const order = { run: 'r', directory: 'c/life', wallMs: Date.now(), busy: '', keep: null, logMs: null };

@@ -76,24 +76,27 @@ it('the log archive is encrypted with the same key as full backups', async () =>
   const { recipient, identity } = await generateAgeKeyPair();
   const logged = createHarness(1e6, undefined, [recipient]);
   const { source } = logged;
-  source.write(0, { key: 'users/42', value: 'Ada' });
+  source.write(0, { key: 'users/42', value: 'Ada Lovelace' });
   source.apply(0);
   logged.follow(0);
   await logged.takeRestorePoint();
   await logged.backUp();
-  source.write(0, { key: 'users/43', value: 'Grace' });
+  source.write(0, { key: 'users/43', value: 'Grace Hopper' });
   const at = await logged.takeRestorePoint();
   const { description } = source.target;
   const names = readdirSync(description, { recursive: true, encoding: 'utf8' });
   const files = names.filter((name) => /\.(age|json|gz)$/.test(name));
   expect(files.filter((name) => name.includes('/log/')).length).toBeGreaterThan(3);
   for (const name of files)
-    expect(readFileSync(path.join(description, name), 'latin1')).not.toMatch(/users|Ada|Grace/);
+    expect(readFileSync(path.join(description, name), 'latin1')).not.toMatch(/users\/4|Lovelace|Hopper/);
   const reading = withBackupEncryption(
     source.target,
     loadEncryptionKeys([], { KVORUM_BACKUP_IDENTITY: identity }),
   );
-  expect(await logged.restored(0, at, reading)).toEqual({ 'users/42': '1 Ada', 'users/43': '2 Grace' });
+  expect(await logged.restored(0, at, reading)).toEqual({
+    'users/42': '1 Ada Lovelace',
+    'users/43': '2 Grace Hopper',
+  });
   await expect(logged.restored(0, at)).rejects.toThrow('is encrypted');
 });
 
