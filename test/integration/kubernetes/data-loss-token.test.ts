@@ -142,6 +142,16 @@ describe('while the controller waits for a worker that does not report', () => {
     expect(cluster.ring()?.partitions[0]?.voters).toHaveLength(1);
   }, 120_000);
 
+  it('a removal that only the watch delivers takes effect before the last read expires', async () => {
+    const cluster = await confirm(0);
+    await cluster.time.run(35_000);
+    for (const { transport } of cluster.operators)
+      transport.requestDelayMs = ({ path }) => (path.endsWith('/kvorumclusters/kv') ? 600_000 : 0);
+    cluster.patchSpec({ acceptDataLoss: '' });
+    await cluster.time.run(60_000);
+    expect(cluster.ring()?.partitions[0]?.voters).toHaveLength(3);
+  }, 120_000);
+
   it('a token that an outdated CRD hides is not used', async () => {
     const cluster = await confirm(0);
     const body = structuredClone(definitions.kvorumclusters);
