@@ -76,7 +76,8 @@ export interface ReplicationLogStore {
   submit(commands: LogWriterCommand[], done: (results: LogWriterResult[]) => void): void;
   /**
    * Reads a partition's entries starting at `fromSeq`, up to `bytesMax` bytes but at least one entry. The
-   * result is empty if `fromSeq` is not in the log on disk. Reads see all durable entries.
+   * result is empty if `fromSeq` is not in the log on disk. Reads see all durable entries, and may
+   * also see the effect of commands that are submitted later.
    */
   read(partition: number, fromSeq: number, bytesMax: number, done: (entries: Entry[]) => void): void;
   /**

@@ -54,7 +54,10 @@ export class LogBatchQueue {
     this.bytes += bytes;
   }
 
-  /** Queues a read that runs after all earlier commands are committed, and before any later one. */
+  /**
+   * Queues a read that runs after all earlier commands are committed. Later commands still join the batch,
+   * because otherwise each read would add a sync to the wait of every later write.
+   */
   addRead(read: () => void): void {
     (this.waiting.at(-1) ?? this.startBatch()).reads.push(read);
   }
@@ -86,6 +89,6 @@ export class LogBatchQueue {
   }
 }
 
-function isOpen({ commands, bytes, reads }: LogBatch): boolean {
-  return reads.length === 0 && commands.length < maxBatchCommands && bytes < maxBatchBytes;
+function isOpen({ commands, bytes }: LogBatch): boolean {
+  return commands.length < maxBatchCommands && bytes < maxBatchBytes;
 }

@@ -40,21 +40,15 @@ describe('LogBatchQueue', () => {
     expect(batches.bytes).toBe(0);
   });
 
-  it('never reorders a write command before a read that was queued earlier', () => {
+  it('does not split a batch at a read', () => {
     const batches = new LogBatchQueue();
-    batches.addRead(nothing);
-    batches.addRead(nothing);
-    batches.add([append(1, 1, entries(1, 1, 1))], nothing);
-    batches.addRead(nothing);
-    batches.add([append(1, 1, entries(1, 2, 2))], nothing);
+    for (let seq = 1; seq <= 3; seq += 1) {
+      batches.addRead(nothing);
+      batches.add([append(1, 1, entries(1, seq, seq))], nothing);
+    }
     batches.flush();
-    const taken = [batches.take(), batches.take(), batches.take(), batches.take()];
-    expect(taken.map((batch) => [batch?.commands.length, batch?.reads.length])).toEqual([
-      [0, 2],
-      [1, 1],
-      [1, 0],
-      [undefined, undefined],
-    ]);
+    const batch = batches.take();
+    expect([batch?.commands.length, batch?.reads.length, batches.take()]).toEqual([3, 3, null]);
   });
 });
 

@@ -160,6 +160,7 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     poll();
     store.log.submit([append(1, 5, entries(5, 4, 5))], () => undefined);
     poll();
+    await Promise.all(seen);
     store.log.submit([{ type: 'trim', partition: 1, throughSeq: 3 }], () => undefined);
     poll();
     await submitDone(store, [append(1, 5, entries(5, 6, 6))]);
@@ -169,6 +170,18 @@ describe.each(commitStrategies)('log adapter, committing %s', (where, commitStra
     expect(second?.slice(0, 4)).toEqual([2, 3, 4, 5]);
     expect(third).toEqual([]);
     expect((await read(store, 1, 4)).map(({ seq }) => seq)).toEqual([4, 5, 6]);
+    await store.close();
+  });
+
+  it('the log store syncs once for writes that alternate with reads', async () => {
+    const store = await openHere();
+    await submitDone(store, [promise(1, 5), sync(1, 5, 0, entries(5, 1, 1))]);
+    const before = store.log.commitCount;
+    const operations: Promise<unknown>[] = [];
+    for (let seq = 2; seq <= 20; seq += 1)
+      operations.push(submitDone(store, [append(1, 5, [entry(5, seq)])]), read(store, 1, 1));
+    await Promise.all(operations);
+    expect(store.log.commitCount - before).toBe(1);
     await store.close();
   });
 
