@@ -102,6 +102,19 @@ export class UnknownOutcomeError extends KvorumError {
   override name = 'UnknownOutcomeError';
 }
 
+/**
+ * Returns the error for a call that has failed after its earlier requests were applied. For internal use.
+ *
+ * @param progress - What those requests did, such as `deleting 40 key(s)`.
+ * @param error - The error of the failed request. Anything other than a {@link KvorumError} is returned as is.
+ */
+export function partialOutcomeError(progress: string, error: unknown): unknown {
+  if (!(error instanceof KvorumError)) return error;
+  const { message, code, requestId, attempts } = error;
+  const errorOptions = { code, requestId, attempts, cause: error, applied: 'unknown' } as const;
+  return new UnknownOutcomeError(`After ${progress}, a request failed: ${message}`, errorOptions);
+}
+
 /** The cluster's version or configuration does not support this call. */
 export class UnsupportedError extends KvorumError {
   override name = 'UnsupportedError';

@@ -1,6 +1,6 @@
 /** Sends operations to `/v1/batch`, split into as many requests as the server's limits require. */
 import type { WriteOptions } from '../collection.js';
-import { KvorumError, UnknownOutcomeError } from '../errors.js';
+import { partialOutcomeError } from '../errors.js';
 import { requestJson, unrecordedRetry, type JsonRequest, type JsonRow } from '../transport/json-request.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { CallOptions } from '../transport/transport.js';
@@ -40,11 +40,7 @@ export async function* executeBatchRows(
     try {
       yield* (await requestJson<ResponseBody>(store, call)).results;
     } catch (error) {
-      if (from === 0 || !(error instanceof KvorumError)) throw error;
-      // Earlier requests succeeded, so the batch has been partly applied.
-      const { message, code, requestId, attempts } = error;
-      const errorOptions = { code, requestId, attempts, cause: error, applied: 'unknown' } as const;
-      throw new UnknownOutcomeError(`After ${from} of ${rows.length} operations: ${message}`, errorOptions);
+      throw from === 0 ? error : partialOutcomeError(`${from} of ${rows.length} operations`, error);
     }
     from += content.length;
   }

@@ -1,7 +1,7 @@
 /** Inspects and redrives the dead-letter queue, which holds the jobs that have used up their attempts. */
 import { callOptionTypes, checkArguments } from '../arguments.js';
 import type { Collection, WriteResult } from '../collection.js';
-import { ConflictError, invalidRequestError } from '../errors.js';
+import { ConflictError, invalidRequestError, KvorumError, partialOutcomeError } from '../errors.js';
 import { asHttpCollection, buildRequestTarget } from '../transport/json-request.js';
 import { listKeys } from './list.js';
 import { deadLetterSegment, originalJobKey } from './queue-keys.js';
@@ -75,8 +75,8 @@ export async function* deadLetters(
  * @param options - Set `key` to move one job instead of all. `timeoutMs` applies to each request.
  * @returns The number of jobs moved, and the keys that were skipped.
  * @throws {@link InvalidRequestError} if `key` is not in the dead-letter queue of `queue`.
- * @throws {@link KvorumError} if a request fails. Some jobs may have been moved, and the call can be
- *   repeated.
+ * @throws {@link KvorumError} if a request fails. If `applied` is `unknown`, some jobs may have been moved.
+ *   The call can be repeated.
  * @example
  * const { redriven } = await redrive(kv, '{mails}/');
  */
@@ -118,6 +118,10 @@ export async function redrive(
   };
   // The first failure closes the shared iterator, which stops the other loops.
   const results = await Promise.allSettled(Array.from({ length: redriveConcurrency }, moveAll));
-  for (const result of results) if (result.status === 'rejected') throw result.reason;
-  return { redriven, skipped };
+  const errors = results.flatMap((result): unknown[] =>
+    result.status === 'rejected' ? [result.reason] : [],
+  );
+  if (errors.length === 0) return { redriven, skipped };
+  const error = errors.find((one) => !(one instanceof KvorumError) || one.applied === 'unknown') ?? errors[0];
+  throw redriven === 0 ? error : partialOutcomeError(`moving ${redriven} job(s)`, error);
 }

@@ -1,6 +1,7 @@
 /** `deleteKeys`: deletes a range of keys. */
 import { checkArguments, rejectArgument } from '../arguments.js';
 import type { Collection } from '../collection.js';
+import { partialOutcomeError } from '../errors.js';
 import { requestJson, asHttpCollection, buildRequestTarget } from '../transport/json-request.js';
 import { rangeOptionTypes, rangeQuery, type RangeOptions } from './key-range.js';
 import { count } from './list.js';
@@ -24,8 +25,8 @@ export interface DeleteKeysOptions extends RangeOptions {
  * @param options - The range or `all`, `dryRun`, abort signal and timeout per request.
  * @returns The number of keys that were deleted, or would be in a dry run.
  * @throws {@link InvalidRequestError} unless exactly one of a range and `all` is specified.
- * @throws {@link KvorumError} if a request fails. Some keys may have been deleted, and the call can be
- *   repeated.
+ * @throws {@link KvorumError} if a request fails. If `applied` is `unknown`, some keys may have been deleted.
+ *   The call can be repeated.
  * @example
  * const deleted = await deleteKeys(kv, { prefix: 'tmp/' });
  */
@@ -49,10 +50,15 @@ export async function deleteKeys(
     all: all && store.prefix === '' ? 'true' : undefined,
   };
   const target = buildRequestTarget('/v1/keys', query);
-  for (let deleted = 0; ;) {
-    const call = { method: 'DELETE', target, field: 'deleted', signal, timeoutMs } as const;
-    const result = await requestJson<{ deleted: number; complete: boolean }>(store, call);
-    deleted += result.deleted;
-    if (result.complete) return deleted;
+  const call = { method: 'DELETE', target, field: 'deleted', signal, timeoutMs } as const;
+  const send = () => requestJson<{ deleted: number; complete: boolean }>(store, call);
+  let { deleted, complete } = await send();
+  while (!complete) {
+    const next = await send().catch((error: unknown) => {
+      throw partialOutcomeError(`deleting ${deleted} key(s)`, error);
+    });
+    deleted += next.deleted;
+    complete = next.complete;
   }
+  return deleted;
 }
