@@ -169,9 +169,12 @@ async function runLocally(configuration: ControllerConfiguration, logger: Logger
   ticks.start();
   logger.info('controller started', { id, clusterId, host: values.host, port, pid: process.pid });
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
-  shutdown.addStep('write the final restore point', finalRestorePointTimeoutMs + stepTimeoutMs, () =>
-    writeFinalRestorePoint(controller.log, timers, (message) => logger.info(message)),
-  );
+  shutdown.addStep('write the final restore point', finalRestorePointTimeoutMs + stepTimeoutMs, async () => {
+    const isArchived = await writeFinalRestorePoint(controller.log, timers, (message) =>
+      logger.info(message),
+    );
+    if (!isArchived) throw new Error('the log archive is incomplete');
+  });
   shutdown.addStep('stop the controller', stepTimeoutMs, () => {
     ticks.stop();
     controller.stop();

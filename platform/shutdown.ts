@@ -29,7 +29,10 @@ export class Shutdown {
     return this.stoppingSince !== null;
   }
 
-  /** Appends a step. If it throws or exceeds `timeoutMs`, that is logged and the shutdown continues. */
+  /**
+   * Appends a step. If it throws or exceeds `timeoutMs`, that is logged and the shutdown continues. After a step
+   * has thrown, the process exits with 1 instead of 0.
+   */
   addStep(name: string, timeoutMs: number, run: () => void | Promise<void>): void {
     this.steps.push({ name, timeoutMs, run });
   }
@@ -48,12 +51,14 @@ export class Shutdown {
     }
     this.stoppingSince = this.now();
     this.logger.info('stopping', { reason });
-    for (const step of this.steps) await this.runStep(step);
-    this.logger.info('stopped', { reason, code });
-    this.exit(code);
+    let exitCode = code;
+    for (const step of this.steps) if (!(await this.runStep(step))) exitCode ||= 1;
+    this.logger.info('stopped', { reason, code: exitCode });
+    this.exit(exitCode);
   }
 
-  private async runStep(step: Step): Promise<void> {
+  /** Runs a step, and returns false if it throws. */
+  private async runStep(step: Step): Promise<boolean> {
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<'late'>((resolve) => {
       timer = setTimeout(() => resolve('late'), step.timeoutMs);
@@ -61,8 +66,10 @@ export class Shutdown {
     try {
       const outcome = await Promise.race([Promise.resolve(step.run()), late]);
       if (outcome === 'late') this.logger.warn('shutdown step timed out', { step: step.name });
+      return true;
     } catch (error) {
       this.logger.error('shutdown step failed', { step: step.name, reason: String(error) });
+      return false;
     } finally {
       clearTimeout(timer);
     }

@@ -63,17 +63,22 @@ export class LocalCluster {
   /**
    * Stops the cluster gracefully. The workers finish their requests in progress. The controller exits before
    * the workers, because it would treat their exit as a failure.
+   *
+   * @returns Whether the controller completed its shutdown, which includes any final restore point.
    */
-  async stop(): Promise<void> {
+  async stop(): Promise<boolean> {
     this.stopping = true;
     clearTimeout(this.timer);
     const withRole = (role: PlannedProcess['role']) =>
       this.processes.filter(({ plan }) => plan.role === role);
     // Stop clients first, so that the controller's final restore point includes every acknowledged write.
     await Promise.all(withRole('worker').map((worker) => worker.closeApi(closeApiTimeoutMs)));
-    await Promise.all(withRole('controller').map((controller) => controller.stop(stopTimeoutMs, false)));
+    const [isComplete = false] = await Promise.all(
+      withRole('controller').map((controller) => controller.stop(stopTimeoutMs, false)),
+    );
     await Promise.all(withRole('worker').map((worker) => worker.stop(stopTimeoutMs, true)));
     this.display.end();
+    return isComplete;
   }
 
   killAll(): void {

@@ -15,7 +15,7 @@ import { formatFullyReplicatedNotice, formatWelcomeMessage } from './welcome-mes
 import { setDecryptionKeyVariable } from '../../platform/configuration/backup-decryption-key-setting.js';
 import { configurationExitCode } from '../../platform/configuration/configuration.js';
 import { effectiveTlsMode } from '../../platform/configuration/tls-settings.js';
-import { stopOnSighup } from '../../platform/process-lifecycle.js';
+import { failureExitCode, stopOnSighup } from '../../platform/process-lifecycle.js';
 import type { CertificateFiles } from '../../platform/tls/server-certificate.js';
 import { StartupError } from '../../platform/startup-error.js';
 
@@ -92,10 +92,15 @@ function stop(signal: string): void {
     process.stdout.write(
       `\n${signal}: shutting down gracefully; repeat the signal to force an immediate exit\n`,
     );
-    void cluster.stop().then(() => {
+    void cluster.stop().then((isComplete) => {
       data.close();
       process.stdout.write('stopped\n');
-      process.exit(0);
+      if (isComplete || values.backupTarget === '' || values.logArchiveRetentionMs === 0) process.exit(0);
+      process.stderr.write(
+        'kvorum: no final restore point was written, so the backup may lack the latest writes. ' +
+          `They remain in ${directory}. See ${data.logFile('controller')}.\n`,
+      );
+      process.exit(failureExitCode);
     });
   } else if (now - stoppingSince > duplicateSignalMs) {
     cluster.killAll();

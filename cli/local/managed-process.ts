@@ -90,13 +90,14 @@ export class ManagedProcess {
    * Stops the process and resolves when it has exited. Sends SIGKILL after `timeoutMs`.
    *
    * @param all - Whether the whole cluster is stopping, in which case a worker skips the primary handover.
+   * @returns Whether the process was running and has exited with code 0.
    */
-  async stop(timeoutMs: number, all: boolean): Promise<void> {
+  async stop(timeoutMs: number, all: boolean): Promise<boolean> {
     clearTimeout(this.timer);
     const { child } = this;
     if (child === null) {
       this.setState('stopped');
-      return;
+      return false;
     }
     this.setState('stopping');
     const exited = new Promise<void>((resolve) => this.exitWaiters.push(resolve));
@@ -106,6 +107,7 @@ export class ManagedProcess {
     else child.kill('SIGTERM');
     await exited;
     clearTimeout(timer);
+    return child.exitCode === 0;
   }
 
   kill(): void {

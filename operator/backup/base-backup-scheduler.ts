@@ -78,6 +78,12 @@ export class BaseBackupScheduler {
     if (sinceMs !== 0 && (now >= this.nextListAt || sinceMs !== this.listedSinceMs)) this.list(now, keepMs);
   }
 
+  /** Whether a full backup is known on which the log can be replayed up to the latest restore point. */
+  get hasBase(): boolean {
+    const { sinceMs } = this.archive;
+    return sinceMs > 0 && this.options.stats.fromMs >= sinceMs;
+  }
+
   stop(): void {
     this.isStopped = true;
   }

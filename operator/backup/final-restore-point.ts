@@ -11,16 +11,20 @@ const pollMs = 50;
  * written, or has timed out. The controller must keep running until the promise resolves.
  *
  * @param report - Receives the outcome. Not called if log archiving is disabled.
+ * @returns False if the log archive may lack acknowledged writes.
  */
 export async function writeFinalRestorePoint(
   log: Pick<LogArchiveRunner, 'finish' | 'isIdle'>,
   timers: Timers,
   report: (message: string) => void,
-): Promise<void> {
-  if (log.isIdle) return;
+): Promise<boolean> {
+  if (log.isIdle) return true;
   const deadline = timers.now() + finalRestorePointTimeoutMs;
   while (log.finish() === 'pending' && timers.now() < deadline)
     await new Promise<void>((resolve) => timers.after(pollMs, resolve));
-  if (log.finish() === 'written') report('final restore point written');
-  else report('final restore point not written; the backup lacks the latest writes');
+  const isWritten = log.finish() === 'written';
+  report(
+    `final restore point ${isWritten ? 'written' : 'not written; the backup may lack the latest writes'}`,
+  );
+  return isWritten;
 }

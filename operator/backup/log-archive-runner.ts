@@ -97,8 +97,7 @@ export class LogArchiveRunner {
     this.requestShutdownRestorePoint(running, state);
     this.execute(running.archive.tick(now, input));
     this.updateStats(running);
-    // A backup that starts now would be cancelled.
-    if (!running.isFinal) running.bases.tick(now, this.spec.keepMs);
+    running.bases.tick(now, this.spec.keepMs);
   }
 
   private ensureRunning({ record, life, branch, halted }: ControllerStatusInput): RunningArchive | null {
@@ -161,15 +160,15 @@ export class LogArchiveRunner {
    * Archives the latest writes before the controller stops, by requesting a final restore point. While the
    * result is `pending`, keep calling both this method and `tick`.
    *
-   * @returns `written` once a restore point includes all writes acknowledged before the first call;
-   *   `impossible` if the log is not being archived or no worker is connected.
+   * @returns `written` once a restore point includes all writes acknowledged before the first call, and
+   *   has a base backup; `impossible` if the log is not being archived or no worker is connected.
    */
   finish(): 'pending' | 'written' | 'impossible' {
     const { running } = this;
     if (running === null) return 'impossible';
     if (!running.isFinal) running.archive.requestRestorePoint();
     running.isFinal = true;
-    if (!running.archive.hasPendingRequest) return 'written';
+    if (!running.archive.hasPendingRequest && running.bases.hasBase) return 'written';
     const workers = this.options.view().workers.all();
     return workers.some(({ connected }) => connected) ? 'pending' : 'impossible';
   }

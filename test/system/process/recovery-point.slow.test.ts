@@ -1,5 +1,5 @@
 /** Tests the restore points of a real cluster after a graceful shutdown, target loss and key rotation. */
-import { mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { getPriority, tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
@@ -37,6 +37,11 @@ async function put(key: string): Promise<boolean> {
   const reply = await fetch(`${cluster.workerUrl(0)}/v1/kv/${key}`, { method: 'PUT', body: 'v' });
   await reply.text();
   return reply.ok;
+}
+
+async function replaceTargetWithFile(): Promise<void> {
+  await rm(target, { recursive: true });
+  await writeFile(target, '');
 }
 
 /** Returns the keys at the latest restore point. */
@@ -107,6 +112,26 @@ it('on Ctrl-C, a cluster writes a final restore point that includes every acknow
   while (await write());
   expect(await stopped).toBe(0);
   expect(await restoredKeys()).toEqual(expect.arrayContaining(acknowledged));
+});
+
+it.each<[string, () => unknown]>([
+  ['the controller is down', async () => process.kill(await cluster.controllerPid(), 'SIGKILL')],
+  ['the target is not writable', replaceTargetWithFile],
+])('on Ctrl-C, the launcher reports a missing final restore point if %s', async (_name, inject) => {
+  await cluster.launch(optionsFor('1h', '--no-restart'));
+  await hasBase();
+  await inject();
+  expect(await put('unarchived')).toBe(true);
+  expect(await cluster.interrupt()).toBe(1);
+  expect(cluster.errors).toContain('the backup may lack the latest writes');
+});
+
+it('on Ctrl-C, a cluster completes the base backup that its final restore point needs', async () => {
+  await rm(target, { recursive: true });
+  await cluster.launch(optionsFor('1h'));
+  expect(await put('early')).toBe(true);
+  expect(await cluster.interrupt()).toBe(0);
+  expect(await restoredKeys()).toContain('early');
 });
 
 it('a cluster takes a new base backup when the backup target is emptied', async () => {

@@ -291,6 +291,18 @@ it.each([false, true])(
   },
 );
 
+it('a final restore point counts only once a base backup makes it restorable', () => {
+  const scenario = new Scenario();
+  scenario.keepsRunning = true;
+  scenario.log.configure(spec);
+  scenario.advance(0.25);
+  scenario.log.finish();
+  scenario.advance(5);
+  expect([scenario.log.finish(), scenario.started]).toEqual(['pending', 1]);
+  scenario.completeBackup('first');
+  expect(scenario.log.finish()).toBe('written');
+});
+
 it('log archiving writes a restore point when a worker starts to shut down', () => {
   const scenario = new Scenario().withBase();
   const { length } = scenario.logs.restorePoints;
@@ -305,6 +317,6 @@ it('log archiving stops waiting for a final restore point that cannot be written
   const notes: string[] = [];
   const finished = writeFinalRestorePoint(scenario.log, scenario.timers, (message) => notes.push(message));
   scenario.advance(finalRestorePointTimeoutMs / 1_000);
-  await finished;
+  expect(await finished).toBe(false);
   expect(notes).toEqual([expect.stringContaining('not written')]);
 });

@@ -201,13 +201,21 @@ describe('Shutdown', () => {
     shutdown.addStep('hanging', 10, () => new Promise<void>(() => undefined));
     shutdown.addStep('last', 1_000, () => void done.push('last'));
     await shutdown.stop('SIGTERM', 0);
-    expect(done).toEqual(['first', 'last', 'exit 0']);
+    expect(done).toEqual(['first', 'last', 'exit 1']);
     expect(lines.map((line) => line.msg)).toEqual([
       'stopping',
       'shutdown step failed',
       'shutdown step timed out',
       'stopped',
     ]);
+  });
+
+  it.each([0, 3])('keeps exit code %i if a step only times out', async (code) => {
+    const codes: number[] = [];
+    const shutdown = new Shutdown(linesLogger().logger, (exitCode) => codes.push(exitCode));
+    shutdown.addStep('hanging', 10, () => new Promise<void>(() => undefined));
+    await shutdown.stop('SIGTERM', code);
+    expect(codes).toEqual([code]);
   });
 
   it('exits immediately if a second signal arrives some time after the first', async () => {
