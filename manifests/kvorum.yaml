@@ -10,8 +10,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumclusters.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '20'
-    kvorum.dev/schema-digest: fef3a63d44f322f5
+    kvorum.dev/schema-revision: '21'
+    kvorum.dev/schema-digest: fa4f03cbea306149
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -69,7 +69,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumCluster, schema revision 20
+          title: KvorumCluster, schema revision 21
           type: object
           description: 'A Kvorum cluster: a replicated key-value store whose workers and volumes the operator manages.'
           required:
@@ -458,6 +458,7 @@ spec:
                         recipients:
                           type: array
                           description: The age public keys to encrypt to. Any of their private keys can decrypt the backups.
+                          minItems: 1
                           maxItems: 16
                           items:
                             type: string
@@ -1143,6 +1144,8 @@ spec:
                     revision19:
                       type: boolean
                     revision20:
+                      type: boolean
+                    revision21:
                       type: boolean
                 observedGeneration:
                   type: integer

@@ -186,7 +186,8 @@ export function booleanSetting(options: CommonOptions & { default: boolean }): S
 export function listSetting<T>(
   options: CommonOptions & { placeholder: string; parseItem: (text: string) => T },
 ): Setting<T[]> {
-  return defineSetting<T[]>({ ...options, default: [] }, options.placeholder, null, (input) =>
-    input === '' ? [] : input.split(',').map((item) => options.parseItem(item.trim())),
-  );
+  return defineSetting<T[]>({ ...options, default: [] }, options.placeholder, null, (input) => {
+    if (input === '') throw new SettingError('must not be empty');
+    return input.split(',').map((item) => options.parseItem(item.trim()));
+  });
 }

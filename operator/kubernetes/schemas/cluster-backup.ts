@@ -86,6 +86,7 @@ export const clusterBackupSchema = z
       .object({
         recipients: z
           .array(agePublicKey)
+          .min(1)
           .max(16)
           .optional()
           .describe('The age public keys to encrypt to. Any of their private keys can decrypt the backups.'),

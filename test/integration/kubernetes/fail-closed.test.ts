@@ -230,6 +230,11 @@ describe('an invalid value is reported and never replaced by a weaker default', 
       { backup: { ...backup, encryption: { recipients: 'age1' } } },
       { backup: { target: null } },
     ],
+    [
+      'backup.encryption.recipients',
+      { backup: { ...backup, encryption: { recipients: [] } } },
+      { backup: { target: null } },
+    ],
     ['backup.logArchive.retention', { backup: { logArchive: { retention: '999999999999999d' } } }, {}],
     ['restore.targetTime', { restore: { source: backup.target, targetTime: 'yesterday' } }, {}],
   ])('in %s', (field, spec, parsed) => {

@@ -128,6 +128,11 @@ describe('readConfiguration', () => {
     expect(valuesOf(['--config', 'c'], {}, { c: 'peers: [x, y]' }).peers).toEqual(['X', 'Y']);
   });
 
+  it('rejects an empty list, as an unset shell variable produces', () => {
+    expect(problemsOf(['--peers', ''])).toEqual(['--peers must not be empty']);
+    expect(problemsOf([], { KVORUM_PEERS: '' })).toEqual(['KVORUM_PEERS must not be empty']);
+  });
+
   it('reports all errors together, with their sources', () => {
     const files = { 'a.yaml': 'port: many\nnonsense: 1\nzone: {a: 1}\napplyDelay: 1\napplyDelayMs: 2\n' };
     const environment = { KVORUM_FORMAT: 'xml', KVORUM_HEARTBEAT_INTERVAL: 'soon' };
