@@ -67,7 +67,7 @@ export class HistoryService {
   /** Starts a history read. `done` is called exactly once. */
   read(query: HistoryQuery, done: (result: HistoryResult) => void): void {
     const deadline = this.options.clock.now() + this.limits.requestDeadlineMs;
-    const pending = { query, deadline, retryAt: Infinity, detail: 'not attempted yet', done };
+    const pending = { query, deadline, retryAt: Infinity, detail: 'no replica responded in time', done };
     this.open.add(pending);
     this.attempt(pending);
   }

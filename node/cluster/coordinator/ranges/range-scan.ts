@@ -41,7 +41,7 @@ type Partitions = RangeRequest['partitions'];
 
 type Failure = Pick<NotAppliedOutcome, 'reason' | 'detail'>;
 
-const notRequested: Failure = { reason: 'unavailable', detail: 'not attempted yet' };
+const noResponse: Failure = { reason: 'unavailable', detail: 'no replica responded in time' };
 const noRing: Failure = { reason: 'unavailable', detail: 'this worker has not received a ring yet' };
 
 class RangeScan {
@@ -97,7 +97,7 @@ class RangeScan {
       : Array.from({ length: ring.partitionCount }, (_, partition) => partition);
     this.responses = [];
     this.round += 1;
-    this.missing = new Map(partitions.map((partition) => [partition, notRequested]));
+    this.missing = new Map(partitions.map((partition) => [partition, noResponse]));
     this.sendRequests();
   }
 
