@@ -80,8 +80,8 @@ export class BaseBackupScheduler {
 
   /** Whether a full backup is known on which the log can be replayed up to the latest restore point. */
   get hasBase(): boolean {
-    const { sinceMs } = this.archive;
-    return sinceMs > 0 && this.options.stats.fromMs >= sinceMs;
+    const { sinceMs, baseId } = this.archive;
+    return sinceMs > 0 && this.options.stats.fromMs >= sinceMs && baseId !== this.obsoleteId;
   }
 
   stop(): void {

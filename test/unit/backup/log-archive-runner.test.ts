@@ -303,6 +303,22 @@ it('a final restore point counts only once a base backup makes it restorable', (
   expect(scenario.log.finish()).toBe('written');
 });
 
+it('a final restore point waits for the base backup that follows a key rotation', () => {
+  const scenario = new Scenario().withBase();
+  scenario.keepsRunning = true;
+  scenario.log.handleReport('a', {
+    type: 'unusableBase',
+    run: scenario.run,
+    id: 'first',
+    problem: 'recipients',
+  });
+  scenario.log.finish();
+  scenario.advance(5);
+  expect(scenario.log.finish()).toBe('pending');
+  scenario.completeBackup('second');
+  expect(scenario.log.finish()).toBe('written');
+});
+
 it('log archiving writes a restore point when a worker starts to shut down', () => {
   const scenario = new Scenario().withBase();
   const { length } = scenario.logs.restorePoints;
