@@ -101,14 +101,14 @@ export interface AppliedPosition {
 export interface KeyValueTable {
   /**
    * Reads the row of a key synchronously, on a database connection reserved for reads. Returns null if the
-   * key does not exist, or `'corrupt'` if the row fails its checksum.
+   * key does not exist, or `'corrupt'` if the row fails its checksum or the index may hide it.
    *
    * @param headOnly - Returns an empty value, at a cost that does not depend on the value's size.
    */
   get(partition: number, key: Uint8Array, headOnly?: boolean): Row | null | 'corrupt';
   /**
    * Returns whether a key exists in the table. It takes about half as long as `get`, because it reads only
-   * the database index. The row's checksum is not verified.
+   * the database index. Nothing is verified, so the result must not decide whether a write takes effect.
    */
   has(partition: number, key: Uint8Array): boolean | 'corrupt';
   /** Reads the index of deadlines. Checksums are not verified. */

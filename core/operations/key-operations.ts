@@ -40,7 +40,7 @@ export const putKey: OperationDefinition<'put'> = {
 };
 
 export const deleteKey: OperationDefinition<'delete'> = {
-  readSet: ({ key }) => [{ key, need: 'existence' }],
+  readSet: ({ key }) => [{ key, need: 'metadata' }],
   locks: lockKey,
   isValidAcrossPartitions: () => true,
   writeClass: 'delete',

@@ -63,13 +63,13 @@ export class KeyLookup {
 
   /**
    * Returns the current version of the key that a write targets, or null if the key does not exist. For an
-   * unconditional write, the result may be a dummy version, because such a write needs to know only whether
+   * unconditional PUT, the result may be a dummy version, because such a write needs to know only whether
    * the key exists.
    */
   version(partition: number, operation: WriteOperation): Version | null | 'corrupt' {
     const known = this.machine.known(partition, operation, false);
     if (known !== undefined) return known.version;
-    if (operation.precondition.type !== 'none') {
+    if (operation.precondition.type !== 'none' || operation.type === 'delete') {
       const row = this.rowInTable(partition, operation.key, true);
       return row === 'corrupt' ? row : (row?.version ?? null);
     }

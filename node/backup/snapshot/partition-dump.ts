@@ -9,7 +9,13 @@
  * Rows are read in key order, so each file covers a contiguous key range.
  */
 import Database from 'better-sqlite3';
-import { StorageError, toStorageError } from '../../storage/storage-error.js';
+import {
+  describeError,
+  isCorruptionError,
+  StorageError,
+  toStorageError,
+} from '../../storage/storage-error.js';
+import { prepareKeyIndexCheck } from '../../storage/table/key-index-check.js';
 import { parseIdempotencyBlock, type IdempotencyRow } from '../../storage/table/idempotency-blocks.js';
 import { DataFileBuilder, type CompressedBackupFile } from '../data-file-builder.js';
 import { runThrottled } from './cpu-throttle.js';
@@ -18,7 +24,7 @@ import { isIntactRow } from '../../../platform/row-checksum.js';
 import { headColumnsSql } from '../../../platform/row-columns.js';
 import { rowColumnsSql, valueBytesSql } from '../../storage/table/table-schema.js';
 
-/** A row of this replica does not match its checksum, so the partition must be read from another replica. */
+/** A row or an index entry of this replica is corrupt, so the partition must be read from another replica. */
 export class CorruptPartitionError extends Error {
   override readonly name = 'CorruptPartitionError';
 }
@@ -111,6 +117,7 @@ async function readPart(
   } catch (error) {
     file.discard();
     if (error instanceof CorruptPartitionError) throw error;
+    if (isCorruptionError(error)) throw new CorruptPartitionError(describeError(error));
     throw toStorageError('cannot read the table file for a backup', error);
   }
 }
@@ -127,6 +134,7 @@ function createSliceCopier(partition: number, slot: number, file: DataFileBuilde
   const copy = database.prepare<[number, Uint8Array, number]>(copySql);
   const copied = new BulkRowReader(database);
   const lastKey = database.prepare<[number], Uint8Array>(lastKeySql).pluck();
+  const checkIndex = prepareKeyIndexCheck(database);
 
   return (after: Uint8Array): Uint8Array | null => {
     const before = file.rows;
@@ -142,7 +150,9 @@ function createSliceCopier(partition: number, slot: number, file: DataFileBuilde
     for (const row of copied.slice(before, file.rows))
       if (!isIntactRow(partition, row))
         throw new CorruptPartitionError(`a row of partition ${partition} is corrupt`);
-    return isExhausted ? null : (lastKey.get(file.rows) ?? null);
+    const last = file.rows === before ? after : (lastKey.get(file.rows) ?? after);
+    for (const key of [after, last]) checkIndex(slot, key);
+    return isExhausted ? null : last;
   };
 }
 

@@ -10,6 +10,7 @@ import Database from 'better-sqlite3';
 import { Writer } from '../../../core/protocol/wire/wire.js';
 import { withStorageError } from '../storage-error.js';
 import { parseIdempotencyBlock } from './idempotency-blocks.js';
+import { prepareKeyIndexCheck } from './key-index-check.js';
 import { snapshotRecordCodec, createLogTimestampRecord, toSnapshotRecord } from './snapshot-record.js';
 import { parseRowColumns, rowColumnsSql, type TableRowColumns } from './table-schema.js';
 
@@ -29,6 +30,7 @@ export class PartitionSnapshotReader {
   private readonly connection: Database.Database;
   private readonly rowStatement;
   private readonly blockStatement;
+  private readonly checkIndex;
   private readonly slot: number;
   private readonly logTime: number;
   private lastKey: Uint8Array = new Uint8Array(0);
@@ -53,6 +55,7 @@ export class PartitionSnapshotReader {
     [this.slot, this.atSeq, this.logTime] = replica ?? [0, 0, 0];
     this.rowStatement = connection.prepare<[number, Uint8Array], TableRowColumns>(rowsSql).raw();
     this.blockStatement = connection.prepare<[number, number], [number, string, number]>(blocksSql).raw();
+    this.checkIndex = prepareKeyIndexCheck(connection);
   }
 
   /** Returns the next chunk of about `maxBytes` bytes, with at least one record. @throws StorageError */
@@ -66,15 +69,19 @@ export class PartitionSnapshotReader {
 
   private readRows(writer: Writer, maxBytes: number): boolean {
     if (this.rowsDone) return true;
-    const rows = this.rowStatement.iterate(this.slot, this.lastKey);
-    for (const columns of rows) {
+    // The position advances only on success, so that a retry after an error skips no rows.
+    let { lastKey } = this;
+    this.checkIndex(this.slot, lastKey);
+    for (const columns of this.rowStatement.iterate(this.slot, lastKey)) {
       const row = parseRowColumns(columns);
       snapshotRecordCodec.write(writer, Object.assign(row, { type: 'row' } as const));
-      this.lastKey = row.key;
-      if (writer.at >= maxBytes) return false;
+      lastKey = row.key;
+      if (writer.at >= maxBytes) break;
     }
-    this.rowsDone = true;
-    return true;
+    this.checkIndex(this.slot, lastKey);
+    this.lastKey = lastKey;
+    this.rowsDone = writer.at < maxBytes;
+    return this.rowsDone;
   }
 
   /**

@@ -15,6 +15,7 @@ import { groupLength } from '../../../core/protocol/model/range-query.js';
 import { ByteBuilder } from '../../../core/protocol/wire/byte-builder.js';
 import { packRow, RowCursor, type RangeChunk } from '../../../core/protocol/wire/packed-rows.js';
 import { rowChecksum } from '../../../platform/row-checksum.js';
+import type { KeyIndexCheck } from './key-index-check.js';
 import type { ReplicaPositions } from './replica-positions.js';
 import type { Row } from '../../../core/protocol/model/operation.js';
 import { createMetadata } from '../../../core/protocol/model/row-metadata.js';
@@ -60,6 +61,7 @@ export class TableRangeScanner {
   constructor(
     private readonly database: Database.Database,
     private readonly positions: ReplicaPositions,
+    private readonly checkIndex: KeyIndexCheck,
     private readonly readRow: (partition: number, key: Uint8Array) => Row | null | 'corrupt',
   ) {
     const prepare = <Column>(sql: string) => database.prepare<unknown[], Column>(sql).pluck();
@@ -105,15 +107,15 @@ export class TableRangeScanner {
     const statement = this.mergeStatement(slots.length, read);
     const [indexed, count, packed, checks] = statement.get(times, slots, boundsOf(read)) as PageColumns;
     if (indexed !== count) return 'corrupt';
-    if (packed !== null && checks !== null)
-      return this.completeValues(packed, checks, partitions, slots, read);
+    if (read.wanted === 'values')
+      return this.completeValues(packed ?? noBytes, checks ?? '', partitions, slots, read);
     if (packed === null || count <= limit) return { packed: packed ?? noBytes, count, next: null };
     const last = new RowCursor(packed);
     for (let left = limit; left > 0; left -= 1) last.advance();
     return { packed: packed.subarray(0, last.end), count: limit, next: resumeBound(last.key, isReverse) };
   }
 
-  /** Verifies the packed values and reads the others, up to the size limit. */
+  /** Verifies the packed values and reads the others, up to the size limit. Also verifies that no row was skipped. */
   private completeValues(
     packed: Uint8Array,
     checks: string,
@@ -127,13 +129,19 @@ export class TableRangeScanner {
     output.reserve(packed.length);
     let [count, valueBytes] = [0, 0];
     let key: Uint8Array = noBytes;
+    let next: Uint8Array | null = null;
+    const lastKeys = new Map<number, Uint8Array>();
     // Views of a plain array are cheaper than those of a `Buffer`.
     const bytes = new Uint8Array(packed.buffer, packed.byteOffset, packed.length);
     for (const row = new RowCursor(bytes); row.advance(); count += 1) {
-      if (count >= read.limit || valueBytes >= read.bytesMax)
-        return { packed: output.built, count, next: resumeBound(key, read.isReverse) };
+      if (count >= read.limit || valueBytes >= read.bytesMax) {
+        next = resumeBound(key, read.isReverse);
+        break;
+      }
       key = row.key;
-      const at = slots.indexOf(nextNumber());
+      const slot = nextNumber();
+      lastKeys.set(slot, key);
+      const at = slots.indexOf(slot);
       const checksum = nextNumber();
       const contentType = readLatin1(bytes, row.typeAt, row.valueAt - row.typeAt);
       const head = {
@@ -158,7 +166,10 @@ export class TableRangeScanner {
         valueBytes += stored.value.length;
       }
     }
-    return { packed: output.built, count, next: null };
+    const { start, end } = boundsOf(read);
+    for (const slot of slots) if (slot !== 0) this.checkIndex(slot, read.isReverse ? end : start);
+    for (const [slot, lastKey] of lastKeys) this.checkIndex(slot, lastKey);
+    return { packed: output.built, count, next };
   }
 }
 

@@ -8,6 +8,7 @@ import type { PartitionRangeRead, TableRangeResult } from '../../../core/protoco
 import type { StoredJobs, IdempotencyRecord } from '../../ports.js';
 import { StorageError, isCorruptionError, toStorageError } from '../storage-error.js';
 import { IdempotencyReader } from './idempotency-index.js';
+import { prepareKeyIndexCheck } from './key-index-check.js';
 import { ReplicaPositions } from './replica-positions.js';
 import { TableRangeScanner } from './table-range-scanner.js';
 import { rowChecksum, xorHeadChecksum } from '../../../platform/row-checksum.js';
@@ -32,6 +33,7 @@ export class TableReader {
   private readonly deadlineStatement;
   private readonly sizeStatement;
   private readonly jobsOf;
+  private readonly checkIndex;
   private readonly idempotencyRecords: IdempotencyReader;
   private readonly positions: ReplicaPositions;
   private readonly ranges: TableRangeScanner;
@@ -47,8 +49,9 @@ export class TableReader {
     this.deadlineStatement = database.prepare<[number, number, Uint8Array], Deadline>(deadlinesSql);
     this.idempotencyRecords = new IdempotencyReader(database);
     this.jobsOf = prepareJobReads(database);
+    this.checkIndex = prepareKeyIndexCheck(database);
     this.positions = new ReplicaPositions(database);
-    this.ranges = new TableRangeScanner(database, this.positions, (partition, key) =>
+    this.ranges = new TableRangeScanner(database, this.positions, this.checkIndex, (partition, key) =>
       this.get(partition, key),
     );
   }
@@ -57,9 +60,12 @@ export class TableReader {
    * Returns the row, or null if the key does not exist. @throws StorageError if the file cannot be read.
    */
   get(partition: number, key: Uint8Array, headOnly = false): Row | null | 'corrupt' {
-    const found = catchCorruption(() =>
-      (headOnly ? this.headStatement : this.rowStatement).get(partition, key),
-    );
+    const found = catchCorruption(() => {
+      const columns = (headOnly ? this.headStatement : this.rowStatement).get(partition, key);
+      if (columns === undefined)
+        for (const { slot } of this.positions.of([partition])) this.checkIndex(slot, key);
+      return columns;
+    });
     if (found === undefined) return null;
     if (found === 'corrupt') return found;
     const [content, checksum, ...columns] = found;
@@ -72,7 +78,7 @@ export class TableReader {
   }
 
   /**
-   * Returns whether the key exists, using only the index. @throws StorageError if the file cannot be read.
+   * Returns whether the index contains the key, without verifying it. @throws StorageError if the file cannot be read.
    */
   has(partition: number, key: Uint8Array): boolean | 'corrupt' {
     const found = catchCorruption(() => this.keyStatement.get(partition, key));

@@ -14,6 +14,7 @@ import {
 } from '../../../platform/row-columns.js';
 import { separateValueBytes } from './table-schema.js';
 import { JobIndexWriter } from './job-index.js';
+import { prepareKeyIndexCheck } from './key-index-check.js';
 
 type RowKey = [slot: number, key: Uint8Array];
 type UpsertValues = [...RowKey, value: Uint8Array | null, checksum: number, ...HeadColumns];
@@ -41,9 +42,11 @@ export class TableRows {
   private readonly reclaimValues;
   private readonly reclaimRows;
   private readonly jobs;
+  private readonly checkIndex;
 
   constructor(database: Database.Database) {
     this.jobs = new JobIndexWriter(database);
+    this.checkIndex = prepareKeyIndexCheck(database);
     this.upsertSmall = database.prepare<UpsertValues>(`${upsertSql} WHERE value IS NOT NULL`);
     this.upsert = database.prepare<UpsertValues>(upsertSql);
     this.upsertValue = database.prepare<[...RowKey, number, Uint8Array]>(
@@ -118,6 +121,8 @@ export class TableRows {
    * Deletes up to `maxRows` rows of a dropped or replaced copy of a partition (`slot`), and returns how many.
    */
   reclaim(slot: number, maxRows: number): number {
+    // A corrupt index entry would otherwise outlive its slot, and keep affecting searches in the adjacent ones.
+    this.checkIndex(slot, new Uint8Array(0));
     // A slot has no more jobs than rows, so its index is empty when its last row is deleted.
     this.jobs.reclaim(slot, maxRows);
     this.reclaimValues.run(slot, maxRows);

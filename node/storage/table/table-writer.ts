@@ -68,6 +68,8 @@ class TableWriter {
   private hasWal = true;
   /** True if the latest batch of log entries was rejected for lack of disk space. */
   private isApplyBlocked = false;
+  /** True if an operation has failed because the file's structure is corrupt. */
+  private isCorrupt = false;
   private readonly stats: StorageStats;
 
   constructor(
@@ -110,26 +112,36 @@ class TableWriter {
   }
 
   /**
-   * Calls `run` and returns its result. If `run` fails because another process has locked the table file,
-   * sends a `locked` message to the main thread and returns false.
+   * Calls `run` and returns its result. If `run` fails because the table file is corrupt or another process has
+   * locked it, notifies the main thread and returns false.
    */
-  private unlessLocked(run: () => boolean): boolean {
+  private unlessBlocked(run: () => boolean): boolean {
     try {
       return run();
     } catch (error) {
-      if (!(error instanceof FileLockedError)) throw error;
-      this.reply({ type: 'locked' });
+      if (error instanceof FileLockedError) this.reply({ type: 'locked' });
+      else this.reportCorruptionOrThrow(error);
       return false;
     }
   }
 
+  /** Asks for the store to be replaced. An exit would repeat at every start, and it would never be replaced. */
+  private reportCorruptionOrThrow(error: unknown): void {
+    if (!isCorruptionError((error as Error).cause)) throw error;
+    if (!this.isCorrupt) this.reply({ type: 'corrupt', partition: null });
+    this.isCorrupt = true;
+  }
+
   /**
-   * Handles the queue in order. A request blocked by a full disk or a lock is retried and delays all later
-   * ones, because senders rely on the order.
+   * Handles the queue in order. A request blocked by a full disk, a lock or corruption is retried and delays
+   * all later ones, because senders rely on the order.
    */
   private processQueue(): void {
     for (let request = this.waiting[0]; request !== undefined; request = this.waiting[0]) {
-      if (!this.unlessLocked(() => this.handle(request))) {
+      if (!this.unlessBlocked(() => this.handle(request))) {
+        // A corrupt store must close before it can be replaced. The log still has the skipped entries.
+        const close = this.isCorrupt ? this.waiting.find(({ type }) => type === 'close') : undefined;
+        if (close !== undefined) this.waiting = [close];
         setTimeout(() => this.guard(() => this.processQueue()), retryMs);
         return;
       }
@@ -218,9 +230,7 @@ class TableWriter {
       if (this.table.cleanUp(cleanup)) this.scheduleReclaim();
       return this.table.idempotencyBytes;
     } catch (error) {
-      // Exiting would repeat at every start, and the store would never be replaced.
-      if (!isCorruptionError((error as Error).cause)) throw error;
-      this.reply({ type: 'corrupt', partition: null });
+      this.reportCorruptionOrThrow(error);
       return 0;
     }
   }
@@ -276,8 +286,8 @@ class TableWriter {
       this.reclaimTimer = null;
       this.guard(() => {
         if (this.vacuum.isBehind && this.waiting.length === 0) return this.scheduleReclaim();
-        const isDone = this.unlessLocked(() => !this.table.reclaim(reclaimRows));
-        if (!isDone) this.scheduleReclaim();
+        const isDone = this.unlessBlocked(() => !this.table.reclaim(reclaimRows));
+        if (!isDone && !this.isCorrupt) this.scheduleReclaim();
         this.keepWalSmall();
       });
     }, reclaimIntervalMs);
@@ -299,7 +309,7 @@ class TableWriter {
     this.end();
     for (const snapshot of this.snapshots.values()) snapshot.close();
     // If the checkpoint cannot be written, `makeDurable` syncs the WAL as it is.
-    this.unlessLocked(() => this.table.checkpoint().length > 0);
+    this.unlessBlocked(() => this.table.checkpoint().length > 0);
     this.table.makeDurable();
     this.table.close();
   }

@@ -140,7 +140,8 @@ describe('reading keys from several partitions', () => {
     for (const wanted of ['keys', 'values'] as const)
       for (const isReverse of [false, true]) {
         readOnce(new TableReader(database), partitions, { ...keysOnly, wanted, isReverse });
-        const plan = JSON.stringify(database.prepare(`EXPLAIN QUERY PLAN ${statements.at(-1) ?? ''}`).all());
+        const page = statements.findLast((sql) => sql.includes('AS page')) ?? '';
+        const plan = JSON.stringify(database.prepare(`EXPLAIN QUERY PLAN ${page}`).all());
         expect(plan).toContain('MERGE (UNION ALL)');
         expect(plan).not.toMatch(/TEMP B-TREE|MATERIALIZE|SCAN rows/);
       }

@@ -1,0 +1,179 @@
+/** Flips bits in the entries of the key index, which have no checksum, and checks that no row silently disappears. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { defaultLimits } from '../../../core/limits.js';
+import { CorruptPartitionError, dumpPartition } from '../../../node/backup/snapshot/partition-dump.js';
+import { isCorruptionError } from '../../../node/storage/storage-error.js';
+import { parseSnapshotChunk } from '../../../node/storage/table/snapshot-record.js';
+import { TableFile } from '../../../node/storage/table/table-file.js';
+import { until } from '../../support/until.js';
+import { bytesOf, entry, promise, sync } from './entries.js';
+import { apply, createTempDirectory, open, removeTempDirectory, submitDone } from './temp-directory.js';
+
+const partitions = [1, 2, 3];
+/** Long keys give the index two levels. */
+const keys = Array.from({ length: 60 }, (_, index) => `key-${100 + index}-${'x'.repeat(80)}`);
+const written = keys.map((key, index) => entry(5, index + 1, { key }));
+let directory: string;
+let file: string;
+let image: Buffer;
+
+beforeEach(async () => {
+  directory = createTempDirectory('memory');
+  file = path.join(directory, 'table.db');
+  const store = await open(directory);
+  for (const partition of partitions) {
+    await submitDone(store, [promise(partition, 5), sync(partition, 5, 0, written)]);
+    await apply(store, partition, written);
+  }
+  await store.close();
+  image = readFileSync(file);
+});
+afterEach(() => removeTempDirectory(directory));
+
+/** Returns the file offsets of the keys in the index entries of the second slot. The slot precedes its key. */
+function keyOffsets(): number[] {
+  const pageBytes = image.readUInt16BE(16);
+  const offsets: number[] = [];
+  for (let page = pageBytes; page < image.length; page += pageBytes) {
+    const headerBytes = { 2: 12, 10: 8 }[image.readUInt8(page)];
+    if (headerBytes === undefined) continue;
+    for (let cell = 0; cell < image.readUInt16BE(page + 3); cell += 1) {
+      const at = image.indexOf('key-', page + image.readUInt16BE(page + headerBytes + 2 * cell));
+      if (image[at - 1] === 2) offsets.push(at);
+    }
+  }
+  expect(offsets).toHaveLength(keys.length);
+  return offsets;
+}
+
+function flip(at: number, mask: number): void {
+  const bytes = Buffer.from(image);
+  bytes.writeUInt8(bytes.readUInt8(at) ^ mask, at);
+  writeFileSync(file, bytes);
+}
+
+/** The offset from the start of a key, and the bit, of each kind of corruption. */
+const flips: [string, number, number][] = [
+  ['a higher slot', -1, 64],
+  ['a lower slot', -1, 2],
+  ['a much higher key', 0, 16],
+  ['a much lower key', 0, 64],
+  ['the key of a neighbor', 6, 1],
+  ['a slightly higher key', 20, 1],
+];
+
+function countSnapshotRows(table: TableFile, partition: number): number | 'corrupt' {
+  const snapshot = table.openSnapshot(partition);
+  try {
+    // A corrupt entry must not make the snapshot repeat rows forever.
+    for (let count = 0, chunks = 0; chunks < keys.length; chunks += 1) {
+      const { rows, last } = snapshot.read(1_000);
+      const records = parseSnapshotChunk(partition, snapshot.atSeq, rows);
+      if (records === null) return 'corrupt';
+      count += records.filter(({ type }) => type === 'row').length;
+      if (last) return count;
+    }
+    return Infinity;
+  } catch (error) {
+    if (isCorruptionError((error as Error).cause)) return 'corrupt';
+    throw error;
+  } finally {
+    snapshot.close();
+  }
+}
+
+function countListedRows(table: TableFile, partition: number, isReverse: boolean): number | 'corrupt' {
+  const query = {
+    wanted: 'values',
+    limit: 1_000,
+    bytesMax: 1e6,
+    isReverse,
+    consistency: 'linearizable',
+  } as const;
+  const range = { start: bytesOf('key-'), end: bytesOf('key.') };
+  const found = table.reader.readRange([partition], {
+    ...query,
+    range,
+    prefix: range.start,
+    delimiter: bytesOf(''),
+  });
+  return found === 'corrupt' ? found : found.count;
+}
+
+it.each(flips)(
+  'reads return every row or report corruption if an index entry has %s',
+  (_name, offset, mask) => {
+    const failures = new Set<string>();
+    for (const at of keyOffsets()) {
+      flip(at + offset, mask);
+      const table = new TableFile(file, { newStoreId: '', limits: defaultLimits });
+      for (const partition of partitions) {
+        if (keys.some((key) => table.reader.get(partition, bytesOf(key)) === null)) failures.add('get');
+        const counts = {
+          snapshot: countSnapshotRows(table, partition),
+          listing: countListedRows(table, partition, false),
+          'reverse listing': countListedRows(table, partition, true),
+        };
+        for (const [name, count] of Object.entries(counts))
+          if (count !== 'corrupt' && count !== keys.length) failures.add(name);
+      }
+      table.close();
+    }
+    expect([...failures]).toEqual([]);
+  },
+);
+
+it('an intact index reports no corruption', () => {
+  const table = new TableFile(file, { newStoreId: '', limits: defaultLimits });
+  for (const partition of [...partitions, 4]) {
+    const absent = ['a', 'key-130', 'z'].map((key) => table.reader.get(partition, bytesOf(key)));
+    const counts = [countSnapshotRows(table, partition), countListedRows(table, partition, false)];
+    const count = partition === 4 ? 0 : keys.length;
+    expect([absent, counts]).toEqual([Array(3).fill(null), [count, count]]);
+  }
+  table.close();
+});
+
+it.each(flips)(
+  'a backup does not read a partition with an index entry that has %s',
+  async (name, offset, mask) => {
+    flip((keyOffsets()[30] ?? 0) + offset, mask);
+    const dump = async () => {
+      for await (const dumped of dumpPartition(file, 1e6, { partition: 2, epoch: 5, afterSeq: 0 }))
+        return dumped.rows;
+      return 0;
+    };
+    // SQLite does not compare an entry with the start of the scan, so a lower slot hides nothing.
+    if (name === 'a lower slot') expect(await dump()).toBe(keys.length);
+    else await expect(dump()).rejects.toThrow(CorruptPartitionError);
+  },
+);
+
+it.each(flips)(
+  'a store asks to be replaced if an obsolete index entry has %s',
+  async (_name, offset, mask) => {
+    flip((keyOffsets()[30] ?? 0) + offset, mask);
+    const table = new TableFile(file, { newStoreId: '', limits: defaultLimits });
+    table.drop(2);
+    table.close();
+    const reports: unknown[] = [];
+    const report = (found: unknown) => void reports.push(found);
+    const store = await open(directory, { scrubRowsPerSecond: 0, onCorruption: report, onFailure: report });
+    await until('a report', () => reports.length > 0);
+    await store.close();
+    expect(reports).toEqual([null]);
+  },
+);
+
+it('a store closes although corruption blocks one of its requests', async () => {
+  flip((keyOffsets()[30] ?? 0) - 1, 64);
+  const reports: unknown[] = [];
+  const report = (found: unknown) => void reports.push(found);
+  const store = await open(directory, { scrubRowsPerSecond: 0, onCorruption: report, onFailure: report });
+  store.table.openSnapshot(2, ({ handle }) => store.table.readSnapshot(handle, 1e6, report));
+  await until('a report', () => reports.length > 0);
+  await store.close();
+  expect(reports).toEqual([null]);
+});
