@@ -70,6 +70,24 @@ export function isCorruptionError(error: unknown): boolean {
   return code.startsWith('SQLITE_CORRUPT') || code === 'SQLITE_NOTADB';
 }
 
+/** Returns an error for corruption that SQLite itself has not noticed. It satisfies {@link isCorruptionError}. */
+export function corruptionError(message: string): Error {
+  return Object.assign(new Error(message), { code: 'SQLITE_CORRUPT' });
+}
+
+/**
+ * Returns the result of `decode`, which must only read and decode stored rows. A corrupt row can have columns of any
+ * type, so every error other than a failure of SQLite is thrown as a {@link corruptionError}.
+ */
+export function decodeStoredRows<T>(decode: () => T): T {
+  try {
+    return decode();
+  } catch (error) {
+    const isUndecodable = ['', 'SQLITE_CONSTRAINT_DATATYPE'].includes(sqliteErrorCode(error));
+    throw isUndecodable ? corruptionError(describeError(error)) : error;
+  }
+}
+
 export function describeError(error: unknown): string {
   const code = sqliteErrorCode(error);
   const hasMessage = typeof error === 'object' && error !== null && 'message' in error;

@@ -53,7 +53,7 @@ export function parseIdempotencyBlock(
   records: string,
   checksum: number,
 ): IdempotencyRow[] {
-  if (!isValidIdempotencyBlock(partition, lastSeq, records, checksum))
+  if (blockChecksum(partition, lastSeq, records) !== checksum)
     throw new StorageError(`idempotency records of partition ${partition} are corrupt in the table`);
   return (JSON.parse(records) as BlockFields[]).map(
     ([idempotencyKey, epoch, seq, kind, created, logTime, result]) => {
@@ -65,13 +65,19 @@ export function parseIdempotencyBlock(
   );
 }
 
-export function isValidIdempotencyBlock(
+/** Verifies the checksum of a stored block, and its hashes, which the checksum does not cover. */
+export function isIntactIdempotencyBlock(
   partition: number,
   lastSeq: number,
   records: string,
   checksum: number,
+  hashes: Uint8Array,
 ): boolean {
-  return blockChecksum(partition, lastSeq, records) === checksum;
+  if (blockChecksum(partition, lastSeq, records) !== checksum) return false;
+  const expected = Int32Array.from(JSON.parse(records) as BlockFields[], ([id]) =>
+    hashIdempotencyRecordId(id),
+  );
+  return Buffer.from(expected.buffer).equals(hashes);
 }
 
 /** Encodes idempotency records as a block. `lastSeq` is the log position of the last record. */

@@ -103,8 +103,13 @@ export function prepareJobReads(database: Database.Database): (partition: number
   });
 }
 
-/** Returns false if `row` is a job whose index entry is missing or has another state. */
+/** Returns false if `row` is a job that has another state in the index, or that claims would not find. */
 export function matchesJobIndex(jobs: StoredJobs, { key, metadata }: StoredRow): boolean {
   const name = parseJobKeyBytes(key);
-  return name === null || jobs.stateOf(name.queue, name.id) === indexedJobOf(metadata).state;
+  if (name === null) return true;
+  const { state } = indexedJobOf(metadata);
+  if (jobs.stateOf(name.queue, name.id) !== state) return false;
+  if (state !== 'ready') return true;
+  for (const id of jobs.readyIds(name.queue, name.id.slice(0, -1))) if (id >= name.id) return id === name.id;
+  return false;
 }

@@ -8,7 +8,7 @@
  */
 import Database from 'better-sqlite3';
 import { Writer } from '../../../core/protocol/wire/wire.js';
-import { withStorageError } from '../storage-error.js';
+import { decodeStoredRows, toStorageError } from '../storage-error.js';
 import { parseIdempotencyBlock } from './idempotency-blocks.js';
 import { prepareKeyIndexCheck } from './key-index-check.js';
 import { snapshotRecordCodec, createLogTimestampRecord, toSnapshotRecord } from './snapshot-record.js';
@@ -36,6 +36,7 @@ export class PartitionSnapshotReader {
   private lastKey: Uint8Array = new Uint8Array(0);
   private lastRecordSeq = 0;
   private rowsDone = false;
+  private failure: Error | null = null;
 
   /**
    * Opens a consistent snapshot of a partition on a second database connection. An in-memory database cannot
@@ -60,26 +61,30 @@ export class PartitionSnapshotReader {
 
   /** Returns the next chunk of about `maxBytes` bytes, with at least one record. @throws StorageError */
   read(maxBytes: number): SnapshotChunk {
+    // The failed read may have advanced past records that it did not return.
+    if (this.failure !== null) throw this.failure;
     const writer = new Writer(Math.min(maxBytes, 1 << 20) + 4_096);
-    return withStorageError('cannot read a partition snapshot', () => {
-      const last = this.readRows(writer, maxBytes) && this.readIdempotencyRecords(writer, maxBytes);
+    try {
+      const last = decodeStoredRows(
+        () => this.readRows(writer, maxBytes) && this.readIdempotencyRecords(writer, maxBytes),
+      );
       return { rows: writer.take(), last };
-    });
+    } catch (error) {
+      this.failure = toStorageError('cannot read a partition snapshot', error);
+      throw this.failure;
+    }
   }
 
   private readRows(writer: Writer, maxBytes: number): boolean {
     if (this.rowsDone) return true;
-    // The position advances only on success, so that a retry after an error skips no rows.
-    let { lastKey } = this;
-    this.checkIndex(this.slot, lastKey);
-    for (const columns of this.rowStatement.iterate(this.slot, lastKey)) {
+    this.checkIndex(this.slot, this.lastKey);
+    for (const columns of this.rowStatement.iterate(this.slot, this.lastKey)) {
       const row = parseRowColumns(columns);
       snapshotRecordCodec.write(writer, Object.assign(row, { type: 'row' } as const));
-      lastKey = row.key;
+      this.lastKey = row.key;
       if (writer.at >= maxBytes) break;
     }
-    this.checkIndex(this.slot, lastKey);
-    this.lastKey = lastKey;
+    this.checkIndex(this.slot, this.lastKey);
     this.rowsDone = writer.at < maxBytes;
     return this.rowsDone;
   }

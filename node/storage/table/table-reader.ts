@@ -6,7 +6,7 @@ import type Database from 'better-sqlite3';
 import type { Row } from '../../../core/protocol/model/operation.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import type { StoredJobs, IdempotencyRecord } from '../../ports.js';
-import { StorageError, isCorruptionError, toStorageError } from '../storage-error.js';
+import { StorageError, decodeStoredRows, isCorruptionError, toStorageError } from '../storage-error.js';
 import { IdempotencyReader } from './idempotency-index.js';
 import { prepareKeyIndexCheck } from './key-index-check.js';
 import { ReplicaPositions } from './replica-positions.js';
@@ -60,14 +60,15 @@ export class TableReader {
    * Returns the row, or null if the key does not exist. @throws StorageError if the file cannot be read.
    */
   get(partition: number, key: Uint8Array, headOnly = false): Row | null | 'corrupt' {
-    const found = catchCorruption(() => {
-      const columns = (headOnly ? this.headStatement : this.rowStatement).get(partition, key);
-      if (columns === undefined)
-        for (const { slot } of this.positions.of([partition])) this.checkIndex(slot, key);
-      return columns;
-    });
-    if (found === undefined) return null;
-    if (found === 'corrupt') return found;
+    return catchCorruption(() => decodeStoredRows(() => this.readRow(partition, key, headOnly)));
+  }
+
+  private readRow(partition: number, key: Uint8Array, headOnly: boolean): Row | null | 'corrupt' {
+    const found = (headOnly ? this.headStatement : this.rowStatement).get(partition, key);
+    if (found === undefined) {
+      for (const { slot } of this.positions.of([partition])) this.checkIndex(slot, key);
+      return null;
+    }
     const [content, checksum, ...columns] = found;
     const head = parseHeadColumns(key, columns);
     const isRead = typeof content !== 'number';

@@ -14,7 +14,7 @@ import {
 } from '../../../platform/row-columns.js';
 import { separateValueBytes } from './table-schema.js';
 import { JobIndexWriter } from './job-index.js';
-import { prepareKeyIndexCheck } from './key-index-check.js';
+import { prepareKeyIndexCheck, prepareKeyWriteCheck } from './key-index-check.js';
 
 type RowKey = [slot: number, key: Uint8Array];
 type UpsertValues = [...RowKey, value: Uint8Array | null, checksum: number, ...HeadColumns];
@@ -43,10 +43,12 @@ export class TableRows {
   private readonly reclaimRows;
   private readonly jobs;
   private readonly checkIndex;
+  private readonly checkWrite;
 
   constructor(database: Database.Database) {
     this.jobs = new JobIndexWriter(database);
     this.checkIndex = prepareKeyIndexCheck(database);
+    this.checkWrite = prepareKeyWriteCheck(database);
     this.upsertSmall = database.prepare<UpsertValues>(`${upsertSql} WHERE value IS NOT NULL`);
     this.upsert = database.prepare<UpsertValues>(upsertSql);
     this.upsertValue = database.prepare<[...RowKey, number, Uint8Array]>(
@@ -72,6 +74,7 @@ export class TableRows {
   /** Applies one change from the replication log to the copy of `partition` that is stored in `slot`. */
   applyContent(partition: number, slot: number, change: LogEntryChange): void {
     const { kind, key, version, contentType, value, metadata } = change;
+    this.checkWrite(slot, key);
     if (kind === 'delete') return this.deleteRow(slot, key);
     if (kind === 'renew') return this.renew(partition, slot, change);
     const row = { key, epoch: version.epoch, seq: version.seq, contentType, metadata, value, checksum: 0 };

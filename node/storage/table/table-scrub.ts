@@ -3,15 +3,22 @@
  * checksum, and looks up every row in its indexes, because a corrupt index could hide an intact row.
  */
 import type Database from 'better-sqlite3';
-import { isCorruptionError, toStorageError } from '../storage-error.js';
-import { isValidIdempotencyBlock } from './idempotency-blocks.js';
+import { decodeStoredRows, isCorruptionError, toStorageError } from '../storage-error.js';
+import { isIntactIdempotencyBlock } from './idempotency-blocks.js';
 import { matchesJobIndex, prepareJobReads } from './job-index.js';
 import { isIntactRow } from '../../../platform/row-checksum.js';
 import { parseRowColumns, rowColumnsSql, type TableRowColumns } from './table-schema.js';
 
 /** The columns that the check reads for one row. `isIndexed` is 1 unless an index fails to find the row. */
 type ScrubColumns = [id: number, partition: number | null, isIndexed: number | null, ...row: TableRowColumns];
-type BlockColumns = [id: number, partition: number | null, lastSeq: number, json: string, checksum: number];
+type BlockColumns = [
+  id: number,
+  partition: number | null,
+  lastSeq: number,
+  json: string,
+  checksum: number,
+  hashes: Uint8Array,
+];
 
 const isFoundBy = (index: string, condition = 'TRUE') => `rows.id = (SELECT id FROM rows AS same
   INDEXED BY ${index} WHERE same.slot = rows.slot AND same.key = rows.key AND ${condition})`;
@@ -38,7 +45,7 @@ const minRowsPerSecond = 20;
 const maxRowsPerSecond = 200;
 
 const blocksSql = `
-SELECT found.id, replicas.partition, found.last_seq, found.replies, found.checksum
+SELECT found.id, replicas.partition, found.last_seq, found.replies, found.checksum, found.hashes
 FROM (SELECT * FROM reply_blocks WHERE id > ? ORDER BY id LIMIT ?) AS found
 LEFT JOIN replicas ON replicas.slot = found.slot`;
 
@@ -89,9 +96,11 @@ export class TableScrubber {
   step(maxRows: number | null): Set<number | null> {
     try {
       const limit = maxRows ?? this.rowsPerSecond;
-      if (this.phase === 'rows') return this.stepRows(limit);
-      if (this.phase === 'keys') return this.stepKeys(limit);
-      return this.stepBlocks(Math.ceil(limit / 10));
+      return decodeStoredRows(() => {
+        if (this.phase === 'rows') return this.stepRows(limit);
+        if (this.phase === 'keys') return this.stepKeys(limit);
+        return this.stepBlocks(Math.ceil(limit / 10));
+      });
     } catch (error) {
       if (!isCorruptionError(error))
         throw toStorageError('cannot check the table file for corruption', error);
@@ -133,9 +142,9 @@ export class TableScrubber {
   private stepBlocks(maxBlocks: number): Set<number | null> {
     const corrupt = new Set<number | null>();
     const blocks = this.blockStatement.all(this.lastId, maxBlocks);
-    for (const [id, partition, lastSeq, replies, checksum] of blocks) {
+    for (const [id, partition, lastSeq, replies, checksum, hashes] of blocks) {
       this.lastId = id;
-      if (partition !== null && !isValidIdempotencyBlock(partition, lastSeq, replies, checksum))
+      if (partition !== null && !isIntactIdempotencyBlock(partition, lastSeq, replies, checksum, hashes))
         corrupt.add(partition);
     }
     if (blocks.length < maxBlocks) {

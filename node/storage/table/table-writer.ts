@@ -275,8 +275,12 @@ class TableWriter {
 
   private scheduleVacuum(delayMs: number): void {
     const step = () => {
-      if (this.waiting.length > 0) this.scheduleVacuum(retryMs);
-      else this.scheduleVacuum(this.vacuum.step(performance.now(), () => this.diskCapacity()));
+      try {
+        if (this.waiting.length > 0) this.scheduleVacuum(retryMs);
+        else this.scheduleVacuum(this.vacuum.step(performance.now(), () => this.diskCapacity()));
+      } catch (error) {
+        this.reportCorruptionOrThrow(error);
+      }
     };
     this.vacuumTimer = setTimeout(() => this.guard(step), delayMs);
   }

@@ -1,4 +1,4 @@
-/** Flips bits in the entries of the key index, which have no checksum, and checks that no row silently disappears. */
+/** Flips bits in parts of the table file that have no checksum, and checks that no row silently disappears. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
@@ -7,6 +7,7 @@ import { CorruptPartitionError, dumpPartition } from '../../../node/backup/snaps
 import { isCorruptionError } from '../../../node/storage/storage-error.js';
 import { parseSnapshotChunk } from '../../../node/storage/table/snapshot-record.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
+import { TableScrubber } from '../../../node/storage/table/table-scrub.js';
 import { until } from '../../support/until.js';
 import { bytesOf, entry, promise, sync } from './entries.js';
 import { apply, createTempDirectory, open, removeTempDirectory, submitDone } from './temp-directory.js';
@@ -32,16 +33,20 @@ beforeEach(async () => {
 });
 afterEach(() => removeTempDirectory(directory));
 
-/** Returns the file offsets of the keys in the index entries of the second slot. The slot precedes its key. */
-function keyOffsets(): number[] {
+/** The size of the page header, by the page type in SQLite's file format. */
+const indexPages = { 2: 12, 10: 8 };
+const rowPages = { 13: 8 };
+
+/** Returns the file offsets of the keys in the entries or rows of the second slot. The slot precedes its key. */
+function keyOffsets(pages: Partial<Record<number, number>> = indexPages): number[] {
   const pageBytes = image.readUInt16BE(16);
   const offsets: number[] = [];
   for (let page = pageBytes; page < image.length; page += pageBytes) {
-    const headerBytes = { 2: 12, 10: 8 }[image.readUInt8(page)];
+    const headerBytes = pages[image.readUInt8(page)];
     if (headerBytes === undefined) continue;
     for (let cell = 0; cell < image.readUInt16BE(page + 3); cell += 1) {
       const at = image.indexOf('key-', page + image.readUInt16BE(page + headerBytes + 2 * cell));
-      if (image[at - 1] === 2) offsets.push(at);
+      if (at < page + pageBytes && image[at - 1] === 2) offsets.push(at);
     }
   }
   expect(offsets).toHaveLength(keys.length);
@@ -176,4 +181,68 @@ it('a store closes although corruption blocks one of its requests', async () => 
   await until('a report', () => reports.length > 0);
   await store.close();
   expect(reports).toEqual([null]);
+});
+
+it.each(flips)('a write is applied exactly or fails if an index entry has %s', (_name, offset, mask) => {
+  const rowCounts = new Set<number | undefined>();
+  for (const at of keyOffsets()) {
+    flip(at + offset, mask);
+    const table = new TableFile(file, { newStoreId: '', limits: defaultLimits });
+    const countRows = table.database.prepare<[], number>('SELECT count(*) FROM rows NOT INDEXED').pluck();
+    try {
+      for (const [index, key] of keys.entries())
+        table.apply([{ partition: 2, entries: [entry(5, keys.length + index + 1, { key })] }]);
+    } catch (error) {
+      if (!isCorruptionError((error as Error).cause)) throw error;
+    }
+    // A write that overlooks a key would give it a second row.
+    rowCounts.add(countRows.get());
+    table.close();
+  }
+  expect([...rowCounts]).toEqual([partitions.length * keys.length]);
+});
+
+function scrubOnePass(table: TableFile): (number | null)[] {
+  const scrub = new TableScrubber(table.database);
+  return [1, 2, 3].flatMap(() => [...scrub.step(1_000)]);
+}
+
+it('a corrupt row header is reported as corruption, not as an I/O error', () => {
+  const rowAt = keyOffsets(rowPages)[30] ?? 0;
+  const key = image.toString('latin1', rowAt, rowAt + (keys[0]?.length ?? 0));
+  const outcomes = new Set<string>();
+  for (let bit = 0; bit < 8 * 14; bit += 1) {
+    flip(rowAt - 1 - (bit >> 3), 1 << (bit & 7));
+    const table = new TableFile(file, { newStoreId: '', limits: defaultLimits });
+    for (const partition of partitions) {
+      table.reader.get(partition, bytesOf(key));
+      countSnapshotRows(table, partition);
+    }
+    outcomes.add(scrubOnePass(table).length > 0 ? 'reported' : 'harmless');
+    table.close();
+  }
+  expect(outcomes).toContain('reported');
+});
+
+it('the scrub reports a wrong hash of an idempotency key', () => {
+  const table = new TableFile(file, { newStoreId: '', limits: defaultLimits });
+  table.apply([{ partition: 2, entries: [entry(5, keys.length + 1, { idempotencyKey: 'id' })] }]);
+  expect(scrubOnePass(table)).toEqual([]);
+  table.database.exec("UPDATE reply_blocks SET hashes = x'00000000'");
+  expect(scrubOnePass(table)).toEqual([2]);
+  table.close();
+});
+
+it('the scrub reports a job that the index of ready jobs lacks', () => {
+  const id = '0000000000000002.8o7i83';
+  let table = new TableFile(file, { newStoreId: '', limits: defaultLimits });
+  table.apply([{ partition: 2, entries: [entry(5, keys.length + 1, { key: `{q}/${id}` })] }]);
+  expect(scrubOnePass(table)).toEqual([]);
+  const page = table.database.prepare("SELECT pageno FROM dbstat WHERE name = 'ready_jobs'").pluck().get();
+  table.close();
+  image = readFileSync(file);
+  flip(image.indexOf(`{q}/${id}`, (Number(page) - 1) * image.readUInt16BE(16)) + 1, 2);
+  table = new TableFile(file, { newStoreId: '', limits: defaultLimits });
+  expect(scrubOnePass(table)).toEqual([2]);
+  table.close();
 });
