@@ -125,9 +125,9 @@ export interface KeyValueTable {
   /**
    * Looks up the stored result of an earlier write, so that a retry of that write is not applied twice.
    * `recordId` is derived from the write's idempotency key and the key that it wrote. Returns the latest
-   * matching record, or null if there is none.
+   * matching record, null if there is none, or `'corrupt'` if the partition's records fail verification.
    */
-  getIdempotencyRecord(partition: number, recordId: string): IdempotencyRecord | null;
+  getIdempotencyRecord(partition: number, recordId: string): IdempotencyRecord | null | 'corrupt';
   /**
    * Applies committed log entries to the key-value table. `done` receives `'applied'` once the changes are
    * visible to reads, which is before they are synced to disk. It receives `'full'` if nothing was applied

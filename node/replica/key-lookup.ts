@@ -17,8 +17,10 @@ import type { LoadedReadSet } from '../../core/replication/primary/latest-state.
 import { partitionOf } from '../../core/ring/hash.js';
 import type { ReplicaStateMachine } from '../../core/replication/replica-state-machine.js';
 import { latestUnappliedSeq } from '../../core/replication/state/leader.js';
-import type { KeyValueTable } from '../ports.js';
+import type { IdempotencyLookup } from '../../core/replication/primary/idempotency.js';
+import type { IdempotencyRecord, KeyValueTable } from '../ports.js';
 import { scanDeadlines, type DeadlineScan } from '../../core/replication/primary/deadline-scan.js';
+import { idempotencyRecordIdOf } from './idempotency-record-id.js';
 import { readQueues } from './queue-lookup.js';
 
 /**
@@ -77,6 +79,20 @@ export class KeyLookup {
     if (found !== 'corrupt') return found ? placeholderVersion : null;
     this.foundCorruption(partition);
     return found;
+  }
+
+  /** Looks up the stored result of an earlier attempt of a write. Returns null if it has no idempotency key. */
+  idempotency(partition: number, operation: WriteOperation): IdempotencyLookup | null | 'corrupt' {
+    if (operation.idempotencyKey === '') return null;
+    const recordId = idempotencyRecordIdOf(operation);
+    const reply = this.idempotencyRecord(partition, recordId);
+    return reply === 'corrupt' ? reply : { recordId, reply };
+  }
+
+  idempotencyRecord(partition: number, recordId: string): IdempotencyRecord | null | 'corrupt' {
+    const record = this.table.getIdempotencyRecord(partition, recordId);
+    if (record === 'corrupt') this.foundCorruption(partition);
+    return record;
   }
 
   /** Reads a key range from the table. If that fails, reports and returns the corrupt partitions. */

@@ -5,8 +5,6 @@ import {
   malformedTransaction,
   type TransactionHost,
 } from '../../core/replication/transactions/transaction-runtime.js';
-import type { KeyValueTable } from '../ports.js';
-import { lookUpIdempotency } from './idempotency-lookup.js';
 import type { KeyLookup } from './key-lookup.js';
 import { unpackRows, type RangeRow } from '../../core/protocol/wire/packed-rows.js';
 import { buildRangeQuery } from '../../core/protocol/model/range-query.js';
@@ -18,7 +16,6 @@ const pageRows = 1_000;
 
 /** @param lookup - Returns the worker's key lookup, which is created after the state machine. */
 export function createTransactionHost(
-  table: KeyValueTable,
   lookup: () => KeyLookup,
   resume: TransactionHost['resume'],
   memory: TransactionHost['memory'],
@@ -31,11 +28,12 @@ export function createTransactionHost(
       if (valueBytesMax < Infinity && lookup().returnedBytes(partition, operation) > valueBytesMax)
         return 'large';
       const rows = lookup().transactionRows(partition, operation);
-      if (rows === 'corrupt') return corruptRow;
+      const idempotency = lookup().idempotency(partition, operation);
+      if (rows === 'corrupt' || idempotency === 'corrupt') return corruptRow;
       if (rows === null) return malformedTransaction;
-      return { version: null, idempotency: lookUpIdempotency(table, partition, operation), rows };
+      return { version: null, idempotency, rows };
     },
-    findIdempotencyRecord: (partition, recordId) => table.getIdempotencyRecord(partition, recordId),
+    findIdempotencyRecord: (partition, recordId) => lookup().idempotencyRecord(partition, recordId),
     readAll: (partition, range) => readAll(lookup(), partition, range),
   };
 }

@@ -45,7 +45,6 @@ import type { OpenTransactions } from '../../core/replication/transactions/trans
 import { CheckpointScheduler } from './checkpoint-scheduler.js';
 import { ControllerRelay } from './controller-relay.js';
 import { EffectRunner } from './effect-runner.js';
-import { lookUpIdempotency } from './idempotency-lookup.js';
 import type { LocalReplicas, WorkerNetworkHandlers, WorkerOptions } from '../ports.js';
 import { KeyLookup } from './key-lookup.js';
 import { EventLoopBudget } from '../cluster/event-loop-budget.js';
@@ -98,7 +97,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     };
     this.machine = new ReplicaStateMachine({
       ...options,
-      transactionHost: createTransactionHost(options.table, () => this.lookup, resume, this.memory),
+      transactionHost: createTransactionHost(() => this.lookup, resume, this.memory),
       stats: this.stats,
       position: () => options.log.position,
       heldAccess: options.access?.stored,
@@ -301,10 +300,12 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     // Such a write may load a value that it does not return.
     if (operation.headOnly === true && this.mustWaitToLoad(partition, operation.key))
       return this.waitToLoad(() => this.write(partition, epoch, operation, done), done);
-    if (operation.type === 'transaction') return this.transact(partition, epoch, operation, done);
+    const idempotency = this.lookup.idempotency(partition, operation);
+    if (idempotency === 'corrupt') return done(corruptRow);
+    if (operation.type === 'transaction')
+      return this.transact(partition, epoch, operation, idempotency, done);
     const version = this.lookup.version(partition, operation);
     if (version === 'corrupt') return done(corruptRow);
-    const idempotency = lookUpIdempotency(this.options.table, partition, operation);
     const stored: StoredWriteState = { version, idempotency };
     this.run(this.machine.write(this.readClocks(), partition, epoch, operation, stored, done));
   }
@@ -326,9 +327,9 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     partition: number,
     epoch: number,
     operation: WriteOperation,
+    idempotency: StoredWriteState['idempotency'],
     respond: WriteCallback,
   ): void {
-    const idempotency = lookUpIdempotency(this.options.table, partition, operation);
     const isCrossPartition = operation.isCrossPartition === true;
     if (!isCrossPartition && this.lookup.isTooLarge(partition, operation))
       return respond(idempotency?.reply ? tooLargeToReplay : tooLargeOutcome);

@@ -88,6 +88,16 @@ export function decodeStoredRows<T>(decode: () => T): T {
   }
 }
 
+/** Returns the result of `read`, or `corrupt` if it finds corruption in the table file. @throws StorageError */
+export function catchCorruption<T>(read: () => T): T | 'corrupt' {
+  try {
+    return read();
+  } catch (error) {
+    if (isCorruptionError(error)) return 'corrupt';
+    throw toStorageError('cannot read the table file', error);
+  }
+}
+
 export function describeError(error: unknown): string {
   const code = sqliteErrorCode(error);
   const hasMessage = typeof error === 'object' && error !== null && 'message' in error;

@@ -128,7 +128,7 @@ export class TableStore implements KeyValueTable {
     return this.reader.readJobs(partition, read);
   }
 
-  getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
+  getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null | 'corrupt' {
     this.transaction.begin();
     return this.reader.getIdempotencyRecord(partition, idempotencyKey);
   }

@@ -4,7 +4,7 @@
  */
 import { defaultLimits, type Limits } from '../../core/limits.js';
 import type { WriteOperation } from '../../core/protocol/model/operation.js';
-import { idempotencyRecordIdOf } from '../../node/replica/idempotency-lookup.js';
+import { idempotencyRecordIdOf } from '../../node/replica/idempotency-record-id.js';
 import type { World } from './world.js';
 
 const pollIntervalMs = 50;

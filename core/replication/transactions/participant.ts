@@ -271,6 +271,8 @@ export class Participant {
     runtime.read(
       (host) => host.findIdempotencyRecord(partition, recordId),
       (record) => {
+        // The resolve is repeated until another replica has taken over.
+        if (record === 'corrupt') return;
         const seq = leader.idempotency.get(recordId);
         const entry = seq === undefined ? undefined : replica.log.entryAt(seq);
         const version =

@@ -45,7 +45,7 @@ export interface TransactionHost {
   resume(run: () => void): void;
   /** Loads the rows for `operation.transaction`, unless its result could exceed `valueBytesMax`. */
   loadPart(partition: number, operation: WriteOperation, valueBytesMax: number): LoadedPart;
-  findIdempotencyRecord(partition: number, recordId: string): IdempotencyRecord | null;
+  findIdempotencyRecord(partition: number, recordId: string): IdempotencyRecord | null | 'corrupt';
   /** Returns all table rows in a range, with their values. */
   readAll(partition: number, range: KeyRange): RangeRow[] | 'corrupt';
 }

@@ -16,7 +16,7 @@ import {
   toStorageError,
 } from '../../storage/storage-error.js';
 import { prepareKeyIndexCheck } from '../../storage/table/key-index-check.js';
-import { parseIdempotencyBlock, type IdempotencyRow } from '../../storage/table/idempotency-blocks.js';
+import { readAllIdempotencyRecords } from '../../storage/table/idempotency-blocks.js';
 import { DataFileBuilder, type CompressedBackupFile } from '../data-file-builder.js';
 import { runThrottled } from './cpu-throttle.js';
 import { BulkRowReader, rowReadBatchBytes } from '../../../backup/format/bulk-row-reader.js';
@@ -40,8 +40,6 @@ export interface DumpedPartition {
   afterSeq: number;
 }
 
-type BlockColumns = [lastSeq: number, records: string, checksum: number];
-
 const cacheKibibytes = 8_192;
 
 // Table names without a schema refer to the new file's temporary tables.
@@ -52,12 +50,6 @@ const copySql = `INSERT INTO rows (key, value, checksum, ${headColumnsSql})
   WHERE slot = ? AND key > ? ORDER BY key LIMIT ?`;
 const replicaSql = 'SELECT slot, applied_seq, applied_log_time FROM main.replicas WHERE partition = ?';
 const lastKeySql = 'SELECT key FROM rows WHERE id = ?';
-/**
- * SQL that selects the next block of idempotency records. Blocks are read one at a time, because the
- * transaction results in them can make them large.
- */
-const nextBlockSql = `SELECT last_seq, replies, checksum FROM main.reply_blocks
-  WHERE slot = ? AND last_seq > ? ORDER BY last_seq LIMIT 1`;
 
 /**
  * Yields the backup files of a partition in key order.
@@ -106,7 +98,7 @@ async function readPart(
     const [slot, seq, logTime] = replica.get(partition) ?? [0, 0, 0];
     if (seq < afterSeq) throw new StorageError(`partition ${partition} was removed from this worker`);
     database.prepare('INSERT INTO about VALUES (?, ?, ?, ?, ?)').run(partition, part, epoch, seq, logTime);
-    if (part === 1) copyIdempotencyRecords(partition, slot, database);
+    if (part === 1) copyIdempotencyRecords(partition, database);
     const copySlice = createSliceCopier(partition, slot, file);
     let lastKey: Uint8Array | null = after;
     while (lastKey !== null && !file.isFull) {
@@ -156,23 +148,12 @@ function createSliceCopier(partition: number, slot: number, file: DataFileBuilde
   };
 }
 
-function copyIdempotencyRecords(partition: number, slot: number, table: Database.Database): void {
+function copyIdempotencyRecords(partition: number, table: Database.Database): void {
   const insert = table.prepare('INSERT OR IGNORE INTO replies VALUES (?, ?, ?, ?, ?, ?, ?)');
-  const next = table.prepare<[number, number], BlockColumns>(nextBlockSql).raw();
-  for (let block = next.get(slot, -1); block !== undefined; block = next.get(slot, block[0])) {
-    for (const record of parseBlockOrThrow(partition, block)) {
-      const { seq, epoch, idempotencyKey, kind, created, logTime, result } = record;
+  for (const block of readAllIdempotencyRecords(table, partition)) {
+    for (const { seq, epoch, idempotencyKey, kind, created, logTime, result } of block) {
       const packed = result === undefined ? null : Buffer.from(result, 'latin1');
       insert.run(seq, epoch, idempotencyKey, kind, created ? 1 : 0, logTime, packed);
     }
-  }
-}
-
-function parseBlockOrThrow(partition: number, block: BlockColumns): IdempotencyRow[] {
-  try {
-    return parseIdempotencyBlock(partition, ...block);
-  } catch (error) {
-    if (error instanceof StorageError) throw new CorruptPartitionError(error.message);
-    throw error;
   }
 }

@@ -6,13 +6,42 @@
  * A block is stored as JSON, so that it can be inspected manually or through the SQL view
  * `remembered_replies`. The row also contains the hashes of the block's idempotency keys. A primary keeps
  * only those hashes in memory (see `idempotency-index.ts`).
+ *
+ * An overlooked record would let a retry be applied twice, so readers do not trust SQLite's pages or indexes. A
+ * block's header and its records each have a checksum, and the records that a reader finds must add up to the count
+ * in the partition's row of `replicas`. Every mismatch throws an error that satisfies `isCorruptionError`.
  */
+import type Database from 'better-sqlite3';
 import { crc32 } from 'node:zlib';
 import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
-import { StorageError } from '../storage-error.js';
+import { corruptionError, decodeStoredRows } from '../storage-error.js';
 import type { StoredIdempotencyRecord } from '../../../platform/row-checksum.js';
 
 export type IdempotencyRow = Omit<StoredIdempotencyRecord, 'checksum'>;
+
+/** The part of a block that lookups and eviction read without loading its records. */
+export interface BlockHeader {
+  /** Log position of the last record. */
+  lastSeq: number;
+  /** Log time of the last record, in milliseconds. */
+  logTime: number;
+  /** One hash per record. See {@link hashIdempotencyRecordId}. */
+  hashes: Int32Array;
+}
+
+/** SQL that selects {@link HeaderColumns} from `reply_blocks`. */
+export const headerColumnsSql = 'last_seq, log_time, hashes, header_checksum';
+export type HeaderColumns = [lastSeq: number, logTime: number, hashes: Uint8Array, checksum: number];
+
+/** SQL that selects {@link RecordColumns} from `reply_blocks`. */
+export const recordColumnsSql = 'last_seq, replies, checksum';
+export type RecordColumns = [lastSeq: number, json: string, checksum: number];
+
+/** SQL that selects the slot of a partition and the number of its records. */
+export const recordCountSql = 'SELECT slot, reply_count FROM main.replicas WHERE partition = ?';
+
+const nextBlockSql = `SELECT ${recordColumnsSql} FROM main.reply_blocks
+  WHERE slot = ? AND last_seq > ? ORDER BY last_seq LIMIT 1`;
 
 type BlockFields = [
   idempotencyKey: string,
@@ -34,28 +63,32 @@ export function hashIdempotencyRecordId(recordId: string): number {
   return crc32(idempotencyLookupId(recordId)) | 0;
 }
 
-/**
- * Computes the checksum of a block of idempotency records. It includes the partition and log position, so
- * that a misplaced block is detected.
- */
-function blockChecksum(partition: number, lastSeq: number, records: string): number {
-  return crc32(records, crc32(`${partition} ${lastSeq}`));
+/** Returns the checksum of a part of a block. It includes the position, so that a misplaced block is detected. */
+function blockChecksum(position: readonly number[], content: string | Uint8Array): number {
+  return decodeStoredRows(() => crc32(content, crc32(position.join(' '))));
 }
 
-/**
- * Verifies the checksum of a stored block of idempotency records, and decodes the records.
- * @throws StorageError if the block is corrupt. Ignoring its records instead could cause a retried write to
- *   be applied twice.
- */
-export function parseIdempotencyBlock(
+/** Throws a corruption error unless `isIntact`. */
+export function assertIntactRecords(isIntact: boolean, partition: number): asserts isIntact {
+  if (!isIntact) throw corruptionError(`idempotency records of partition ${partition} are corrupt`);
+}
+
+/** Verifies and decodes the header of a stored block. */
+export function parseBlockHeader(
   partition: number,
-  lastSeq: number,
-  records: string,
-  checksum: number,
+  [lastSeq, logTime, hashes, checksum]: HeaderColumns,
+): BlockHeader {
+  assertIntactRecords(blockChecksum([partition, lastSeq, logTime], hashes) === checksum, partition);
+  return { lastSeq, logTime, hashes: new Int32Array(new Uint8Array(hashes).buffer) };
+}
+
+/** Verifies and decodes the records of a stored block. */
+export function parseBlockRecords(
+  partition: number,
+  [lastSeq, json, checksum]: RecordColumns,
 ): IdempotencyRow[] {
-  if (blockChecksum(partition, lastSeq, records) !== checksum)
-    throw new StorageError(`idempotency records of partition ${partition} are corrupt in the table`);
-  return (JSON.parse(records) as BlockFields[]).map(
+  assertIntactRecords(blockChecksum([partition, lastSeq], json) === checksum, partition);
+  return (JSON.parse(json) as BlockFields[]).map(
     ([idempotencyKey, epoch, seq, kind, created, logTime, result]) => {
       const record = { idempotencyKey, epoch, seq, kind, created: created === 1, logTime };
       return result === undefined
@@ -65,25 +98,34 @@ export function parseIdempotencyBlock(
   );
 }
 
-/** Verifies the checksum of a stored block, and its hashes, which the checksum does not cover. */
-export function isIntactIdempotencyBlock(
+/**
+ * Yields all records of a partition in log order, one block at a time, because transaction results can make the
+ * blocks large. `database` must stay in one read transaction until the last record has been read.
+ */
+export function* readAllIdempotencyRecords(
+  database: Database.Database,
   partition: number,
-  lastSeq: number,
-  records: string,
-  checksum: number,
-  hashes: Uint8Array,
-): boolean {
-  if (blockChecksum(partition, lastSeq, records) !== checksum) return false;
-  const expected = Int32Array.from(JSON.parse(records) as BlockFields[], ([id]) =>
-    hashIdempotencyRecordId(id),
-  );
-  return Buffer.from(expected.buffer).equals(hashes);
+): Generator<IdempotencyRow[], void> {
+  const [slot, expected] = database
+    .prepare<[number], [number, number]>(recordCountSql)
+    .raw()
+    .get(partition) ?? [0, 0];
+  const next = database.prepare<[number, number], RecordColumns>(nextBlockSql).raw();
+  let count = 0;
+  for (let block = next.get(slot, 0); block !== undefined; block = next.get(slot, block[0])) {
+    const records = parseBlockRecords(partition, block);
+    count += records.length;
+    // A corrupt index can return a block repeatedly.
+    if (count > expected) break;
+    yield records;
+  }
+  assertIntactRecords(count === expected, partition);
 }
 
-/** Encodes idempotency records as a block. `lastSeq` is the log position of the last record. */
+/** Encodes idempotency records as the columns of a block. `last` is the last of them. */
 export function encodeIdempotencyBlock(
   partition: number,
-  lastSeq: number,
+  last: IdempotencyRow,
   records: readonly IdempotencyRow[],
 ) {
   const hashes = new Int32Array(records.length);
@@ -94,6 +136,12 @@ export function encodeIdempotencyBlock(
     if (result !== undefined) row.push(Buffer.from(result, 'latin1').toString('base64'));
     return row;
   });
-  const text = JSON.stringify(fields);
-  return { hashes: new Uint8Array(hashes.buffer), text, checksum: blockChecksum(partition, lastSeq, text) };
+  const json = JSON.stringify(fields);
+  const hashBytes = new Uint8Array(hashes.buffer);
+  return {
+    hashes: hashBytes,
+    headerChecksum: blockChecksum([partition, last.seq, last.logTime], hashBytes),
+    json,
+    checksum: blockChecksum([partition, last.seq], json),
+  };
 }

@@ -9,7 +9,18 @@
 import type Database from 'better-sqlite3';
 import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
 import type { IdempotencyRecord } from '../../ports.js';
-import { hashIdempotencyRecordId, parseIdempotencyBlock } from './idempotency-blocks.js';
+import {
+  assertIntactRecords,
+  hashIdempotencyRecordId,
+  headerColumnsSql,
+  parseBlockHeader,
+  parseBlockRecords,
+  recordColumnsSql,
+  recordCountSql,
+  type BlockHeader,
+  type HeaderColumns,
+  type RecordColumns,
+} from './idempotency-blocks.js';
 
 interface PartitionIndex {
   /** ID under which the table file stores the partition's rows, or 0 if it has none. */
@@ -19,8 +30,10 @@ interface PartitionIndex {
    * occurred since, the index must be updated before it is used.
    */
   upToDateAt: number;
-  /** The indexed blocks of idempotency records, in log order. `lastSeq` is a block's last log position. */
-  blocks: { lastSeq: number; hashes: Int32Array }[];
+  /** The indexed blocks of idempotency records, in log order. */
+  blocks: BlockHeader[];
+  /** The number of records in `blocks`. */
+  recordCount: number;
   /**
    * Maps the hash of an idempotency key to the blocks that contain that hash, each identified by its
    * `lastSeq`. There is almost always just one block.
@@ -34,26 +47,24 @@ interface PartitionIndex {
  */
 const maxIdleChanges = 256;
 
-const slotSql = 'SELECT slot FROM replicas WHERE partition = ?';
-const newerSql =
-  'SELECT last_seq, hashes FROM reply_blocks WHERE slot = ? AND last_seq > ? ORDER BY last_seq';
+const newerSql = `SELECT ${headerColumnsSql} FROM reply_blocks WHERE slot = ? AND last_seq > ? ORDER BY last_seq`;
 const oldestSql = 'SELECT min(last_seq) FROM reply_blocks WHERE slot = ?';
-const blockSql = 'SELECT replies, checksum FROM reply_blocks WHERE slot = ? AND last_seq = ?';
+const blockSql = `SELECT ${recordColumnsSql} FROM reply_blocks WHERE slot = ? AND last_seq = ?`;
 
 /** Looks up the idempotency record of a request. */
 export class IdempotencyReader {
   private readonly partitions = new Map<number, PartitionIndex>();
   private changes = 1;
-  private readonly slotStatement;
+  private readonly countStatement;
   private readonly newerStatement;
   private readonly oldestStatement;
   private readonly blockStatement;
 
   constructor(database: Database.Database) {
-    this.slotStatement = database.prepare<[number], number>(slotSql).pluck();
-    this.newerStatement = database.prepare<[number, number], [number, Uint8Array]>(newerSql).raw();
+    this.countStatement = database.prepare<[number], [slot: number, count: number]>(recordCountSql).raw();
+    this.newerStatement = database.prepare<[number, number], HeaderColumns>(newerSql).raw();
     this.oldestStatement = database.prepare<[number], number | null>(oldestSql).pluck();
-    this.blockStatement = database.prepare<[number, number], [string, number]>(blockSql).raw();
+    this.blockStatement = database.prepare<[number, number], RecordColumns>(blockSql).raw();
   }
 
   /** Marks the in-memory indexes as outdated. Call it after each write to the table file. */
@@ -69,16 +80,20 @@ export class IdempotencyReader {
    * latest matching record, or null if there is none. Two IDs match if `idempotencyLookupId` returns the same
    * value for both.
    *
-   * @throws StorageError if the record is corrupt. Returning null instead would make a retry look like a new
-   *   write, which would be applied twice.
+   * @throws An error that satisfies `isCorruptionError` if the record is corrupt or may have been overlooked.
    */
   get(partition: number, recordId: string): IdempotencyRecord | null {
     const scope = idempotencyLookupId(recordId);
-    const { slot, blocksByHash } = this.refresh(partition);
+    const hash = hashIdempotencyRecordId(scope);
+    const known = this.partitions.get(partition);
+    if (known?.upToDateAt === this.changes && !known.blocksByHash.has(hash)) return null;
+    // An eviction is visible before the writer thread reports it, and must not look like a lost block.
+    const { slot, blocksByHash } = this.update(partition);
     // If a key has two records, the later one applies. The earlier one belongs to an expired request.
-    for (const lastSeq of blocksOf(blocksByHash, hashIdempotencyRecordId(scope)).toReversed()) {
+    for (const lastSeq of blocksOf(blocksByHash, hash).toReversed()) {
       const block = this.blockStatement.get(slot, lastSeq);
-      const records = block === undefined ? [] : parseIdempotencyBlock(partition, lastSeq, ...block);
+      assertIntactRecords(block?.[0] === lastSeq, partition);
+      const records = parseBlockRecords(partition, block);
       const record = records.findLast((candidate) => idempotencyLookupId(candidate.idempotencyKey) === scope);
       if (record === undefined) continue;
       const { idempotencyKey, epoch, seq, created, kind, result } = record;
@@ -88,28 +103,33 @@ export class IdempotencyReader {
     return null;
   }
 
-  private refresh(partition: number): PartitionIndex {
+  private update(partition: number): PartitionIndex {
+    const [slot, expected] = this.countStatement.get(partition) ?? [0, 0];
     const known = this.partitions.get(partition);
-    if (known?.upToDateAt === this.changes) return known;
-    const slot = this.slotStatement.get(partition) ?? 0;
-    const index = known?.slot === slot ? known : { slot, upToDateAt: 0, blocks: [], blocksByHash: new Map() };
-    this.update(index);
-    this.partitions.set(partition, index);
-    return index;
-  }
-
-  private update(index: PartitionIndex): void {
-    const { slot, blocks, blocksByHash } = index;
-    index.upToDateAt = this.changes;
-    for (const [lastSeq, bytes] of this.newerStatement.all(slot, blocks.at(-1)?.lastSeq ?? 0)) {
-      const hashes = new Int32Array(new Uint8Array(bytes).buffer);
-      blocks.push({ lastSeq, hashes });
-      for (const hash of hashes) addBlock(blocksByHash, hash, lastSeq);
+    const index: PartitionIndex =
+      known?.slot === slot
+        ? known
+        : { slot, upToDateAt: 0, blocks: [], recordCount: 0, blocksByHash: new Map() };
+    const { blocks, blocksByHash } = index;
+    // An index that fails verification must not be used again.
+    this.partitions.delete(partition);
+    for (const columns of this.newerStatement.all(slot, blocks.at(-1)?.lastSeq ?? 0)) {
+      const header = parseBlockHeader(partition, columns);
+      assertIntactRecords(header.lastSeq > (blocks.at(-1)?.lastSeq ?? 0), partition);
+      blocks.push(header);
+      index.recordCount += header.hashes.length;
+      for (const hash of header.hashes) addBlock(blocksByHash, hash, header.lastSeq);
     }
     const oldest = this.oldestStatement.get(slot) ?? Infinity;
     const evicted = blocks.findIndex(({ lastSeq }) => lastSeq >= oldest);
-    for (const { lastSeq, hashes } of blocks.splice(0, evicted < 0 ? blocks.length : evicted))
+    for (const { lastSeq, hashes } of blocks.splice(0, evicted < 0 ? blocks.length : evicted)) {
+      index.recordCount -= hashes.length;
       for (const hash of hashes) removeBlock(blocksByHash, hash, lastSeq);
+    }
+    assertIntactRecords(index.recordCount === expected, partition);
+    index.upToDateAt = this.changes;
+    this.partitions.set(partition, index);
+    return index;
   }
 }
 

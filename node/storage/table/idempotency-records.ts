@@ -11,7 +11,13 @@ import {
   idempotencyRetentionMs,
   type IdempotencyLimits,
 } from '../../../core/replication/state/partition-clock.js';
-import { encodeIdempotencyBlock, type IdempotencyRow } from './idempotency-blocks.js';
+import {
+  encodeIdempotencyBlock,
+  headerColumnsSql,
+  parseBlockHeader,
+  type HeaderColumns,
+  type IdempotencyRow,
+} from './idempotency-blocks.js';
 import type { TableReplica, StagedSnapshot } from './table-slots.js';
 
 /**
@@ -58,13 +64,13 @@ export class IdempotencyRecords {
     database: Database.Database,
     private readonly limits: IdempotencyLimits,
   ) {
-    this.insert = database.prepare<[number, number, number, number, Uint8Array, string, number]>(
-      `INSERT OR REPLACE INTO reply_blocks (slot, last_seq, log_time, reply_count, hashes, replies, checksum)
+    this.insert = database.prepare<[number, ...HeaderColumns, string, number]>(
+      `INSERT OR REPLACE INTO reply_blocks (slot, ${headerColumnsSql}, replies, checksum)
        VALUES (?, ?, ?, ?, ?, ?, ?)`,
     );
     this.selectOldest = database
-      .prepare<[number], [id: number, logTime: number, count: number]>(
-        'SELECT id, log_time, reply_count FROM reply_blocks WHERE slot = ? ORDER BY last_seq LIMIT 1',
+      .prepare<[number], [id: number, ...HeaderColumns]>(
+        `SELECT id, ${headerColumnsSql} FROM reply_blocks WHERE slot = ? ORDER BY last_seq LIMIT 1`,
       )
       .raw();
     const remove = (condition: string) =>
@@ -98,9 +104,9 @@ export class IdempotencyRecords {
   private addBlock(owner: TableReplica | StagedSnapshot, records: readonly IdempotencyRow[]): void {
     const last = records.at(-1);
     if (last === undefined) return;
-    const { hashes, text, checksum } = encodeIdempotencyBlock(owner.partition, last.seq, records);
-    this.insert.run(owner.slot, last.seq, last.logTime, records.length, hashes, text, checksum);
-    this.knownBytes += hashes.length + text.length;
+    const { hashes, headerChecksum, json, checksum } = encodeIdempotencyBlock(owner.partition, last, records);
+    this.insert.run(owner.slot, last.seq, last.logTime, hashes, headerChecksum, json, checksum);
+    this.knownBytes += hashes.length + json.length;
     owner.idempotencyCount += records.length;
   }
 
@@ -124,13 +130,14 @@ export class IdempotencyRecords {
     if (!this.isDue(replica, now, partitionCount)) return;
     const { partition, slot } = replica;
     for (let block = this.selectOldest.get(slot); block !== undefined; block = this.selectOldest.get(slot)) {
-      const [id, logTime, count] = block;
+      const [id, ...header] = block;
+      const { logTime, hashes } = parseBlockHeader(partition, header);
       this.oldest.set(partition, logTime);
       // The rank of the block's newest record. The partition's newest record has rank 1.
-      const rank = replica.idempotencyCount - count + 1;
+      const rank = replica.idempotencyCount - hashes.length + 1;
       if (now - logTime <= idempotencyRetentionMs(rank, this.limits, partitionCount)) return;
       this.knownBytes -= this.remove.get(id) ?? 0;
-      replica.idempotencyCount -= count;
+      replica.idempotencyCount -= hashes.length;
     }
     this.oldest.delete(partition);
   }

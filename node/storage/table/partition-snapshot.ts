@@ -9,7 +9,7 @@
 import Database from 'better-sqlite3';
 import { Writer } from '../../../core/protocol/wire/wire.js';
 import { decodeStoredRows, toStorageError } from '../storage-error.js';
-import { parseIdempotencyBlock } from './idempotency-blocks.js';
+import { readAllIdempotencyRecords } from './idempotency-blocks.js';
 import { prepareKeyIndexCheck } from './key-index-check.js';
 import { snapshotRecordCodec, createLogTimestampRecord, toSnapshotRecord } from './snapshot-record.js';
 import { parseRowColumns, rowColumnsSql, type TableRowColumns } from './table-schema.js';
@@ -22,14 +22,12 @@ export interface SnapshotChunk {
 const replicaSql = 'SELECT slot, applied_seq, applied_log_time FROM replicas WHERE partition = ?';
 const rowsSql = `SELECT ${rowColumnsSql} FROM rows
   WHERE slot = ? AND key > ? ORDER BY key`;
-const blocksSql = `SELECT last_seq, replies, checksum FROM reply_blocks
-  WHERE slot = ? AND last_seq > ? ORDER BY last_seq`;
 
 export class PartitionSnapshotReader {
   readonly atSeq: number;
   private readonly connection: Database.Database;
   private readonly rowStatement;
-  private readonly blockStatement;
+  private readonly blocks;
   private readonly checkIndex;
   private readonly slot: number;
   private readonly logTime: number;
@@ -55,7 +53,7 @@ export class PartitionSnapshotReader {
     const replica = connection.prepare<[number], [number, number, number]>(replicaSql).raw().get(partition);
     [this.slot, this.atSeq, this.logTime] = replica ?? [0, 0, 0];
     this.rowStatement = connection.prepare<[number, Uint8Array], TableRowColumns>(rowsSql).raw();
-    this.blockStatement = connection.prepare<[number, number], [number, string, number]>(blocksSql).raw();
+    this.blocks = readAllIdempotencyRecords(connection, partition);
     this.checkIndex = prepareKeyIndexCheck(connection);
   }
 
@@ -94,11 +92,11 @@ export class PartitionSnapshotReader {
    * up first. Records are sent individually, so that the receiver does not depend on the storage format.
    */
   private readIdempotencyRecords(writer: Writer, maxBytes: number): boolean {
-    const blocks = this.blockStatement.iterate(this.slot, this.lastRecordSeq);
-    for (const [lastSeq, text, storedChecksum] of blocks) {
-      for (const record of parseIdempotencyBlock(this.partition, lastSeq, text, storedChecksum))
+    for (let next = this.blocks.next(); next.done !== true; next = this.blocks.next()) {
+      for (const record of next.value) {
         snapshotRecordCodec.write(writer, toSnapshotRecord(this.partition, record));
-      this.lastRecordSeq = lastSeq;
+        this.lastRecordSeq = record.seq;
+      }
       if (writer.at >= maxBytes) return false;
     }
     if (this.lastRecordSeq < this.atSeq)

@@ -6,7 +6,7 @@ import type Database from 'better-sqlite3';
 import type { Row } from '../../../core/protocol/model/operation.js';
 import type { PartitionRangeRead, TableRangeResult } from '../../../core/protocol/messages/range-read.js';
 import type { StoredJobs, IdempotencyRecord } from '../../ports.js';
-import { StorageError, decodeStoredRows, isCorruptionError, toStorageError } from '../storage-error.js';
+import { decodeStoredRows, catchCorruption } from '../storage-error.js';
 import { IdempotencyReader } from './idempotency-index.js';
 import { prepareKeyIndexCheck } from './key-index-check.js';
 import { ReplicaPositions } from './replica-positions.js';
@@ -120,28 +120,15 @@ export class TableReader {
   /**
    * Returns the stored result of the write with the given idempotency key, or null if there is none.
    *
-   * @throws StorageError if the file cannot be read or the record is corrupt. Returning null instead would
-   *   make a retry look like a new write, which would be applied twice.
+   * @throws StorageError if the file cannot be read.
    */
-  getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
-    const found = catchCorruption(() => this.idempotencyRecords.get(partition, idempotencyKey));
-    if (found === 'corrupt')
-      throw new StorageError(`an idempotency record of partition ${partition} is corrupt in the table`);
-    return found;
+  getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null | 'corrupt' {
+    return catchCorruption(() => this.idempotencyRecords.get(partition, idempotencyKey));
   }
 
   /** Invalidates caches. Call it after the table has been written to, before the next read. */
   changed(): void {
     this.idempotencyRecords.changed();
     this.positions.changed();
-  }
-}
-
-function catchCorruption<T>(read: () => T): T | 'corrupt' {
-  try {
-    return read();
-  } catch (error) {
-    if (isCorruptionError(error)) return 'corrupt';
-    throw toStorageError('cannot read the table file', error);
   }
 }

@@ -50,9 +50,9 @@ CREATE TABLE reply_blocks (
   -- Position and log time of the latest idempotency record in the block.
   last_seq INTEGER NOT NULL,
   log_time REAL NOT NULL,
-  reply_count INTEGER NOT NULL,
   -- A four-byte hash of each idempotency key.
   hashes BLOB NOT NULL,
+  header_checksum INTEGER NOT NULL,
   replies TEXT NOT NULL,
   checksum INTEGER NOT NULL,
   UNIQUE (slot, last_seq)

@@ -3,22 +3,20 @@
  * checksum, and looks up every row in its indexes, because a corrupt index could hide an intact row.
  */
 import type Database from 'better-sqlite3';
-import { decodeStoredRows, isCorruptionError, toStorageError } from '../storage-error.js';
-import { isIntactIdempotencyBlock } from './idempotency-blocks.js';
+import { catchCorruption, decodeStoredRows, isCorruptionError, toStorageError } from '../storage-error.js';
+import {
+  headerColumnsSql,
+  parseBlockHeader,
+  parseBlockRecords,
+  type HeaderColumns,
+} from './idempotency-blocks.js';
 import { matchesJobIndex, prepareJobReads } from './job-index.js';
 import { isIntactRow } from '../../../platform/row-checksum.js';
 import { parseRowColumns, rowColumnsSql, type TableRowColumns } from './table-schema.js';
 
 /** The columns that the check reads for one row. `isIndexed` is 1 unless an index fails to find the row. */
 type ScrubColumns = [id: number, partition: number | null, isIndexed: number | null, ...row: TableRowColumns];
-type BlockColumns = [
-  id: number,
-  partition: number | null,
-  lastSeq: number,
-  json: string,
-  checksum: number,
-  hashes: Uint8Array,
-];
+type BlockColumns = [id: number, partition: number | null, json: string, checksum: number, ...HeaderColumns];
 
 const isFoundBy = (index: string, condition = 'TRUE') => `rows.id = (SELECT id FROM rows AS same
   INDEXED BY ${index} WHERE same.slot = rows.slot AND same.key = rows.key AND ${condition})`;
@@ -45,7 +43,7 @@ const minRowsPerSecond = 20;
 const maxRowsPerSecond = 200;
 
 const blocksSql = `
-SELECT found.id, replicas.partition, found.last_seq, found.replies, found.checksum, found.hashes
+SELECT found.id, replicas.partition, found.replies, found.checksum, ${headerColumnsSql}
 FROM (SELECT * FROM reply_blocks WHERE id > ? ORDER BY id LIMIT ?) AS found
 LEFT JOIN replicas ON replicas.slot = found.slot`;
 
@@ -142,10 +140,12 @@ export class TableScrubber {
   private stepBlocks(maxBlocks: number): Set<number | null> {
     const corrupt = new Set<number | null>();
     const blocks = this.blockStatement.all(this.lastId, maxBlocks);
-    for (const [id, partition, lastSeq, replies, checksum, hashes] of blocks) {
+    for (const [id, partition, json, checksum, ...header] of blocks) {
       this.lastId = id;
-      if (partition !== null && !isIntactIdempotencyBlock(partition, lastSeq, replies, checksum, hashes))
-        corrupt.add(partition);
+      if (partition === null) continue;
+      const parse = () =>
+        parseBlockRecords(partition, [parseBlockHeader(partition, header).lastSeq, json, checksum]);
+      if (catchCorruption(parse) === 'corrupt') corrupt.add(partition);
     }
     if (blocks.length < maxBlocks) {
       this.rounds += 1;

@@ -26,7 +26,7 @@ import { encodeLogEntryChanges } from '../../../core/protocol/wire/log-entry-cha
 import { decodeTransaction } from '../../../core/protocol/model/transaction.js';
 import type { RangeQuery, RangeResult } from '../../../core/protocol/model/range-query.js';
 import { scanHistory } from '../../../node/cluster/history/history-scan.js';
-import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
+import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-record-id.js';
 import { LocalRangePageReader } from '../../../node/cluster/coordinator/ranges/local-range-page-reader.js';
 import type { LocalReplicas, KvBackend, Watch, WatchRequest, WatchSink } from '../../../node/ports.js';
 import type { PartitionLogPositions } from '../../../node/cluster/watch/cursor.js';

@@ -99,7 +99,8 @@ describe('local store built from a backup', () => {
     expect(store.table.getIdempotencyRecord(2, 'once')).toMatchObject({
       version: { epoch, seq: 5 },
     });
-    const { result = '' } = store.table.getIdempotencyRecord(2, 'transaction') ?? {};
+    const record = store.table.getIdempotencyRecord(2, 'transaction');
+    const result = record === 'corrupt' ? '' : (record?.result ?? '');
     expect(decodeTransactionResult(Buffer.from(result, 'latin1'))).toEqual(response);
     await store.close();
   });

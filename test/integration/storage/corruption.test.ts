@@ -161,7 +161,7 @@ function checkTable(table: TableFile, partition: number, throughSeq: number): bo
     else judge([textOf(row.value), row.version], [textOf(expected.value), expected.version]);
     if (expected.idempotencyKey !== '') {
       const reply = table.reader.getIdempotencyRecord(partition, expected.idempotencyKey);
-      if (reply === null) intact = false;
+      if (reply === null || reply === 'corrupt') intact = false;
       else judge([reply.version, reply.idempotencyKey], [expected.version, expected.idempotencyKey]);
     }
   }

@@ -7,7 +7,7 @@ import {
   maxStoredResultBytes,
 } from '../../../core/protocol/wire/log-entry-changes.js';
 import { messageBytesMax } from '../../../core/protocol/wire/message-fields.js';
-import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
+import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-record-id.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { TableScrubber } from '../../../node/storage/table/table-scrub.js';
 import { put } from '../../unit/replication/sample-entries.js';
@@ -27,8 +27,9 @@ function keyed(seq: number, idempotencyKey: string, logTime = 5_000): Entry {
   return entry(5, seq, { idempotencyKey, logTime });
 }
 
-function seqOf(table: TableFile, idempotencyKey: string): number | null {
-  return table.reader.getIdempotencyRecord(1, idempotencyKey)?.version.seq ?? null;
+function seqOf(table: TableFile, idempotencyKey: string): number | null | 'corrupt' {
+  const record = table.reader.getIdempotencyRecord(1, idempotencyKey);
+  return record === 'corrupt' ? record : (record?.version.seq ?? null);
 }
 
 function blocksIn(table: TableFile): number {
@@ -114,7 +115,9 @@ describe('idempotency records (saved results of writes, stored on disk in blocks
     const idOf = (key: string, value: string) =>
       idempotencyRecordIdOf({ ...put(key), value: Buffer.from(value), idempotencyKey: 'i' });
     write(table, [keyed(1, idOf('a', '1')), keyed(2, idOf('b', '1')), keyed(3, 'i')]);
-    expect(table.reader.getIdempotencyRecord(1, idOf('a', '2'))?.idempotencyKey).toBe(idOf('a', '1'));
+    expect(table.reader.getIdempotencyRecord(1, idOf('a', '2'))).toMatchObject({
+      idempotencyKey: idOf('a', '1'),
+    });
     const ids = [idOf('a', '1'), idOf('b', '2'), idOf('c', '1'), 'i'];
     expect(ids.map((id) => seqOf(table, id))).toEqual([1, 2, null, 3]);
   });
@@ -170,7 +173,7 @@ describe('idempotency records (saved results of writes, stored on disk in blocks
     const table = open();
     write(table, [keyed(1, 'a')]);
     table.database.exec("UPDATE reply_blocks SET replies = replace(replies, '5000', '6000')");
-    expect(() => seqOf(table, 'a')).toThrow('corrupt');
+    expect(seqOf(table, 'a')).toBe('corrupt');
     const scrub = new TableScrubber(table.database);
     const found = new Set<number | null>();
     while (scrub.rounds === 0) for (const partition of scrub.step(100)) found.add(partition);

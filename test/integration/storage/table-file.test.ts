@@ -197,8 +197,8 @@ describe('TableFile', () => {
     target.apply([{ partition: 1, entries: [entry(5, 45, { logTime: 1_700_000_001_100 })] }]);
     expect([
       target.reader.getIdempotencyRecord(1, 'i1'),
-      target.reader.getIdempotencyRecord(1, 'i4')?.version.seq,
-    ]).toEqual([null, 44]);
+      target.reader.getIdempotencyRecord(1, 'i4'),
+    ]).toMatchObject([null, { version: { seq: 44 } }]);
   });
 
   it('provides a snapshot that excludes later writes, even for an empty partition', () => {
@@ -262,7 +262,7 @@ describe('TableFile', () => {
     }
     expect(valueOf(table, 1, 'key-2')).toBe('value-2');
     table.database.exec('UPDATE reply_blocks SET checksum = 8');
-    expect(() => table.reader.getIdempotencyRecord(1, 'i')).toThrow('corrupt');
+    expect(table.reader.getIdempotencyRecord(1, 'i')).toBe('corrupt');
   });
 
   it('rolls back when the disk is full, and continues when space is available', () => {

@@ -51,7 +51,7 @@ it('evicts idempotency records without a write, but not before their TTL', () =>
   expect(table.idempotencyBytes).toBe(0);
   table.apply(withResult(1));
   expect(cleanUp(table, 1 + limits.idempotencyTtlMs)).toBe(false);
-  expect(table.reader.getIdempotencyRecord(1, 'id-1')?.result).toBe('\0'.repeat(60_000));
+  expect(table.reader.getIdempotencyRecord(1, 'id-1')).toMatchObject({ result: '\0'.repeat(60_000) });
   expect(table.idempotencyBytes).toBeGreaterThan(60_000);
   expect(table.idempotencyBytes).toBeLessThan(90_000);
   expect(cleanUp(table, 2 + limits.idempotencyTtlMs)).toBe(true);

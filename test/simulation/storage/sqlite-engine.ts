@@ -115,7 +115,7 @@ export class SqliteEngine implements StorageEngine {
     return this.openTable().reader.has(partition, key);
   }
 
-  getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null {
+  getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null | 'corrupt' {
     return this.openTable().reader.getIdempotencyRecord(partition, idempotencyKey);
   }
 

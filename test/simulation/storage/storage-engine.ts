@@ -81,7 +81,7 @@ export interface StorageEngine {
   valueBytes(partition: number, key: Uint8Array): number;
   readJobs<T>(partition: number, read: (jobs: StoredJobs) => T): T | 'corrupt';
   readRange(partitions: readonly number[], read: PartitionRangeRead): TableRangeResult | 'corrupt';
-  getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null;
+  getIdempotencyRecord(partition: number, idempotencyKey: string): IdempotencyRecord | null | 'corrupt';
   apply(batches: { partition: number; entries: readonly Entry[] }[], dataFormat: number): void;
   checkpoint(): AppliedPosition[];
   openSnapshot(partition: number): { handle: number; atSeq: number };

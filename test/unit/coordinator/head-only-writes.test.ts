@@ -1,7 +1,7 @@
 /** Forwarding of writes whose results need no values. */
 import { expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
+import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-record-id.js';
 import { toStoreOperation } from '../../../node/service/store-operations.js';
 import { noWriteCondition } from '../../../node/service/write.js';
 import { buildRing } from '../../support/ring-builder.js';

@@ -5,7 +5,7 @@ import { conflictWithRejectedWrite } from '../../../core/protocol/model/idempote
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import type { TransactionOperation } from '../../../core/protocol/model/transaction-operations.js';
 import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
-import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-lookup.js';
+import { idempotencyRecordIdOf } from '../../../node/replica/idempotency-record-id.js';
 import { op } from '../../support/operations.js';
 import { put, ScriptedWorker } from './harness.js';
 

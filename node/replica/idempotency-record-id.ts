@@ -1,10 +1,8 @@
-/** Reads the idempotency record of a write from the table. */
+/** Derives the ID of a write's idempotency record. */
 import { Buffer } from 'node:buffer';
 import { createHash, hash } from 'node:crypto';
 import { buildIdempotencyRecordId } from '../../core/protocol/model/idempotency.js';
 import type { WriteOperation } from '../../core/protocol/model/operation.js';
-import type { IdempotencyLookup } from '../../core/replication/primary/idempotency.js';
-import type { KeyValueTable } from '../ports.js';
 
 /** Reusable buffer for hashing small inputs in one call, which is cheaper than creating a hash object. */
 const scratch = Buffer.allocUnsafeSlow(16 * 1024);
@@ -29,19 +27,4 @@ function sha256(text: string, arrays: readonly Uint8Array[]): string {
  */
 export function idempotencyRecordIdOf(operation: WriteOperation): string {
   return buildIdempotencyRecordId(operation, sha256);
-}
-
-/**
- * Looks up the stored result of an earlier attempt of a write, in order to detect a retry.
- *
- * @returns Null if the write has no idempotency key.
- */
-export function lookUpIdempotency(
-  table: Pick<KeyValueTable, 'getIdempotencyRecord'>,
-  partition: number,
-  operation: WriteOperation,
-): IdempotencyLookup | null {
-  if (operation.idempotencyKey === '') return null;
-  const recordId = idempotencyRecordIdOf(operation);
-  return { recordId, reply: table.getIdempotencyRecord(partition, recordId) };
 }
