@@ -149,11 +149,14 @@ export interface KeyValueTable {
    * number of the last log entry that it includes. Only a few snapshots may be open at a time.
    */
   openSnapshot(partition: number, done: (copy: { handle: number; atSeq: number }) => void): void;
-  /** Reads the next encoded rows of a snapshot, about `bytesMax` bytes. `last` is set on the final chunk. */
+  /**
+   * Reads the next encoded rows of a snapshot, about `bytesMax` bytes. `last` is set on the final chunk. If the
+   * result is `corrupt`, the table also reports the partition as corrupt.
+   */
   readSnapshot(
     handle: number,
     bytesMax: number,
-    done: (chunk: { rows: Uint8Array; last: boolean }) => void,
+    done: (chunk: { rows: Uint8Array; last: boolean } | 'corrupt') => void,
   ): void;
   closeSnapshot(handle: number): void;
 

@@ -370,11 +370,15 @@ export class ReplicaStateMachine {
    */
   foundCorruption(at: ClockReading, partition: number | null): ReplicaEffect[] {
     return this.step(at, () => {
+      this.context.stats.corruptions += 1;
       if (partition === null) return this.context.eligibility.recordDefect('its table file is corrupt');
       const replica = this.context.replicas.get(partition);
       if (replica === undefined || replica.corrupt || replica.tableBusy) return;
       replica.corrupt = true;
-      this.context.logEvent('table is corrupt; requesting a snapshot', { partition });
+      this.context.logEvent('table is corrupt; requesting a snapshot', {
+        event: 'corruption_detected',
+        partition,
+      });
       this.context.changed(replica);
       this.components.heartbeat.sendSoon();
     });

@@ -34,7 +34,7 @@ export interface OpenLocalStoreOptions extends LocalStoreIdentity {
    */
   onLocked?: (locked: LockedFile) => void;
   /**
-   * Called when the background integrity check (scrub) finds corruption in the table file. `partition` is the
+   * Called when the scrub, a write or a snapshot finds corruption in the table file. `partition` is the
    * partition with corrupt rows, or null if the structure of the SQLite file itself is corrupt.
    */
   onCorruption: (partition: number | null) => void;

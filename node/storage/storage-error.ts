@@ -93,7 +93,7 @@ export function catchCorruption<T>(read: () => T): T | 'corrupt' {
   try {
     return read();
   } catch (error) {
-    if (isCorruptionError(error)) return 'corrupt';
+    if (isCorruptionError(error instanceof StorageError ? error.cause : error)) return 'corrupt';
     throw toStorageError('cannot read the table file', error);
   }
 }

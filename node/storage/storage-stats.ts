@@ -4,7 +4,7 @@
  */
 import { batchSizeBuckets, BucketHistogram, latencyBuckets } from '../../core/histogram.js';
 
-const totalNames = ['scrubRows', 'scrubRounds', 'scrubLastWallMs', 'scrubCorruption', 'locked'] as const;
+const totalNames = ['scrubRows', 'scrubRounds', 'scrubLastWallMs', 'locked'] as const;
 type TotalName = (typeof totalNames)[number];
 
 export class StorageStats {

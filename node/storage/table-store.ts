@@ -180,8 +180,8 @@ export class TableStore implements KeyValueTable {
     this.thread.post({ type: 'openSnapshot', id, partition });
   }
 
-  readSnapshot(handle: number, maxBytes: number, done: (chunk: SnapshotChunk) => void): void {
-    const id = this.register('snapshotRead', ({ rows, last }) => done({ rows, last }));
+  readSnapshot(handle: number, maxBytes: number, done: (chunk: SnapshotChunk | 'corrupt') => void): void {
+    const id = this.register('snapshotRead', ({ chunk }) => done(chunk));
     this.thread.post({ type: 'readSnapshot', id, handle, maxBytes });
   }
 

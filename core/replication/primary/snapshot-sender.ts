@@ -101,11 +101,15 @@ export class SnapshotSender {
       type: 'readSnapshot',
       handle: snapshot.handle,
       bytesMax: Math.min(chunkBytes, this.context.limits.maxSyncBytes / 2),
-      done: ({ rows, last }) => {
+      done: (chunk) => {
         snapshot.reading = false;
         if (progress.snapshot !== snapshot) return;
+        if (chunk === 'corrupt') {
+          progress.snapshotDeclinedAt = this.context.now;
+          return this.end(progress);
+        }
         snapshot.chunk += 1;
-        Object.assign(snapshot, { rows, last, resent: 0, usedAt: this.context.now });
+        Object.assign(snapshot, { ...chunk, resent: 0, usedAt: this.context.now });
         if (snapshot.chunk >= progress.sentChunks) {
           progress.sentChunks = snapshot.chunk + 1;
           progress.sentSyncSeq = -1;

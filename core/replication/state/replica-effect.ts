@@ -48,7 +48,7 @@ export type ReplicaEffect =
       type: 'readSnapshot';
       handle: number;
       bytesMax: number;
-      done: (chunk: { rows: Uint8Array; last: boolean }) => void;
+      done: (chunk: { rows: Uint8Array; last: boolean } | 'corrupt') => void;
     }
   | { type: 'closeSnapshot'; handle: number }
   | {

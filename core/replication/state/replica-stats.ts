@@ -35,6 +35,7 @@ export class ReplicaStats {
   snapshotBytesReceived = 0;
   snapshotsInstalled = 0;
   snapshotsAborted = 0;
+  corruptions = 0;
   readonly operations = new OperationStats();
   readonly transactions = new TransactionStats();
   /** If true, write outcomes include their phase timestamps, for tracing. */

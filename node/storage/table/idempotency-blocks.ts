@@ -8,8 +8,9 @@
  * only those hashes in memory (see `idempotency-index.ts`).
  *
  * An overlooked record would let a retry be applied twice, so readers do not trust SQLite's pages or indexes. A
- * block's header and its records each have a checksum, and the records that a reader finds must add up to the count
- * in the partition's row of `replicas`. Every mismatch throws an error that satisfies `isCorruptionError`.
+ * block's header and its records each have a checksum. The header checksums of the blocks that a reader finds must
+ * add up, modulo 2^32, to the digest in the partition's row of `replicas`. Every mismatch throws an error that
+ * satisfies `isCorruptionError`.
  */
 import type Database from 'better-sqlite3';
 import { crc32 } from 'node:zlib';
@@ -27,6 +28,7 @@ export interface BlockHeader {
   logTime: number;
   /** One hash per record. See {@link hashIdempotencyRecordId}. */
   hashes: Int32Array;
+  checksum: number;
 }
 
 /** SQL that selects {@link HeaderColumns} from `reply_blocks`. */
@@ -37,10 +39,10 @@ export type HeaderColumns = [lastSeq: number, logTime: number, hashes: Uint8Arra
 export const recordColumnsSql = 'last_seq, replies, checksum';
 export type RecordColumns = [lastSeq: number, json: string, checksum: number];
 
-/** SQL that selects the slot of a partition and the number of its records. */
-export const recordCountSql = 'SELECT slot, reply_count FROM main.replicas WHERE partition = ?';
+/** SQL that selects the slot of a partition and the digest of its blocks. */
+export const digestSql = 'SELECT slot, reply_digest FROM main.replicas WHERE partition = ?';
 
-const nextBlockSql = `SELECT ${recordColumnsSql} FROM main.reply_blocks
+const nextBlockSql = `SELECT header_checksum, ${recordColumnsSql} FROM main.reply_blocks
   WHERE slot = ? AND last_seq > ? ORDER BY last_seq LIMIT 1`;
 
 type BlockFields = [
@@ -68,6 +70,11 @@ function blockChecksum(position: readonly number[], content: string | Uint8Array
   return decodeStoredRows(() => crc32(content, crc32(position.join(' '))));
 }
 
+/** Returns the digest after adding a block's header checksum, or a negated one to remove the block. */
+export function addToDigest(digest: number, checksum: number): number {
+  return (digest + checksum) >>> 0;
+}
+
 /** Throws a corruption error unless `isIntact`. */
 export function assertIntactRecords(isIntact: boolean, partition: number): asserts isIntact {
   if (!isIntact) throw corruptionError(`idempotency records of partition ${partition} are corrupt`);
@@ -79,7 +86,7 @@ export function parseBlockHeader(
   [lastSeq, logTime, hashes, checksum]: HeaderColumns,
 ): BlockHeader {
   assertIntactRecords(blockChecksum([partition, lastSeq, logTime], hashes) === checksum, partition);
-  return { lastSeq, logTime, hashes: new Int32Array(new Uint8Array(hashes).buffer) };
+  return { lastSeq, logTime, hashes: new Int32Array(new Uint8Array(hashes).buffer), checksum };
 }
 
 /** Verifies and decodes the records of a stored block. */
@@ -106,20 +113,23 @@ export function* readAllIdempotencyRecords(
   database: Database.Database,
   partition: number,
 ): Generator<IdempotencyRow[], void> {
-  const [slot, expected] = database
-    .prepare<[number], [number, number]>(recordCountSql)
-    .raw()
-    .get(partition) ?? [0, 0];
-  const next = database.prepare<[number, number], RecordColumns>(nextBlockSql).raw();
-  let count = 0;
-  for (let block = next.get(slot, 0); block !== undefined; block = next.get(slot, block[0])) {
-    const records = parseBlockRecords(partition, block);
-    count += records.length;
+  const [slot, expected] = database.prepare<[number], [number, number]>(digestSql).raw().get(partition) ?? [
+    0, 0,
+  ];
+  const next = database
+    .prepare<[number, number], [headerChecksum: number, ...RecordColumns]>(nextBlockSql)
+    .raw();
+  let digest = 0;
+  let afterSeq = 0;
+  for (let block = next.get(slot, afterSeq); block !== undefined; block = next.get(slot, afterSeq)) {
+    const [headerChecksum, ...columns] = block;
     // A corrupt index can return a block repeatedly.
-    if (count > expected) break;
-    yield records;
+    assertIntactRecords(columns[0] > afterSeq, partition);
+    afterSeq = columns[0];
+    digest = addToDigest(digest, headerChecksum);
+    yield parseBlockRecords(partition, columns);
   }
-  assertIntactRecords(count === expected, partition);
+  assertIntactRecords(digest === expected, partition);
 }
 
 /** Encodes idempotency records as the columns of a block. `last` is the last of them. */

@@ -10,13 +10,14 @@ import type Database from 'better-sqlite3';
 import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
 import type { IdempotencyRecord } from '../../ports.js';
 import {
+  addToDigest,
   assertIntactRecords,
   hashIdempotencyRecordId,
   headerColumnsSql,
   parseBlockHeader,
   parseBlockRecords,
   recordColumnsSql,
-  recordCountSql,
+  digestSql,
   type BlockHeader,
   type HeaderColumns,
   type RecordColumns,
@@ -32,8 +33,8 @@ interface PartitionIndex {
   upToDateAt: number;
   /** The indexed blocks of idempotency records, in log order. */
   blocks: BlockHeader[];
-  /** The number of records in `blocks`. */
-  recordCount: number;
+  /** The digest of `blocks`. */
+  digest: number;
   /**
    * Maps the hash of an idempotency key to the blocks that contain that hash, each identified by its
    * `lastSeq`. There is almost always just one block.
@@ -55,13 +56,13 @@ const blockSql = `SELECT ${recordColumnsSql} FROM reply_blocks WHERE slot = ? AN
 export class IdempotencyReader {
   private readonly partitions = new Map<number, PartitionIndex>();
   private changes = 1;
-  private readonly countStatement;
+  private readonly digestStatement;
   private readonly newerStatement;
   private readonly oldestStatement;
   private readonly blockStatement;
 
   constructor(database: Database.Database) {
-    this.countStatement = database.prepare<[number], [slot: number, count: number]>(recordCountSql).raw();
+    this.digestStatement = database.prepare<[number], [slot: number, digest: number]>(digestSql).raw();
     this.newerStatement = database.prepare<[number, number], HeaderColumns>(newerSql).raw();
     this.oldestStatement = database.prepare<[number], number | null>(oldestSql).pluck();
     this.blockStatement = database.prepare<[number, number], RecordColumns>(blockSql).raw();
@@ -104,12 +105,10 @@ export class IdempotencyReader {
   }
 
   private update(partition: number): PartitionIndex {
-    const [slot, expected] = this.countStatement.get(partition) ?? [0, 0];
+    const [slot, expected] = this.digestStatement.get(partition) ?? [0, 0];
     const known = this.partitions.get(partition);
     const index: PartitionIndex =
-      known?.slot === slot
-        ? known
-        : { slot, upToDateAt: 0, blocks: [], recordCount: 0, blocksByHash: new Map() };
+      known?.slot === slot ? known : { slot, upToDateAt: 0, blocks: [], digest: 0, blocksByHash: new Map() };
     const { blocks, blocksByHash } = index;
     // An index that fails verification must not be used again.
     this.partitions.delete(partition);
@@ -117,16 +116,16 @@ export class IdempotencyReader {
       const header = parseBlockHeader(partition, columns);
       assertIntactRecords(header.lastSeq > (blocks.at(-1)?.lastSeq ?? 0), partition);
       blocks.push(header);
-      index.recordCount += header.hashes.length;
+      index.digest = addToDigest(index.digest, header.checksum);
       for (const hash of header.hashes) addBlock(blocksByHash, hash, header.lastSeq);
     }
     const oldest = this.oldestStatement.get(slot) ?? Infinity;
     const evicted = blocks.findIndex(({ lastSeq }) => lastSeq >= oldest);
-    for (const { lastSeq, hashes } of blocks.splice(0, evicted < 0 ? blocks.length : evicted)) {
-      index.recordCount -= hashes.length;
+    for (const { lastSeq, hashes, checksum } of blocks.splice(0, evicted < 0 ? blocks.length : evicted)) {
+      index.digest = addToDigest(index.digest, -checksum);
       for (const hash of hashes) removeBlock(blocksByHash, hash, lastSeq);
     }
-    assertIntactRecords(index.recordCount === expected, partition);
+    assertIntactRecords(index.digest === expected, partition);
     index.upToDateAt = this.changes;
     this.partitions.set(partition, index);
     return index;

@@ -11,7 +11,9 @@ import {
   idempotencyRetentionMs,
   type IdempotencyLimits,
 } from '../../../core/replication/state/partition-clock.js';
+import { catchCorruption } from '../storage-error.js';
 import {
+  addToDigest,
   encodeIdempotencyBlock,
   headerColumnsSql,
   parseBlockHeader,
@@ -63,6 +65,7 @@ export class IdempotencyRecords {
   constructor(
     database: Database.Database,
     private readonly limits: IdempotencyLimits,
+    private readonly onCorruption?: (partition: number) => void,
   ) {
     this.insert = database.prepare<[number, ...HeaderColumns, string, number]>(
       `INSERT OR REPLACE INTO reply_blocks (slot, ${headerColumnsSql}, replies, checksum)
@@ -108,6 +111,7 @@ export class IdempotencyRecords {
     this.insert.run(owner.slot, last.seq, last.logTime, hashes, headerChecksum, json, checksum);
     this.knownBytes += hashes.length + json.length;
     owner.idempotencyCount += records.length;
+    owner.idempotencyDigest = addToDigest(owner.idempotencyDigest, headerChecksum);
   }
 
   /** The total size of all blocks. */
@@ -124,20 +128,27 @@ export class IdempotencyRecords {
 
   /**
    * Deletes a partition's expired blocks of idempotency records, oldest first. A block is deleted only when
-   * its newest record has expired.
+   * its newest record has expired. A corrupt header is reported and ends the eviction, but does not fail the write.
    */
   prune(replica: TableReplica, now: number, partitionCount: number): void {
     if (!this.isDue(replica, now, partitionCount)) return;
     const { partition, slot } = replica;
     for (let block = this.selectOldest.get(slot); block !== undefined; block = this.selectOldest.get(slot)) {
-      const [id, ...header] = block;
-      const { logTime, hashes } = parseBlockHeader(partition, header);
+      const [id, ...columns] = block;
+      const header = catchCorruption(() => parseBlockHeader(partition, columns));
+      if (header === 'corrupt') {
+        // Postpones the next attempt.
+        this.oldest.set(partition, now);
+        return this.onCorruption?.(partition);
+      }
+      const { logTime, hashes, checksum } = header;
       this.oldest.set(partition, logTime);
       // The rank of the block's newest record. The partition's newest record has rank 1.
       const rank = replica.idempotencyCount - hashes.length + 1;
       if (now - logTime <= idempotencyRetentionMs(rank, this.limits, partitionCount)) return;
       this.knownBytes -= this.remove.get(id) ?? 0;
       replica.idempotencyCount -= hashes.length;
+      replica.idempotencyDigest = addToDigest(replica.idempotencyDigest, -checksum);
     }
     this.oldest.delete(partition);
   }

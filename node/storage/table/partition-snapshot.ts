@@ -42,7 +42,7 @@ export class PartitionSnapshotReader {
    */
   constructor(
     source: Database.Database,
-    private readonly partition: number,
+    readonly partition: number,
   ) {
     this.connection = source.memory
       ? new Database(source.serialize())

@@ -55,6 +55,8 @@ export interface TableFileOptions {
   limits: IdempotencyLimits & { memoryLimit?: number };
   /** Overrides the schema migrations, for tests that simulate a later release. */
   migrations?: readonly Migration[];
+  /** Called when a write finds corruption in a partition, but can proceed. */
+  onCorruption?: (partition: number) => void;
 }
 
 /** Whether a transaction is synced to disk when it commits, or only by a later checkpoint. */
@@ -104,7 +106,7 @@ export class TableFile {
       this.storeId = this.openStore(options.newStoreId);
       this.slots = new TableSlots(this.database);
       this.rows = new TableRows(this.database);
-      this.idempotencyRecords = new IdempotencyRecords(this.database, options.limits);
+      this.idempotencyRecords = new IdempotencyRecords(this.database, options.limits, options.onCorruption);
       this.reader = new TableReader(this.database);
       this.synced = this.positions();
     } catch (error) {

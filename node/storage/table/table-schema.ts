@@ -78,6 +78,7 @@ CREATE TABLE replicas (
   applied_seq INTEGER NOT NULL,
   applied_log_time REAL NOT NULL,
   reply_count INTEGER NOT NULL,
+  reply_digest INTEGER NOT NULL,
   copy_number INTEGER NOT NULL,
   checksum INTEGER NOT NULL
 ) STRICT;
@@ -90,6 +91,7 @@ CREATE TABLE stages (
   complete INTEGER NOT NULL,
   applied_log_time REAL NOT NULL,
   reply_count INTEGER NOT NULL,
+  reply_digest INTEGER NOT NULL,
   checksum INTEGER NOT NULL
 ) STRICT;
 CREATE TABLE discarded_slots (slot INTEGER PRIMARY KEY) STRICT;

@@ -47,6 +47,9 @@ SELECT found.id, replicas.partition, found.replies, found.checksum, ${headerColu
 FROM (SELECT * FROM reply_blocks WHERE id > ? ORDER BY id LIMIT ?) AS found
 LEFT JOIN replicas ON replicas.slot = found.slot`;
 
+const digestsSql = `SELECT partition FROM replicas WHERE reply_digest <>
+  (SELECT total(header_checksum) % 0x100000000 FROM reply_blocks WHERE reply_blocks.slot = replicas.slot)`;
+
 const nextPhase = { rows: 'keys', keys: 'blocks', blocks: 'rows' } as const;
 type Phase = keyof typeof nextPhase;
 
@@ -54,6 +57,7 @@ export class TableScrubber {
   private readonly rowStatement;
   private readonly keyStatement;
   private readonly blockStatement;
+  private readonly digestStatement;
   private readonly largestStatement;
   private readonly jobsOf;
   /** Total number of rows scanned, over all rounds. */
@@ -70,6 +74,7 @@ export class TableScrubber {
     this.keyStatement = database
       .prepare<[number, Uint8Array, number], [slot: number, key: Uint8Array, epoch: number]>(keysSql)
       .raw();
+    this.digestStatement = database.prepare<[], number>(digestsSql).pluck();
     this.largestStatement = database.prepare<[], number | null>('SELECT max(id) FROM rows').pluck();
     this.blockStatement = database.prepare<[number, number], BlockColumns>(blocksSql).raw();
   }
@@ -148,6 +153,7 @@ export class TableScrubber {
       if (catchCorruption(parse) === 'corrupt') corrupt.add(partition);
     }
     if (blocks.length < maxBlocks) {
+      for (const partition of this.digestStatement.all()) corrupt.add(partition);
       this.rounds += 1;
       this.startPhase('rows');
     }

@@ -12,6 +12,8 @@ interface PartitionCopy {
   slot: number;
   appliedLogTime: number;
   idempotencyCount: number;
+  /** Identifies the set of idempotency blocks. See `idempotency-blocks.ts`. */
+  idempotencyDigest: number;
 }
 
 export interface TableReplica extends PartitionCopy {
@@ -30,10 +32,10 @@ export interface StagedSnapshot extends PartitionCopy {
   complete: boolean;
 }
 
-type ReplicaColumns = [number, number, number, number, number, number];
-type StageColumns = [number, number, number, number, number, number, number, number];
+type ReplicaColumns = [number, number, number, number, number, number, number];
+type StageColumns = [number, number, number, number, number, number, number, number, number];
 
-const emptySlot = { appliedLogTime: 0, idempotencyCount: 0 };
+const emptySlot = { appliedLogTime: 0, idempotencyCount: 0, idempotencyDigest: 0 };
 
 export class TableSlots {
   private readonly replicas = new Map<number, TableReplica>();
@@ -49,11 +51,11 @@ export class TableSlots {
 
   constructor(private readonly database: Database.Database) {
     this.putReplica = database.prepare<[...ReplicaColumns, number]>(
-      'INSERT OR REPLACE INTO replicas VALUES (?, ?, ?, ?, ?, ?, ?)',
+      'INSERT OR REPLACE INTO replicas VALUES (?, ?, ?, ?, ?, ?, ?, ?)',
     );
     this.deleteReplica = database.prepare<[number]>('DELETE FROM replicas WHERE partition = ?');
     this.putStage = database.prepare<[...StageColumns, number]>(
-      'INSERT OR REPLACE INTO stages VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)',
+      'INSERT OR REPLACE INTO stages VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)',
     );
     this.deleteStage = database.prepare<[number]>('DELETE FROM stages WHERE partition = ?');
     this.putDiscarded = database.prepare<[number]>('INSERT OR IGNORE INTO discarded_slots VALUES (?)');
@@ -66,13 +68,45 @@ export class TableSlots {
     this.replicas.clear();
     this.stages.clear();
     for (const columns of this.verifiedRows<ReplicaColumns>('replicas', 'partition')) {
-      const [partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber] = columns;
-      const replica = { partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber };
+      const [
+        partition,
+        slot,
+        appliedSeq,
+        appliedLogTime,
+        idempotencyCount,
+        idempotencyDigest,
+        snapshotNumber,
+      ] = columns;
+      const replica = {
+        partition,
+        slot,
+        appliedSeq,
+        appliedLogTime,
+        idempotencyCount,
+        idempotencyDigest,
+        snapshotNumber,
+      };
       this.replicas.set(partition, replica);
     }
     for (const columns of this.verifiedRows<StageColumns>('stages', 'the incoming snapshot of partition')) {
-      const [partition, number, slot, atSeq, nextChunk, done, appliedLogTime, idempotencyCount] = columns;
-      const progress = { nextChunk, complete: done === 1, appliedLogTime, idempotencyCount };
+      const [
+        partition,
+        number,
+        slot,
+        atSeq,
+        nextChunk,
+        done,
+        appliedLogTime,
+        idempotencyCount,
+        idempotencyDigest,
+      ] = columns;
+      const progress = {
+        nextChunk,
+        complete: done === 1,
+        appliedLogTime,
+        idempotencyCount,
+        idempotencyDigest,
+      };
       this.stages.set(partition, { partition, number, slot, atSeq, ...progress });
     }
     this.discarded = this.database.prepare<[], number>('SELECT slot FROM discarded_slots').pluck().all();
@@ -124,8 +158,24 @@ export class TableSlots {
   }
 
   saveReplica(replica: TableReplica): void {
-    const { partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber } = replica;
-    const columns = [partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber] as const;
+    const {
+      partition,
+      slot,
+      appliedSeq,
+      appliedLogTime,
+      idempotencyCount,
+      idempotencyDigest,
+      snapshotNumber,
+    } = replica;
+    const columns = [
+      partition,
+      slot,
+      appliedSeq,
+      appliedLogTime,
+      idempotencyCount,
+      idempotencyDigest,
+      snapshotNumber,
+    ] as const;
     this.replicas.set(partition, replica);
     this.putReplica.run(...columns, checksumOfFields(columns));
   }
@@ -139,9 +189,25 @@ export class TableSlots {
   }
 
   saveStage(stage: StagedSnapshot): void {
-    const { partition, number, slot, atSeq, nextChunk, complete, appliedLogTime, idempotencyCount } = stage;
+    const {
+      partition,
+      number,
+      slot,
+      atSeq,
+      nextChunk,
+      complete,
+      appliedLogTime,
+      idempotencyCount,
+      idempotencyDigest,
+    } = stage;
     this.stages.set(partition, stage);
-    const progress = [nextChunk, complete ? 1 : 0, appliedLogTime, idempotencyCount] as const;
+    const progress = [
+      nextChunk,
+      complete ? 1 : 0,
+      appliedLogTime,
+      idempotencyCount,
+      idempotencyDigest,
+    ] as const;
     const columns: StageColumns = [partition, number, slot, atSeq, ...progress];
     this.putStage.run(...columns, checksumOfFields(columns));
   }
@@ -167,12 +233,20 @@ export class TableSlots {
    * deletion.
    */
   installSnapshot(stage: StagedSnapshot): void {
-    const { partition, slot, appliedLogTime, idempotencyCount } = stage;
+    const { partition, slot, appliedLogTime, idempotencyCount, idempotencyDigest } = stage;
     const { number: snapshotNumber, atSeq: appliedSeq } = stage;
     this.dropReplica(partition);
     this.stages.delete(partition);
     this.deleteStage.run(partition);
-    this.saveReplica({ partition, slot, appliedSeq, appliedLogTime, idempotencyCount, snapshotNumber });
+    this.saveReplica({
+      partition,
+      slot,
+      appliedSeq,
+      appliedLogTime,
+      idempotencyCount,
+      idempotencyDigest,
+      snapshotNumber,
+    });
   }
 
   /**

@@ -5,6 +5,7 @@ import type { TableSettings } from '../../../core/ring/ring-record.js';
 import type { Limits } from '../../../core/limits.js';
 import type { ReceivedSnapshotChunk, TableCleanup } from '../../../core/replication/state/replica-effect.js';
 import type { AppliedPosition } from '../../ports.js';
+import type { SnapshotChunk } from './partition-snapshot.js';
 import type { ApplyOutcome, ChunkStagingOutcome } from './table-file.js';
 
 export interface TableWriterData {
@@ -34,7 +35,7 @@ export interface TableResultByRequest {
   applied: { outcome: ApplyOutcome };
   synced: { positions: AppliedPosition[] };
   snapshotOpened: { handle: number; atSeq: number };
-  snapshotRead: { rows: Uint8Array; last: boolean };
+  snapshotRead: { chunk: SnapshotChunk | 'corrupt' };
   staged: { outcome: ChunkStagingOutcome };
   /**
    * Result of installing a snapshot. `logTime` is the timestamp of the latest log entry that the snapshot

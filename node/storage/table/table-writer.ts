@@ -15,7 +15,7 @@ import { unpackEntryGroups } from '../entry-batch.js';
 import { databaseBytes, tableCheckpointBytes, withGrowthLimit } from '../file-growth.js';
 import { freeBuffer } from '../free-buffer.js';
 import { StorageStats } from '../storage-stats.js';
-import { FileLockedError, isCorruptionError } from '../storage-error.js';
+import { catchCorruption, FileLockedError, isCorruptionError } from '../storage-error.js';
 import { toThreadFailure } from '../storage-thread.js';
 import { isWalOversized } from '../wal.js';
 import type { PartitionSnapshotReader } from './partition-snapshot.js';
@@ -77,7 +77,8 @@ class TableWriter {
     private readonly data: TableWriterData,
   ) {
     this.stats = new StorageStats(data.stats);
-    this.table = new TableFile(data.path, { newStoreId: '', limits: data.limits });
+    const onCorruption = (partition: number) => this.reply({ type: 'corrupt', partition });
+    this.table = new TableFile(data.path, { newStoreId: '', limits: data.limits, onCorruption });
     this.scrub = new TableScrubber(this.table.database);
     this.vacuum = new TableVacuum(this.table.database, data.vacuumDelayMs);
     this.scrubTimer = setInterval(() => this.guard(() => this.runHousekeeping()), scrubIntervalMs);
@@ -200,8 +201,10 @@ class TableWriter {
       case 'readSnapshot': {
         const snapshot = this.snapshots.get(request.handle);
         assert(snapshot !== undefined, 'a snapshot must be open to be read');
-        const { rows, last } = snapshot.read(request.maxBytes);
-        this.reply({ type: 'snapshotRead', id: request.id, rows, last }, [rows.buffer as ArrayBuffer]);
+        const chunk = catchCorruption(() => snapshot.read(request.maxBytes));
+        if (chunk === 'corrupt') this.reply({ type: 'corrupt', partition: snapshot.partition });
+        const buffers = chunk === 'corrupt' ? [] : [chunk.rows.buffer as ArrayBuffer];
+        this.reply({ type: 'snapshotRead', id: request.id, chunk }, buffers);
         return true;
       }
       case 'closeSnapshot':
@@ -300,10 +303,7 @@ class TableWriter {
   private runScrub(): void {
     const { stats, scrub, data } = this;
     if (data.scrubRowsPerSecond === 0) return;
-    for (const partition of scrub.step(data.scrubRowsPerSecond)) {
-      stats.set('scrubCorruption', stats.get('scrubCorruption') + 1);
-      this.reply({ type: 'corrupt', partition });
-    }
+    for (const partition of scrub.step(data.scrubRowsPerSecond)) this.reply({ type: 'corrupt', partition });
     stats.set('scrubRows', scrub.rows);
     if (scrub.rounds > stats.get('scrubRounds')) stats.set('scrubLastWallMs', Date.now());
     stats.set('scrubRounds', scrub.rounds);

@@ -78,6 +78,7 @@ function registerReplicationStats(metrics: Metrics, { stats }: Worker): void {
   ]);
   metrics.total(replicationMetrics.epochsStarted, () => stats.epochsStarted);
   metrics.total(replicationMetrics.epochsServed, () => stats.epochsServed);
+  metrics.total(storageMetrics.scrubCorruption, () => stats.corruptions);
   metrics.total(replicationMetrics.stepDowns, () => stats.stepDowns);
   metrics.total(replicationMetrics.jobsDeadLettered, () => stats.operations.jobsDeadLettered);
   metrics.total(replicationMetrics.catchUpBytes, () => [
@@ -175,7 +176,6 @@ export function registerStorageMetrics(metrics: Metrics, source: LocalStore): vo
   metrics.total(storageMetrics.scrubRows, () => stats.get('scrubRows'));
   metrics.total(storageMetrics.scrubRounds, () => stats.get('scrubRounds'));
   metrics.gauge(storageMetrics.scrubLast, () => stats.get('scrubLastWallMs') / 1_000);
-  metrics.total(storageMetrics.scrubCorruption, () => stats.get('scrubCorruption'));
   const files = {
     log: paths.log,
     log_wal: `${paths.log}-wal`,

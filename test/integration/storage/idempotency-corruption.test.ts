@@ -7,6 +7,7 @@ import { CorruptPartitionError, dumpPartition } from '../../../node/backup/snaps
 import { isCorruptionError } from '../../../node/storage/storage-error.js';
 import { parseSnapshotChunk } from '../../../node/storage/table/snapshot-record.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
+import { TableScrubber } from '../../../node/storage/table/table-scrub.js';
 import { entry } from './entries.js';
 import { createTempDirectory, removeTempDirectory } from './temp-directory.js';
 
@@ -22,8 +23,8 @@ let olderImage: Buffer;
 /** The start and end offsets of each page in `pageNames`. */
 let pages: Map<string, [number, number]>;
 
-function withTable<T>(use: (table: TableFile) => T): T {
-  const table = new TableFile(file, { newStoreId: 'a1', limits: defaultLimits });
+function withTable<T>(use: (table: TableFile) => T, onCorruption?: (partition: number) => void): T {
+  const table = new TableFile(file, { newStoreId: 'a1', limits: defaultLimits, onCorruption });
   try {
     return use(table);
   } finally {
@@ -141,4 +142,38 @@ it('an eviction that is visible before the writer reports it does not count as c
     withTable((writer) => writer.cleanUp({ replicas, partitionCount: 1 }));
     expect(reader.getIdempotencyRecord(2, 'id-2')).toBeNull();
   });
+});
+
+it('a lost block is noticed although a stale block makes up the count, also by the scrub', () => {
+  writeFileSync(file, image);
+  withTable((table) => {
+    const { database } = table;
+    database.exec('CREATE TEMP TABLE stale AS SELECT * FROM reply_blocks');
+    const entries = [entry(5, 5, { idempotencyKey: 'id-5', logTime: 2 * defaultLimits.idempotencyTtlMs })];
+    table.apply([{ partition: 2, entries }]);
+    expect(table.replica(2)?.idempotencyCount).toBe(1);
+    database.exec(`DELETE FROM reply_blocks WHERE last_seq = 5;
+      INSERT OR IGNORE INTO reply_blocks SELECT * FROM stale WHERE last_seq = 4`);
+    expect(table.reader.getIdempotencyRecord(2, 'id-5')).toBe('corrupt');
+    expect(unlessCorrupt(() => readSnapshot(table, 2))).toBe('corrupt');
+    const scrub = new TableScrubber(database);
+    expect([1, 2, 3].flatMap(() => [...scrub.step(1_000)])).toEqual([2]);
+  });
+});
+
+it('an eviction that finds a corrupt header reports the partition once, and writes continue', () => {
+  writeFileSync(file, image);
+  const reports: number[] = [];
+  const write = (table: TableFile, seq: number) => {
+    const entries = [entry(5, seq, { logTime: 2 * defaultLimits.idempotencyTtlMs })];
+    return table.apply([{ partition: 2, entries }]);
+  };
+  const outcomes = withTable(
+    (table) => {
+      table.database.exec("UPDATE reply_blocks SET hashes = x'00000000' WHERE last_seq = 3");
+      return [write(table, 5), write(table, 6)];
+    },
+    (partition) => reports.push(partition),
+  );
+  expect([outcomes, reports]).toEqual([['applied', 'applied'], [2]]);
 });

@@ -172,12 +172,26 @@ it.each(flips)(
   },
 );
 
-it('a store closes although corruption blocks one of its requests', async () => {
+it('a snapshot that finds corruption reports its partition, and does not block later requests', async () => {
   flip((keyOffsets()[30] ?? 0) - 1, 64);
   const reports: unknown[] = [];
   const report = (found: unknown) => void reports.push(found);
   const store = await open(directory, { scrubRowsPerSecond: 0, onCorruption: report, onFailure: report });
   store.table.openSnapshot(2, ({ handle }) => store.table.readSnapshot(handle, 1e6, report));
+  await until('a report', () => reports.length > 0);
+  expect(reports[0]).toBe(2);
+  await apply(store, 1, [entry(5, keys.length + 1)]);
+  await store.close();
+  expect(reports).toEqual([2, 'corrupt']);
+});
+
+it('a store closes although corruption blocks one of its requests', async () => {
+  flip((keyOffsets()[30] ?? 0) - 1, 64);
+  const reports: unknown[] = [];
+  const report = (found: unknown) => void reports.push(found);
+  const store = await open(directory, { scrubRowsPerSecond: 0, onCorruption: report, onFailure: report });
+  const overwrites = keys.map((key, index) => entry(5, keys.length + index + 1, { key }));
+  void apply(store, 2, overwrites).then(report);
   await until('a report', () => reports.length > 0);
   await store.close();
   expect(reports).toEqual([null]);

@@ -59,4 +59,6 @@ it('a retry is not applied twice if its primary has lost the record, and the wor
   expect(new Set(values)).toEqual(new Set(['1']));
   await cluster.settled();
   cluster.signal('worker-1', 0);
+  const metrics = await (await fetch(`http://127.0.0.1:${cluster.portOf(1)}/metrics`)).text();
+  expect(metrics).toMatch(/^kvorum_scrub_corruptions_total\S* [1-9]/m);
 });
