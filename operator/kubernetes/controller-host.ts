@@ -4,6 +4,7 @@
  * new controller continues from the observed state.
  */
 import { servingPrimaryReport } from '../../core/control/planning/planner-input.js';
+import { countUnreachablePartitions } from '../../core/control/ring/membership.js';
 import { inSyncVoters, isFullyReplicated } from '../../core/control/status/out-of-sync-partitions.js';
 import { assessRestartSafety } from '../../core/control/status/restart-safety.js';
 import type { Limits } from '../../core/limits.js';
@@ -187,6 +188,13 @@ export class ControllerHost {
       hasAllReplicas: view?.record.partitions.every((_, index) => isFullyReplicated(view, index)) === true,
       inSyncVoters: confirmedVoters,
     };
+  }
+
+  /** Returns the number of partitions of which the controller reaches no quorum, or null if it has no ring. */
+  unreachablePartitions(): number | null {
+    const view = this.controller?.controllerView();
+    if (!view?.record) return null;
+    return countUnreachablePartitions(view.record, (id) => view.workers.get(id)?.liveness === 'alive');
   }
 
   /** The running controller; undefined if there is none. */

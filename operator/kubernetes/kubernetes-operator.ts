@@ -244,6 +244,7 @@ export class KubernetesOperator {
       },
       hasExited: (holder) => monitor.hasExited(holder),
       watchHolder: (holder, ended) => monitor.watch(holder, ended),
+      unreachablePartitions: () => this.host.unreachablePartitions(),
       durationMs: this.options.leaseDurationMs,
       retryMs,
       acquired: () => {

@@ -3,7 +3,7 @@
  * never changes which replicas a partition has.
  */
 import type { PlacementMember } from '../../ring/placement.js';
-import type { RingMember, RingRecord, WorkerId } from '../../ring/ring-record.js';
+import { commitQuorumSize, type RingMember, type RingRecord, type WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { PeerAddress, ExpectedWorker } from '../control-event.js';
 import type { WorkerDirectory, WorkerRecord } from '../workers/worker-directory.js';
@@ -35,6 +35,13 @@ export function workerAddresses(
     if (expected !== null) addresses.set(id, { host: expected.host, peerPort: expected.peerPort });
   }
   return addresses;
+}
+
+/** Returns the number of partitions of which the reached workers are not a majority of the voters. */
+export function countUnreachablePartitions(record: RingRecord, isReached: (id: WorkerId) => boolean): number {
+  return record.partitions.filter(
+    ({ voters }) => voters.filter(({ id }) => isReached(id)).length < commitQuorumSize(voters.length),
+  ).length;
 }
 
 function sameMember(a: RingMember | undefined, b: RingMember): boolean {

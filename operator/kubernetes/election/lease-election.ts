@@ -5,10 +5,16 @@
  *
  *   standby --(the Lease is absent, released or expired, or its holder has exited; the update
  *              succeeds)--> active
- *   active --(another holder is observed, or renewals fail for almost the Lease duration)--> standby
+ *   active --(another holder is observed, renewals fail for almost the Lease duration, or a standby that
+ *             reaches more partitions requests the Lease)--> standby
  *
  * An active operator that cannot renew steps down before the Lease expires, so two operators are never active
  * concurrently as long as their clocks advance at the same rate.
+ *
+ * Reaching the API server does not prove that an operator reaches the workers. The holder therefore annotates the
+ * Lease with the number of partitions that it cannot reach. A standby whose own number has been lower for the Lease
+ * duration adds a request, and the holder transfers the Lease to it. If the workers are really down, the numbers
+ * are equal, and the Lease does not move.
  */
 import type { Lease, OwnerReference } from '../api/api-objects.js';
 import {
@@ -33,6 +39,8 @@ export interface LeaseElectionOptions extends ApiContext {
   hasExited: (holder: string) => Promise<boolean>;
   /** Calls `ended` at most once, when the holder's process exits. Returns a function that stops watching. */
   watchHolder: (holder: string, ended: () => void) => () => void;
+  /** Returns the number of partitions of which this operator reaches no quorum, or null if it has no ring. */
+  unreachablePartitions: () => number | null;
   durationMs: number;
   retryMs: number;
   acquired: () => void;
@@ -40,6 +48,9 @@ export interface LeaseElectionOptions extends ApiContext {
   /** Called when another operator is observed as the new holder of the Lease. */
   following: (holder: string) => void;
 }
+
+const unreachableAnnotation = 'kvorum.dev/unreachable-partitions';
+const successorAnnotation = 'kvorum.dev/requested-by';
 
 export class LeaseElection {
   /** Whether this operator holds the Lease. */
@@ -61,6 +72,8 @@ export class LeaseElection {
    */
   private exitedHolder = '';
   private endWatch: () => void = () => undefined;
+  /** Time since which this standby has reached more partitions than the holder, or null if it does not. */
+  private betterSince: number | null = null;
 
   constructor(private readonly options: LeaseElectionOptions) {}
 
@@ -125,6 +138,7 @@ export class LeaseElection {
     this.endWatch();
     this.endWatch = () => undefined;
     this.exitedHolder = '';
+    this.betterSince = null;
     this.holder = holder;
     if (holder === '' || holder === this.options.identity) return;
     this.endWatch = this.options.watchHolder(holder, () => this.handleHolderExit(holder));
@@ -171,9 +185,24 @@ export class LeaseElection {
     let free = holder === '' || holder === identity || holder === this.exitedHolder || unchangedMs >= leaseMs;
     if (!free && unchangedMs >= this.options.retryMs / 2) free = await this.mayReplace(holder);
     if (free) return this.acquire(lease, (lease.spec?.leaseTransitions ?? 0) + (holder === identity ? 0 : 1));
-    if (holder === this.holder) return;
+    if (holder === this.holder) return this.requestIfBetter(lease);
     this.follow(holder);
     this.options.following(holder);
+  }
+
+  private async requestIfBetter(lease: Lease): Promise<void> {
+    const { timers, durationMs, identity, unreachablePartitions } = this.options;
+    const { annotations = {} } = lease.metadata ?? {};
+    const isBetter = (unreachablePartitions() ?? Infinity) < Number(annotations[unreachableAnnotation]);
+    this.betterSince = isBetter ? (this.betterSince ?? timers.now()) : null;
+    if (this.betterSince === null || timers.now() - this.betterSince < durationMs) return;
+    if (this.stopped || successorAnnotation in annotations) return;
+    const metadata = { ...lease.metadata, annotations: { ...annotations, [successorAnnotation]: identity } };
+    this.lastWrite = saveObject(this.options, 'leases', { ...lease, metadata }, this.timeoutMs());
+    const response = await this.lastWrite;
+    // A request is not a renewal, so it must not postpone the expiry.
+    if (response.type === 'done')
+      this.seen.resourceVersion = (response.body as Lease).metadata?.resourceVersion ?? '';
   }
 
   private async mayReplace(holder: string): Promise<boolean> {
@@ -210,7 +239,7 @@ export class LeaseElection {
   /**
    * Rereads the Lease after a failed renewal, and steps down if this operator no longer holds it. A failed
    * renewal alone does not prove that. It may have conflicted with an earlier renewal by this operator, which
-   * succeeded although its response was lost.
+   * succeeded although its response was lost, or with a standby's request for the Lease.
    */
   private async reread(problem: string): Promise<void> {
     const { identity } = this.options;
@@ -218,8 +247,16 @@ export class LeaseElection {
     if (this.stopped || !this.isActive) return;
     if (response.type !== 'done' && !isNotFound(response, this.options.name)) return;
     const lease = response.type === 'done' ? (response.body as Lease) : null;
-    if (lease?.spec?.holderIdentity === identity) this.held = lease;
-    else this.resign(`the Lease is held by ${lease?.spec?.holderIdentity ?? 'no operator'}: ${problem}`);
+    if (lease?.spec?.holderIdentity !== identity) {
+      this.resign(`the Lease is held by ${lease?.spec?.holderIdentity ?? 'no operator'}: ${problem}`);
+      return;
+    }
+    this.held = lease;
+    const successor = lease.metadata?.annotations?.[successorAnnotation];
+    if (successor === undefined) return;
+    this.resign(`${successor} reaches the workers of more partitions`);
+    const leaseTransitions = (lease.spec.leaseTransitions ?? 0) + 1;
+    await this.put({ ...lease, spec: { ...lease.spec, holderIdentity: successor, leaseTransitions } });
   }
 
   private put(lease: Lease): Promise<ApiResponse> {
@@ -227,7 +264,9 @@ export class LeaseElection {
     const owner = this.options.owner();
     const { resourceVersion } = lease.metadata ?? {};
     const ownerReferences = owner === null ? undefined : [owner];
-    const metadata = { name, namespace, labels, resourceVersion, ownerReferences };
+    const unreachable = this.isActive ? this.options.unreachablePartitions() : null;
+    const annotations = unreachable ? { [unreachableAnnotation]: String(unreachable) } : undefined;
+    const metadata = { name, namespace, labels, annotations, resourceVersion, ownerReferences };
     const spec = {
       holderIdentity: identity,
       leaseDurationSeconds: Math.max(1, Math.ceil(durationMs / 1_000)),

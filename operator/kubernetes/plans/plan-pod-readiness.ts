@@ -7,6 +7,7 @@
  * The pod of a degraded worker is marked too, which is faster than waiting for its readiness probe to fail. The
  * kubelet makes the pod ready again when the probe succeeds.
  */
+import { countUnreachablePartitions } from '../../../core/control/ring/membership.js';
 import { describeDegradedWorkers } from '../../../core/status-snapshot/degraded-message.js';
 import { nameOf, type Condition } from '../api/api-objects.js';
 import { markedNotReadyReason, type ObservedCluster, type ObservedState } from '../objects/observed-state.js';
@@ -25,8 +26,11 @@ export function planNotReadyPods(observation: ObservedState, view: ObservedClust
   // A worker without replicas may never have started, so its silence proves nothing.
   const hosts = view.workers.filter(({ hasReplicas }) => hasReplicas);
   const reached = hosts.filter(({ worker }) => worker !== null && isReached(worker.state));
-  // If fewer than half of them are reachable, the operator itself is probably the one that is partitioned.
-  if (2 * reached.length < hosts.length) return [];
+  const unreachable = countUnreachablePartitions(controller.ring, (id) =>
+    reached.some(({ worker }) => worker?.id === id),
+  );
+  // If it reaches fewer than half of them, or no quorum, the operator itself may be the one that is partitioned.
+  if (2 * reached.length < hosts.length || unreachable === controller.ring.partitions.length) return [];
   return view.workers.flatMap(({ pod, podReady, worker }) => {
     if (pod === null || !podReady || (worker?.state !== 'unreachable' && worker?.state !== 'degraded'))
       return [];

@@ -52,7 +52,7 @@ import { changeEveryField } from './spec-changes.js';
 import { crdDowngrade } from './crd-downgrade.js';
 import { operationsGuides } from './operations-guides.js';
 import { operatorsKilled } from './operator-loss.js';
-import { brokenPair, stalledDisk } from './partial-failures.js';
+import { brokenPair, isolatedOperator, stalledDisk } from './partial-failures.js';
 import { transactions } from './transactions.js';
 import { ringAndVolumeDeleted, staleVolume, volumesSwapped } from './wrong-volumes.js';
 import { podDeleted, processKilled, volumeDeleted } from './worker-loss.js';
@@ -105,6 +105,7 @@ export const scenarios: Scenario[] = [
   { name: 'network-partition', needs: ['NODE_CUT', 'NODE_HEAL'], run: networkPartition, isRepeated: true },
   { name: 'stalled-disk', needs: ['NODE_EXEC'], run: stalledDisk },
   { name: 'broken-pair', needs: ['NODE_EXEC'], run: brokenPair },
+  { name: 'isolated-operator', needs: ['NODE_EXEC'], run: isolatedOperator },
   { name: 'control-plane-down', needs: ['API_STOP', 'API_START'], run: controlPlaneDown },
   { name: 'api-outage', needs: ['API_STOP', 'API_START', 'NODE_EXEC'], run: apiOutage },
   {

@@ -1,7 +1,7 @@
-/** Scenarios in which a worker keeps running with a faulty disk or network. Clients must recover during the fault. */
+/** Scenarios in which a worker or operator keeps running with a faulty disk or network. Clients must recover during the fault. */
 import type { Suspect } from '../../../core/protocol/model/degradation.js';
 import { until } from '../../support/until.js';
-import { runOnPodProcess, selectWorker } from '../fault-targets.js';
+import { killPodProcess, runOnPodProcess, selectWorker } from '../fault-targets.js';
 import type { PodView } from '../kubernetes.js';
 import type { Load, LoadPlan } from '../load.js';
 import type { Action, Trial } from '../trial.js';
@@ -51,16 +51,50 @@ export function brokenPair(trial: Trial): Promise<void> {
     const [pod, peer] = (await trial.kubernetes.pods('worker')).slice(-2);
     if (pod === undefined || peer?.status.podIP === undefined)
       throw new Error('two running workers are required');
-    const rules = [`INPUT -s ${peer.status.podIP}`, `OUTPUT -d ${peer.status.podIP}`];
-    const change = (flag: string) =>
-      rules.map((rule) => `nsenter -t $pid -n iptables -w ${flag} ${rule} -j DROP || exit 1`).join('; ');
-    return holdFault(trial, plan, {
-      pods: [pod, peer],
-      suspect: 'network',
-      inject: change('-I'),
-      undo: change('-D'),
-    });
+    return holdFault(trial, plan, { pods: [pod, peer], suspect: 'network', ...dropPackets([peer]) });
   });
+}
+
+/**
+ * Cuts the active operator off from the workers, but not from the API server. A restarted worker then rejoins only if
+ * the Lease has moved, because the holder verifies its disk.
+ */
+export function isolatedOperator(trial: Trial): Promise<void> {
+  return trial.underLoad('isolated operator', expectation, async () => {
+    const { kubernetes } = trial;
+    const active = await kubernetes.activeOperator();
+    const operator = (await kubernetes.pods('operator')).find(({ metadata }) => metadata.name === active);
+    if (operator === undefined) throw new Error('an active operator is required');
+    const { inject, undo } = dropPackets(await kubernetes.pods('worker'));
+    const faultAt = performance.now();
+    await runOnPodProcess(operator, inject, 'operator');
+    try {
+      await until(
+        'another Lease holder',
+        async () => (await kubernetes.activeOperator()) !== active,
+        stepTimeoutMs,
+      );
+      const remarks = [`the Lease moved after ${Math.round(performance.now() - faultAt)} ms`];
+      await kubernetes.waitUntilReplicated(stepTimeoutMs);
+      await killPodProcess(await selectWorker(kubernetes));
+      const isReduced = async () => (await kubernetes.condition('FullyReplicated'))?.status === 'False';
+      await until('the failure of the worker', isReduced, stepTimeoutMs);
+      await kubernetes.waitUntilReplicated(rejoinTimeoutMs);
+      return { faultAt, remarks };
+    } finally {
+      await runOnPodProcess(operator, undo, 'operator');
+    }
+  });
+}
+
+/** Returns commands for {@link runOnPodProcess} that cut the pod off from `peers`, and reconnect it. */
+function dropPackets(peers: readonly PodView[]): { inject: string; undo: string } {
+  const addresses = peers.map(({ status }) => status.podIP).join(',');
+  const change = (flag: string) =>
+    [`INPUT -s ${addresses}`, `OUTPUT -d ${addresses}`]
+      .map((rule) => `nsenter -t $pid -n iptables -w ${flag} ${rule} -j DROP || exit 1`)
+      .join('; ');
+  return { inject: change('-I'), undo: change('-D') };
 }
 
 async function holdFault(trial: Trial, plan: LoadPlan, fault: PartialFault): Promise<Action> {

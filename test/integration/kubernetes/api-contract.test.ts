@@ -271,7 +271,12 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
       },
       timers: new SystemTimers(),
       ...{ namespace: target.namespace, name: 'stopping', labels: {}, identity: 'one' },
-      ...{ owner: () => null, hasExited: () => Promise.resolve(false), watchHolder: () => ignore },
+      ...{
+        owner: () => null,
+        unreachablePartitions: () => null,
+        hasExited: () => Promise.resolve(false),
+        watchHolder: () => ignore,
+      },
       ...{ durationMs: 600_000, retryMs: 5_000, acquired: ignore, lost: ignore, following: ignore },
     });
     election.start();
@@ -294,6 +299,7 @@ describe.each(targets)('API server contract ($name)', ({ open }) => {
           labels: {},
           owner: () => null,
           identity,
+          unreachablePartitions: () => null,
           hasExited: () => Promise.resolve(false),
           watchHolder: () => () => undefined,
           durationMs: 600_000,

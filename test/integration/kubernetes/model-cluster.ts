@@ -50,6 +50,8 @@ export class ModelCluster implements WorkerDependencies {
   readonly log: string[] = [];
   /** Minimum time for which a terminating worker keeps running. */
   shutdownDelayMs = 500;
+  /** The workers and operators on one side of a network partition. Both sides reach the API server. */
+  readonly isolated = new Set<string>();
   private readonly volumes = new Map<string, string>();
   private readonly open = new Set<string>();
   private names = 0;
@@ -245,13 +247,19 @@ export class ModelCluster implements WorkerDependencies {
       },
       probe: (id, timeoutMs, done) => {
         const worker = this.workers.get(id);
-        const silent = worker === undefined || this.isNodeDead(id);
+        const silent = worker === undefined || this.isNodeDead(id) || this.isCut(name, id);
         this.after(silent ? timeoutMs : 2, () =>
           done(silent ? 'silent' : worker.alive ? 'answered' : 'refused'),
         );
       },
       close: () => this.forget(name),
     };
+  }
+
+  /** Returns whether the network separates two workers or controllers. A controller's ID starts with its operator's. */
+  private isCut(a: string, b: string): boolean {
+    const isIsolated = (id: string) => [...this.isolated].some((name) => `${id}-`.startsWith(`${name}-`));
+    return isIsolated(a) !== isIsolated(b);
   }
 
   private forget(name: string): void {
@@ -263,7 +271,8 @@ export class ModelCluster implements WorkerDependencies {
     const controller = this.controllers.get(name);
     for (const worker of this.workers.values()) {
       const key = `${name} ${worker.id}`;
-      if (controller === undefined || !worker.alive || this.open.has(key)) continue;
+      if (controller === undefined || !worker.alive || this.open.has(key) || this.isCut(name, worker.id))
+        continue;
       this.after(20, () => {
         if (!worker.alive || this.open.has(key) || this.controllers.get(name) !== controller) return;
         this.open.add(key);
@@ -277,6 +286,7 @@ export class ModelCluster implements WorkerDependencies {
   }
 
   private deliver(name: string, id: string, request: ControlRequest, delayMs: number): void {
+    if (this.isCut(name, id)) return;
     this.after(delayMs, () => {
       const worker = this.workers.get(id);
       if (request.type !== 'access') worker?.receive(name, request);
@@ -365,7 +375,7 @@ export class ModelCluster implements WorkerDependencies {
   }
 
   joined(a: string, b: string): boolean {
-    return this.workers.get(a)?.alive === true && this.workers.get(b)?.alive === true;
+    return this.workers.get(a)?.alive === true && this.workers.get(b)?.alive === true && !this.isCut(a, b);
   }
 
   workerDied(worker: FakeWorker): void {
@@ -382,7 +392,8 @@ export class ModelCluster implements WorkerDependencies {
 
   fromWorker(worker: FakeWorker, name: string, report: WorkerReport): void {
     const controller = this.controllers.get(name);
-    if (controller === undefined || !this.open.has(`${name} ${worker.id}`)) return;
+    if (controller === undefined || !this.open.has(`${name} ${worker.id}`) || this.isCut(name, worker.id))
+      return;
     this.after(1, () => {
       if (this.controllers.get(name) === controller) controller.workerReport(worker.id, report, null);
     });

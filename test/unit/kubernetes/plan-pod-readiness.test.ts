@@ -43,6 +43,18 @@ describe('the operator marking the pods of dead workers as not ready', () => {
     ).toEqual([]);
   });
 
+  it('marks no pod if the reachable half of the workers has no quorum', () => {
+    const observation = buildObservedState({
+      workers: [{ state: 'unreachable' }, {}, { state: 'unreachable' }, {}],
+    });
+    // Workers 1 and 3 share a node, so no partition has both of them.
+    for (const [index, { voters }] of observation.controller?.ring?.partitions.entries() ?? []) {
+      const ordinals = [0, 2, index % 2 === 0 ? 1 : 3];
+      voters.splice(0, 3, ...ordinals.map((ordinal) => ({ id: `kv-worker-${ordinal}`, storeId: 's' })));
+    }
+    expect(planCluster(observation).notReadyMarks).toEqual([]);
+  });
+
   it('does not count workers that have never started', () => {
     const pending = { state: 'starting', pod: 'unready', holds: false } as const;
     expect(withdrawn({ workers: [{}, { state: 'unreachable' }, {}, pending, pending] })).toEqual([
