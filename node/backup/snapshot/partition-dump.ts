@@ -17,6 +17,8 @@ import {
 } from '../../storage/storage-error.js';
 import { prepareKeyIndexCheck } from '../../storage/table/key-index-check.js';
 import { readAllIdempotencyRecords } from '../../storage/table/idempotency-blocks.js';
+import { ReplicaPositions } from '../../storage/table/replica-positions.js';
+import type { TableReplica } from '../../storage/table/table-slots.js';
 import { DataFileBuilder, type CompressedBackupFile } from '../data-file-builder.js';
 import { runThrottled } from './cpu-throttle.js';
 import { BulkRowReader, rowReadBatchBytes } from '../../../backup/format/bulk-row-reader.js';
@@ -48,7 +50,6 @@ const lengthsSql = `SELECT length(key) + ${valueBytesSql} FROM main.rows
 const copySql = `INSERT INTO rows (key, value, checksum, ${headColumnsSql})
   SELECT ${rowColumnsSql} FROM main.rows
   WHERE slot = ? AND key > ? ORDER BY key LIMIT ?`;
-const replicaSql = 'SELECT slot, applied_seq, applied_log_time FROM main.replicas WHERE partition = ?';
 const lastKeySql = 'SELECT key FROM rows WHERE id = ?';
 
 /**
@@ -93,12 +94,11 @@ async function readPart(
 ): Promise<{ seq: number; lastKey: Uint8Array | null }> {
   const { database } = file;
   try {
-    const replica = database.prepare<[number], [slot: number, seq: number, time: number]>(replicaSql).raw();
-    // A partition that was never written to has no row in `replicas`.
-    const [slot, seq, logTime] = replica.get(partition) ?? [0, 0, 0];
+    const replica = new ReplicaPositions(database).get(partition);
+    const { slot, appliedSeq: seq, appliedLogTime: logTime } = replica;
     if (seq < afterSeq) throw new StorageError(`partition ${partition} was removed from this worker`);
     database.prepare('INSERT INTO about VALUES (?, ?, ?, ?, ?)').run(partition, part, epoch, seq, logTime);
-    if (part === 1) copyIdempotencyRecords(partition, database);
+    if (part === 1) copyIdempotencyRecords(replica, database);
     const copySlice = createSliceCopier(partition, slot, file);
     let lastKey: Uint8Array | null = after;
     while (lastKey !== null && !file.isFull) {
@@ -148,9 +148,9 @@ function createSliceCopier(partition: number, slot: number, file: DataFileBuilde
   };
 }
 
-function copyIdempotencyRecords(partition: number, table: Database.Database): void {
+function copyIdempotencyRecords(replica: TableReplica, table: Database.Database): void {
   const insert = table.prepare('INSERT OR IGNORE INTO replies VALUES (?, ?, ?, ?, ?, ?, ?)');
-  for (const block of readAllIdempotencyRecords(table, partition)) {
+  for (const block of readAllIdempotencyRecords(table, replica)) {
     for (const { seq, epoch, idempotencyKey, kind, created, logTime, result } of block) {
       const packed = result === undefined ? null : Buffer.from(result, 'latin1');
       insert.run(seq, epoch, idempotencyKey, kind, created ? 1 : 0, logTime, packed);

@@ -16,6 +16,7 @@ import type Database from 'better-sqlite3';
 import { crc32 } from 'node:zlib';
 import { idempotencyLookupId } from '../../../core/protocol/model/idempotency.js';
 import { corruptionError, decodeStoredRows } from '../storage-error.js';
+import type { TableReplica } from './table-slots.js';
 import type { StoredIdempotencyRecord } from '../../../platform/row-checksum.js';
 
 export type IdempotencyRow = Omit<StoredIdempotencyRecord, 'checksum'>;
@@ -38,9 +39,6 @@ export type HeaderColumns = [lastSeq: number, logTime: number, hashes: Uint8Arra
 /** SQL that selects {@link RecordColumns} from `reply_blocks`. */
 export const recordColumnsSql = 'last_seq, replies, checksum';
 export type RecordColumns = [lastSeq: number, json: string, checksum: number];
-
-/** SQL that selects the slot of a partition and the digest of its blocks. */
-export const digestSql = 'SELECT slot, reply_digest FROM main.replicas WHERE partition = ?';
 
 const nextBlockSql = `SELECT header_checksum, ${recordColumnsSql} FROM main.reply_blocks
   WHERE slot = ? AND last_seq > ? ORDER BY last_seq LIMIT 1`;
@@ -111,11 +109,8 @@ export function parseBlockRecords(
  */
 export function* readAllIdempotencyRecords(
   database: Database.Database,
-  partition: number,
+  { partition, slot, idempotencyDigest }: TableReplica,
 ): Generator<IdempotencyRow[], void> {
-  const [slot, expected] = database.prepare<[number], [number, number]>(digestSql).raw().get(partition) ?? [
-    0, 0,
-  ];
   const next = database
     .prepare<[number, number], [headerChecksum: number, ...RecordColumns]>(nextBlockSql)
     .raw();
@@ -129,7 +124,7 @@ export function* readAllIdempotencyRecords(
     digest = addToDigest(digest, headerChecksum);
     yield parseBlockRecords(partition, columns);
   }
-  assertIntactRecords(digest === expected, partition);
+  assertIntactRecords(digest === idempotencyDigest, partition);
 }
 
 /** Encodes idempotency records as the columns of a block. `last` is the last of them. */

@@ -17,11 +17,11 @@ import {
   parseBlockHeader,
   parseBlockRecords,
   recordColumnsSql,
-  digestSql,
   type BlockHeader,
   type HeaderColumns,
   type RecordColumns,
 } from './idempotency-blocks.js';
+import type { ReplicaPositions } from './replica-positions.js';
 
 interface PartitionIndex {
   /** ID under which the table file stores the partition's rows, or 0 if it has none. */
@@ -56,13 +56,14 @@ const blockSql = `SELECT ${recordColumnsSql} FROM reply_blocks WHERE slot = ? AN
 export class IdempotencyReader {
   private readonly partitions = new Map<number, PartitionIndex>();
   private changes = 1;
-  private readonly digestStatement;
   private readonly newerStatement;
   private readonly oldestStatement;
   private readonly blockStatement;
 
-  constructor(database: Database.Database) {
-    this.digestStatement = database.prepare<[number], [slot: number, digest: number]>(digestSql).raw();
+  constructor(
+    database: Database.Database,
+    private readonly positions: ReplicaPositions,
+  ) {
     this.newerStatement = database.prepare<[number, number], HeaderColumns>(newerSql).raw();
     this.oldestStatement = database.prepare<[number], number | null>(oldestSql).pluck();
     this.blockStatement = database.prepare<[number, number], RecordColumns>(blockSql).raw();
@@ -105,7 +106,7 @@ export class IdempotencyReader {
   }
 
   private update(partition: number): PartitionIndex {
-    const [slot, expected] = this.digestStatement.get(partition) ?? [0, 0];
+    const { slot, idempotencyDigest } = this.positions.get(partition);
     const known = this.partitions.get(partition);
     const index: PartitionIndex =
       known?.slot === slot ? known : { slot, upToDateAt: 0, blocks: [], digest: 0, blocksByHash: new Map() };
@@ -125,7 +126,7 @@ export class IdempotencyReader {
       index.digest = addToDigest(index.digest, -checksum);
       for (const hash of hashes) removeBlock(blocksByHash, hash, lastSeq);
     }
-    assertIntactRecords(index.digest === expected, partition);
+    assertIntactRecords(index.digest === idempotencyDigest, partition);
     index.upToDateAt = this.changes;
     this.partitions.set(partition, index);
     return index;

@@ -13,17 +13,18 @@ import { readAllIdempotencyRecords } from './idempotency-blocks.js';
 import { prepareKeyIndexCheck } from './key-index-check.js';
 import { snapshotRecordCodec, createLogTimestampRecord, toSnapshotRecord } from './snapshot-record.js';
 import { parseRowColumns, rowColumnsSql, type TableRowColumns } from './table-schema.js';
+import type { TableReplica } from './table-slots.js';
 
 export interface SnapshotChunk {
   rows: Uint8Array;
   last: boolean;
 }
 
-const replicaSql = 'SELECT slot, applied_seq, applied_log_time FROM replicas WHERE partition = ?';
 const rowsSql = `SELECT ${rowColumnsSql} FROM rows
   WHERE slot = ? AND key > ? ORDER BY key`;
 
 export class PartitionSnapshotReader {
+  readonly partition: number;
   readonly atSeq: number;
   private readonly connection: Database.Database;
   private readonly rowStatement;
@@ -39,21 +40,25 @@ export class PartitionSnapshotReader {
   /**
    * Opens a consistent snapshot of a partition on a second database connection. An in-memory database cannot
    * have a second connection, so it is copied instead.
+   *
+   * @param replica - The partition's state as of the last commit on `source`.
    */
-  constructor(
-    source: Database.Database,
-    readonly partition: number,
-  ) {
+  constructor(source: Database.Database, replica: TableReplica) {
     this.connection = source.memory
       ? new Database(source.serialize())
       : new Database(source.name, { readonly: true, fileMustExist: true });
     this.connection.pragma('cache_size = -1024');
-    this.connection.exec('BEGIN');
+    // The first read fixes the state that the transaction sees.
+    this.connection.exec('BEGIN; SELECT 1 FROM store');
     const { connection } = this;
-    const replica = connection.prepare<[number], [number, number, number]>(replicaSql).raw().get(partition);
-    [this.slot, this.atSeq, this.logTime] = replica ?? [0, 0, 0];
+    ({
+      partition: this.partition,
+      slot: this.slot,
+      appliedSeq: this.atSeq,
+      appliedLogTime: this.logTime,
+    } = replica);
     this.rowStatement = connection.prepare<[number, Uint8Array], TableRowColumns>(rowsSql).raw();
-    this.blocks = readAllIdempotencyRecords(connection, partition);
+    this.blocks = readAllIdempotencyRecords(connection, { ...replica });
     this.checkIndex = prepareKeyIndexCheck(connection);
   }
 

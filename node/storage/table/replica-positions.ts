@@ -1,44 +1,69 @@
-/** Looks up the slots and applied log positions of partitions, and caches them until the table file changes. */
+/**
+ * Reads and verifies the slots and applied log positions of partitions, and caches them until the table file changes.
+ */
 import type Database from 'better-sqlite3';
-
-interface ReplicaPosition {
-  slot: number;
-  appliedSeq: number;
-}
-
-/** The position of a partition that is not in the table. Slot 0 has no rows. */
-const absent: ReplicaPosition = { slot: 0, appliedSeq: 0 };
+import {
+  emptyReplica,
+  replicasSql,
+  verifyMetadataRow,
+  type Checksummed,
+  type TableReplica,
+} from './table-slots.js';
 
 export class ReplicaPositions {
-  private readonly cache = new Map<number, ReplicaPosition>();
-  private readonly positionStatement;
+  private readonly cache = new Map<number, TableReplica>();
+  /** Whether `cache` has every partition of the table. */
+  private isComplete = false;
+  private readonly oneStatement;
+  private readonly allStatement;
   private readonly versionStatement;
   private dataVersion: number | undefined;
 
   constructor(database: Database.Database) {
-    this.positionStatement = database.prepare<[number], ReplicaPosition>(
-      'SELECT slot, applied_seq AS appliedSeq FROM replicas WHERE partition = ?',
+    this.oneStatement = database.prepare<[number], Checksummed<TableReplica>>(
+      `${replicasSql} WHERE partition = ?`,
     );
+    this.allStatement = database.prepare<[], Checksummed<TableReplica>>(replicasSql);
     this.versionStatement = database.prepare<[], number>('PRAGMA data_version').pluck();
   }
 
-  /** Returns the positions as of the current read transaction, in the order of `partitions`. */
-  of(partitions: readonly number[]): ReplicaPosition[] {
-    // A commit of the writer thread is visible before that thread reports it.
-    const dataVersion = this.versionStatement.get();
-    if (dataVersion !== this.dataVersion) this.cache.clear();
-    this.dataVersion = dataVersion;
-    return partitions.map((partition) => this.cache.get(partition) ?? this.load(partition));
+  /**
+   * Returns the positions as of the current read transaction, in the order of `partitions`.
+   *
+   * @throws An error that satisfies `isCorruptionError` if a position is corrupt or may have been overlooked.
+   */
+  of(partitions: readonly number[]): TableReplica[] {
+    this.dropOutdated();
+    return partitions.map((partition) => this.load(partition));
+  }
+
+  /** Returns the position of one partition, like {@link of}. */
+  get(partition: number): TableReplica {
+    this.dropOutdated();
+    return this.load(partition);
   }
 
   /** Invalidates the cache. Call it after a commit on the same connection, which `data_version` ignores. */
   changed(): void {
     this.cache.clear();
+    this.isComplete = false;
   }
 
-  private load(partition: number): ReplicaPosition {
-    const position = this.positionStatement.get(partition) ?? absent;
-    this.cache.set(partition, position);
-    return position;
+  /** A commit of the writer thread is visible before that thread reports it. */
+  private dropOutdated(): void {
+    const dataVersion = this.versionStatement.get();
+    if (dataVersion !== this.dataVersion) this.changed();
+    this.dataVersion = dataVersion;
+  }
+
+  private load(partition: number): TableReplica {
+    if (!this.isComplete && !this.cache.has(partition)) {
+      const found = this.oneStatement.get(partition);
+      // A corrupt partition number in any row can hide this one.
+      for (const row of found === undefined ? this.allStatement.all() : [found])
+        this.cache.set(row.partition, verifyMetadataRow(row));
+      this.isComplete = found === undefined;
+    }
+    return this.cache.get(partition) ?? emptyReplica(partition);
   }
 }

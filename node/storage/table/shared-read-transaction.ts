@@ -28,7 +28,8 @@ export class SharedReadTransaction {
     private readonly endOfTurn: (run: () => void) => void,
   ) {
     this.beginStatement = connection.prepare('BEGIN');
-    this.endStatement = connection.prepare('COMMIT');
+    // SQLite refuses to commit a transaction in which it has found corruption, even one that only reads.
+    this.endStatement = connection.prepare('ROLLBACK');
   }
 
   /** Starts the transaction unless it is open. Call it before each read. @throws StorageError */

@@ -45,7 +45,7 @@ import { parseSnapshotChunk, toIdempotencyRecord, type SnapshotRecord } from './
 import { freePageBytes, enableIncrementalVacuum } from '../vacuum.js';
 import { TableRows } from './table-rows.js';
 import { tableMigrations } from './table-schema.js';
-import { TableSlots, type TableReplica, type StagedSnapshot } from './table-slots.js';
+import { emptyReplica, TableSlots, type TableReplica, type StagedSnapshot } from './table-slots.js';
 import { sqliteApplicationIds } from '../../../platform/store-header.js';
 import { minMemoryLimit, planCaches } from '../../../core/memory/memory-plan.js';
 
@@ -224,7 +224,8 @@ export class TableFile {
 
   /** Opens a snapshot of a partition, which the caller must close. @throws StorageError */
   openSnapshot(partition: number): PartitionSnapshotReader {
-    const open = () => new PartitionSnapshotReader(this.database, partition);
+    const replica = this.slots.replica(partition) ?? emptyReplica(partition);
+    const open = () => new PartitionSnapshotReader(this.database, replica);
     return withStorageError('cannot open a partition snapshot', open);
   }
 

@@ -47,10 +47,10 @@ export class TableReader {
     this.keyStatement = select<number>('1').pluck();
     this.sizeStatement = select<number>(valueBytesSql).pluck();
     this.deadlineStatement = database.prepare<[number, number, Uint8Array], Deadline>(deadlinesSql);
-    this.idempotencyRecords = new IdempotencyReader(database);
     this.jobsOf = prepareJobReads(database);
     this.checkIndex = prepareKeyIndexCheck(database);
     this.positions = new ReplicaPositions(database);
+    this.idempotencyRecords = new IdempotencyReader(database, this.positions);
     this.ranges = new TableRangeScanner(database, this.positions, this.checkIndex, (partition, key) =>
       this.get(partition, key),
     );
@@ -66,7 +66,7 @@ export class TableReader {
   private readRow(partition: number, key: Uint8Array, headOnly: boolean): Row | null | 'corrupt' {
     const found = (headOnly ? this.headStatement : this.rowStatement).get(partition, key);
     if (found === undefined) {
-      for (const { slot } of this.positions.of([partition])) this.checkIndex(slot, key);
+      this.checkIndex(this.positions.get(partition).slot, key);
       return null;
     }
     const [content, checksum, ...columns] = found;

@@ -13,6 +13,7 @@ import {
 import { matchesJobIndex, prepareJobReads } from './job-index.js';
 import { isIntactRow } from '../../../platform/row-checksum.js';
 import { parseRowColumns, rowColumnsSql, type TableRowColumns } from './table-schema.js';
+import { replicasSql, verifyMetadataRow, type Checksummed, type TableReplica } from './table-slots.js';
 
 /** The columns that the check reads for one row. `isIndexed` is 1 unless an index fails to find the row. */
 type ScrubColumns = [id: number, partition: number | null, isIndexed: number | null, ...row: TableRowColumns];
@@ -47,8 +48,7 @@ SELECT found.id, replicas.partition, found.replies, found.checksum, ${headerColu
 FROM (SELECT * FROM reply_blocks WHERE id > ? ORDER BY id LIMIT ?) AS found
 LEFT JOIN replicas ON replicas.slot = found.slot`;
 
-const digestsSql = `SELECT partition FROM replicas WHERE reply_digest <>
-  (SELECT total(header_checksum) % 0x100000000 FROM reply_blocks WHERE reply_blocks.slot = replicas.slot)`;
+const digestSql = 'SELECT total(header_checksum) % 0x100000000 FROM reply_blocks WHERE slot = ?';
 
 const nextPhase = { rows: 'keys', keys: 'blocks', blocks: 'rows' } as const;
 type Phase = keyof typeof nextPhase;
@@ -57,6 +57,7 @@ export class TableScrubber {
   private readonly rowStatement;
   private readonly keyStatement;
   private readonly blockStatement;
+  private readonly replicaStatement;
   private readonly digestStatement;
   private readonly largestStatement;
   private readonly jobsOf;
@@ -74,7 +75,8 @@ export class TableScrubber {
     this.keyStatement = database
       .prepare<[number, Uint8Array, number], [slot: number, key: Uint8Array, epoch: number]>(keysSql)
       .raw();
-    this.digestStatement = database.prepare<[], number>(digestsSql).pluck();
+    this.replicaStatement = database.prepare<[], Checksummed<TableReplica>>(replicasSql);
+    this.digestStatement = database.prepare<[number], number>(digestSql).pluck();
     this.largestStatement = database.prepare<[], number | null>('SELECT max(id) FROM rows').pluck();
     this.blockStatement = database.prepare<[number, number], BlockColumns>(blocksSql).raw();
   }
@@ -153,7 +155,8 @@ export class TableScrubber {
       if (catchCorruption(parse) === 'corrupt') corrupt.add(partition);
     }
     if (blocks.length < maxBlocks) {
-      for (const partition of this.digestStatement.all()) corrupt.add(partition);
+      for (const { partition, slot, idempotencyDigest } of this.replicaStatement.all().map(verifyMetadataRow))
+        if (this.digestStatement.get(slot) !== idempotencyDigest) corrupt.add(partition);
       this.rounds += 1;
       this.startPhase('rows');
     }

@@ -4,7 +4,7 @@
  */
 import type Database from 'better-sqlite3';
 import { checksumOfFields } from '../../../platform/checksum.js';
-import { DataLossError } from '../storage-error.js';
+import { corruptionError } from '../storage-error.js';
 
 /** One stored copy of a partition's rows. */
 interface PartitionCopy {
@@ -37,6 +37,31 @@ type StageColumns = [number, number, number, number, number, number, number, num
 
 const emptySlot = { appliedLogTime: 0, idempotencyCount: 0, idempotencyDigest: 0 };
 
+const copyColumnsSql = `applied_log_time AS appliedLogTime, reply_count AS idempotencyCount,
+  reply_digest AS idempotencyDigest`;
+/** SQL that selects each {@link TableReplica} for {@link verifyMetadataRow}. */
+export const replicasSql = `SELECT partition, slot, applied_seq AS appliedSeq, ${copyColumnsSql},
+  copy_number AS snapshotNumber, checksum FROM main.replicas`;
+const stagesSql = `SELECT partition, number, slot, at_seq AS atSeq, next_chunk AS nextChunk, complete,
+  ${copyColumnsSql}, checksum FROM stages`;
+
+export type Checksummed<Row> = Row & { checksum: number };
+
+/**
+ * Returns a row of `replicas` or `stages` without its checksum. Its properties must be in the order of the columns.
+ *
+ * @throws An error that satisfies `isCorruptionError` if the checksum does not match.
+ */
+export function verifyMetadataRow<Row extends Checksummed<{ partition: number }>>({ checksum, ...row }: Row) {
+  if (checksumOfFields(Object.values(row) as number[]) === checksum) return row;
+  throw corruptionError(`the metadata row of partition ${row.partition} is corrupt`);
+}
+
+/** Returns the state of a partition that is not in the table. Slot 0 has no rows. */
+export function emptyReplica(partition: number, slot = 0): TableReplica {
+  return { partition, slot, appliedSeq: 0, snapshotNumber: 0, ...emptySlot };
+}
+
 export class TableSlots {
   private readonly replicas = new Map<number, TableReplica>();
   private readonly stages = new Map<number, StagedSnapshot>();
@@ -67,68 +92,15 @@ export class TableSlots {
   load(): void {
     this.replicas.clear();
     this.stages.clear();
-    for (const columns of this.verifiedRows<ReplicaColumns>('replicas', 'partition')) {
-      const [
-        partition,
-        slot,
-        appliedSeq,
-        appliedLogTime,
-        idempotencyCount,
-        idempotencyDigest,
-        snapshotNumber,
-      ] = columns;
-      const replica = {
-        partition,
-        slot,
-        appliedSeq,
-        appliedLogTime,
-        idempotencyCount,
-        idempotencyDigest,
-        snapshotNumber,
-      };
-      this.replicas.set(partition, replica);
-    }
-    for (const columns of this.verifiedRows<StageColumns>('stages', 'the incoming snapshot of partition')) {
-      const [
-        partition,
-        number,
-        slot,
-        atSeq,
-        nextChunk,
-        done,
-        appliedLogTime,
-        idempotencyCount,
-        idempotencyDigest,
-      ] = columns;
-      const progress = {
-        nextChunk,
-        complete: done === 1,
-        appliedLogTime,
-        idempotencyCount,
-        idempotencyDigest,
-      };
-      this.stages.set(partition, { partition, number, slot, atSeq, ...progress });
-    }
+    for (const row of this.database.prepare<[], Checksummed<TableReplica>>(replicasSql).all())
+      this.replicas.set(row.partition, verifyMetadataRow(row));
+    for (const row of this.database.prepare<[], Checksummed<StagedSnapshot>>(stagesSql).all())
+      this.stages.set(row.partition, { ...verifyMetadataRow(row), complete: Number(row.complete) === 1 });
     this.discarded = this.database.prepare<[], number>('SELECT slot FROM discarded_slots').pluck().all();
     const used = [...this.replicas.values(), ...this.stages.values()].map(({ slot }) => slot);
     const all = [...used, ...this.discarded];
-    this.assertIntact(new Set(all).size === all.length, 'a slot');
+    if (new Set(all).size < all.length) throw corruptionError('the metadata row of a slot is corrupt');
     for (const slot of all) this.nextSlot = Math.max(this.nextSlot, slot + 1);
-  }
-
-  private assertIntact(isIntact: boolean, subject: string): void {
-    if (!isIntact)
-      throw new DataLossError(`${this.database.name}: the metadata row of ${subject} is corrupt`);
-  }
-
-  /** Returns the rows of a metadata table, after verifying and removing the checksum in their last column. */
-  private verifiedRows<Columns extends number[]>(table: 'replicas' | 'stages', subject: string): Columns[] {
-    const rows = this.database.prepare<[], Columns>(`SELECT * FROM ${table}`).raw().all();
-    for (const columns of rows) {
-      const checksum = columns.pop();
-      this.assertIntact(checksumOfFields(columns) === checksum, `${subject} ${String(columns[0])}`);
-    }
-    return rows;
   }
 
   replica(partition: number): TableReplica | undefined {
@@ -151,8 +123,7 @@ export class TableSlots {
   ensureReplica(partition: number): TableReplica {
     const found = this.replicas.get(partition);
     if (found !== undefined) return found;
-    const slot = this.allocateSlot();
-    const fresh = { partition, slot, appliedSeq: 0, snapshotNumber: 0, ...emptySlot };
+    const fresh = emptyReplica(partition, this.allocateSlot());
     this.replicas.set(partition, fresh);
     return fresh;
   }

@@ -260,3 +260,30 @@ it('the scrub reports a job that the index of ready jobs lacks', () => {
   expect(scrubOnePass(table)).toEqual([2]);
   table.close();
 });
+
+it.each(['partition = 66', 'slot = 66', 'applied_seq = 1'])(
+  'a partition does not appear empty or older if its metadata is changed to %s while the table is open',
+  async (change) => {
+    const table = new TableFile(file, { newStoreId: '', limits: defaultLimits });
+    table.database.exec(`UPDATE replicas SET ${change} WHERE partition = 2`);
+    expect(table.reader.get(2, bytesOf(keys[0] ?? ''))).not.toBeNull();
+    expect(table.reader.getIdempotencyRecord(2, 'id')).toBe('corrupt');
+    expect([countListedRows(table, 2, false), countSnapshotRows(table, 2)]).toEqual(['corrupt', keys.length]);
+    const dump = dumpPartition(file, 1e6, { partition: 2, epoch: 5, afterSeq: 0 });
+    await expect(dump.next()).rejects.toThrow(CorruptPartitionError);
+    expect(scrubOnePass(table)).toContain(null);
+    table.close();
+  },
+);
+
+it('a read of a page that SQLite rejects does not fail the store when its transaction ends', async () => {
+  const pageBytes = image.readUInt16BE(16);
+  const rowAt = keyOffsets(rowPages)[30] ?? 0;
+  flip(rowAt - (rowAt % pageBytes), 16);
+  const endings: (() => void)[] = [];
+  const store = await open(directory, { scrubRowsPerSecond: 0, endOfTurn: (end) => endings.push(end) });
+  expect(keys.map((key) => store.table.get(2, bytesOf(key)))).toContain('corrupt');
+  expect(endings).toHaveLength(1);
+  for (const end of endings) expect(end).not.toThrow();
+  await store.close();
+});

@@ -38,6 +38,7 @@ CREATE TABLE replicas (
   applied_seq INTEGER NOT NULL,
   applied_log_time REAL NOT NULL,
   reply_count INTEGER NOT NULL,
+  reply_digest INTEGER NOT NULL,
   copy_number INTEGER NOT NULL,
   checksum INTEGER NOT NULL
 ) STRICT;
@@ -48,9 +49,9 @@ CREATE TABLE reply_blocks (
   -- Position and log time of the latest idempotency record in the block.
   last_seq INTEGER NOT NULL,
   log_time REAL NOT NULL,
-  reply_count INTEGER NOT NULL,
   -- A four-byte hash of each idempotency key.
   hashes BLOB NOT NULL,
+  header_checksum INTEGER NOT NULL,
   replies TEXT NOT NULL,
   checksum INTEGER NOT NULL,
   UNIQUE (slot, last_seq)
@@ -84,6 +85,7 @@ CREATE TABLE stages (
   complete INTEGER NOT NULL,
   applied_log_time REAL NOT NULL,
   reply_count INTEGER NOT NULL,
+  reply_digest INTEGER NOT NULL,
   checksum INTEGER NOT NULL
 ) STRICT;
 
