@@ -13,8 +13,8 @@
  *
  * Reaching the API server does not prove that an operator reaches the workers. The holder therefore annotates the
  * Lease with the number of partitions that it cannot reach. A standby whose own number has been lower for the Lease
- * duration adds a request, and the holder transfers the Lease to it. If the workers are really down, the numbers
- * are equal, and the Lease does not move.
+ * duration in total adds a request, and the holder transfers the Lease to it. If the workers are really down, the
+ * numbers are equal, and the Lease does not move.
  */
 import type { Lease, OwnerReference } from '../api/api-objects.js';
 import {
@@ -51,6 +51,8 @@ export interface LeaseElectionOptions extends ApiContext {
 
 const unreachableAnnotation = 'kvorum.dev/unreachable-partitions';
 const successorAnnotation = 'kvorum.dev/requested-by';
+/** Rate at which a standby's advantage decays. It is slow, so that a holder with an intermittent fault loses too. */
+const advantageDecay = 0.1;
 
 export class LeaseElection {
   /** Whether this operator holds the Lease. */
@@ -72,8 +74,8 @@ export class LeaseElection {
    */
   private exitedHolder = '';
   private endWatch: () => void = () => undefined;
-  /** Time since which this standby has reached more partitions than the holder, or null if it does not. */
-  private betterSince: number | null = null;
+  /** Time for which this standby has recently reached more partitions than the holder, in milliseconds. */
+  private advantageMs = 0;
 
   constructor(private readonly options: LeaseElectionOptions) {}
 
@@ -138,7 +140,7 @@ export class LeaseElection {
     this.endWatch();
     this.endWatch = () => undefined;
     this.exitedHolder = '';
-    this.betterSince = null;
+    this.advantageMs = 0;
     this.holder = holder;
     if (holder === '' || holder === this.options.identity) return;
     this.endWatch = this.options.watchHolder(holder, () => this.handleHolderExit(holder));
@@ -191,11 +193,12 @@ export class LeaseElection {
   }
 
   private async requestIfBetter(lease: Lease): Promise<void> {
-    const { timers, durationMs, identity, unreachablePartitions } = this.options;
+    const { retryMs, durationMs, identity, unreachablePartitions } = this.options;
     const { annotations = {} } = lease.metadata ?? {};
-    const isBetter = (unreachablePartitions() ?? Infinity) < Number(annotations[unreachableAnnotation]);
-    this.betterSince = isBetter ? (this.betterSince ?? timers.now()) : null;
-    if (this.betterSince === null || timers.now() - this.betterSince < durationMs) return;
+    const lead = Number(annotations[unreachableAnnotation] ?? 0) - (unreachablePartitions() ?? Infinity);
+    if (lead > 0) this.advantageMs += retryMs;
+    else this.advantageMs = lead < 0 ? 0 : Math.max(0, this.advantageMs - advantageDecay * retryMs);
+    if (lead <= 0 || this.advantageMs <= durationMs) return;
     if (this.stopped || successorAnnotation in annotations) return;
     const metadata = { ...lease.metadata, annotations: { ...annotations, [successorAnnotation]: identity } };
     this.lastWrite = saveObject(this.options, 'leases', { ...lease, metadata }, this.timeoutMs());

@@ -31,6 +31,8 @@ export function planNotReadyPods(observation: ObservedState, view: ObservedClust
   );
   // If it reaches fewer than half of them, or no quorum, the operator itself may be the one that is partitioned.
   if (2 * reached.length < hosts.length || unreachable === controller.ring.partitions.length) return [];
+  // A mark lasts for several seconds, so an operator with a lossy link could empty the Service one pod at a time.
+  if (!reached.some(({ podReady, worker }) => podReady && worker?.state !== 'degraded')) return [];
   return view.workers.flatMap(({ pod, podReady, worker }) => {
     if (pod === null || !podReady || (worker?.state !== 'unreachable' && worker?.state !== 'degraded'))
       return [];

@@ -124,3 +124,23 @@ it('takes over the Lease as soon as it expires, although it has requested it', a
   if (holder !== undefined) holder.transport.down = true;
   await reached(cluster, () => standby.isActive, 8_000);
 });
+
+it.each([
+  ['moves the Lease if the holder', () => ['operator-1'], true],
+  [
+    'keeps the Lease if most of the cluster',
+    (workersByNode: string[][]) => workersByNode.slice(0, 2).flat(),
+    false,
+  ],
+])('%s is cut off repeatedly, each time for less than the Lease duration', async (_name, select, moves) => {
+  const { cluster, standby, workersByNode } = await createdOnThreeNodes();
+  let hasMoved = false;
+  for (let round = 0; round < 8; round += 1) {
+    for (const name of select(workersByNode)) cluster.isolated.add(name);
+    await cluster.time.run(5_000);
+    cluster.isolated.clear();
+    await cluster.time.run(5_000);
+    hasMoved ||= standby.isActive;
+  }
+  expect(hasMoved).toBe(moves);
+});

@@ -55,6 +55,13 @@ describe('the operator marking the pods of dead workers as not ready', () => {
     expect(planCluster(observation).notReadyMarks).toEqual([]);
   });
 
+  it('does not mark the last ready pods', () => {
+    const marked = { pod: 'withdrawn' } as const;
+    expect(withdrawn({ workers: [marked, { state: 'unreachable' }, marked, { state: 'degraded' }] })).toEqual(
+      [],
+    );
+  });
+
   it('does not count workers that have never started', () => {
     const pending = { state: 'starting', pod: 'unready', holds: false } as const;
     expect(withdrawn({ workers: [{}, { state: 'unreachable' }, {}, pending, pending] })).toEqual([
