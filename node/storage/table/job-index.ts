@@ -73,9 +73,9 @@ export class JobIndexWriter {
   }
 }
 
-/** Prepares the queries on the index, and returns a function that binds them to a partition. */
-export function prepareJobReads(database: Database.Database): (partition: number) => StoredJobs {
-  const inQueue = 'slot = (SELECT slot FROM replicas WHERE partition = ?) AND queue = ?';
+/** Prepares the queries on the index, and returns a function that binds them to a slot. */
+export function prepareJobReads(database: Database.Database): (slot: number) => StoredJobs {
+  const inQueue = 'slot = ? AND queue = ?';
   const readyIn = (index: string) => `jobs INDEXED BY ${index} WHERE ${inQueue} AND state = 'ready'`;
   const ids = '(SELECT value FROM json_each(?))';
   const select = <Result>(sql: string) => database.prepare<[number, ...string[]], Result>(`SELECT ${sql}`);
@@ -89,16 +89,16 @@ export function prepareJobReads(database: Database.Database): (partition: number
   const countSome = select<[JobState, number]>(
     `state, count(*) FROM jobs WHERE ${inQueue} AND id IN ${ids} GROUP BY state`,
   ).raw();
-  return (partition) => ({
-    readyIds: (queue, after) => ready.iterate(partition, queue, after),
-    lastId: (queue) => last.get(partition, queue) ?? '',
-    stateOf: (queue, id) => stateOfJob.get(partition, queue, id),
+  return (slot) => ({
+    readyIds: (queue, after) => ready.iterate(slot, queue, after),
+    lastId: (queue) => last.get(slot, queue) ?? '',
+    stateOf: (queue, id) => stateOfJob.get(slot, queue, id),
     summarize(queue, excludedIds) {
       const excluded = JSON.stringify(excludedIds);
       const counts = { ready: 0, delayed: 0, claimed: 0 };
-      for (const [state, count] of countAll.all(partition, queue)) counts[state] += count;
-      for (const [state, count] of countSome.all(partition, queue, excluded)) counts[state] -= count;
-      return { ...counts, oldestReadyAt: oldest.get(partition, queue, excluded) ?? Infinity };
+      for (const [state, count] of countAll.all(slot, queue)) counts[state] += count;
+      for (const [state, count] of countSome.all(slot, queue, excluded)) counts[state] -= count;
+      return { ...counts, oldestReadyAt: oldest.get(slot, queue, excluded) ?? Infinity };
     },
   });
 }

@@ -2,28 +2,18 @@
  * Reads and verifies the slots and applied log positions of partitions, and caches them until the table file changes.
  */
 import type Database from 'better-sqlite3';
-import {
-  emptyReplica,
-  replicasSql,
-  verifyMetadataRow,
-  type Checksummed,
-  type TableReplica,
-} from './table-slots.js';
+import { emptyReplica, prepareReplicaReads, type TableReplica } from './table-slots.js';
 
 export class ReplicaPositions {
   private readonly cache = new Map<number, TableReplica>();
   /** Whether `cache` has every partition of the table. */
   private isComplete = false;
-  private readonly oneStatement;
-  private readonly allStatement;
+  private readonly replicas;
   private readonly versionStatement;
   private dataVersion: number | undefined;
 
   constructor(database: Database.Database) {
-    this.oneStatement = database.prepare<[number], Checksummed<TableReplica>>(
-      `${replicasSql} WHERE partition = ?`,
-    );
-    this.allStatement = database.prepare<[], Checksummed<TableReplica>>(replicasSql);
+    this.replicas = prepareReplicaReads(database);
     this.versionStatement = database.prepare<[], number>('PRAGMA data_version').pluck();
   }
 
@@ -58,10 +48,9 @@ export class ReplicaPositions {
 
   private load(partition: number): TableReplica {
     if (!this.isComplete && !this.cache.has(partition)) {
-      const found = this.oneStatement.get(partition);
-      // A corrupt partition number in any row can hide this one.
-      for (const row of found === undefined ? this.allStatement.all() : [found])
-        this.cache.set(row.partition, verifyMetadataRow(row));
+      const found = this.replicas.find(partition);
+      for (const row of found === undefined ? this.replicas.all() : [found])
+        this.cache.set(row.partition, row);
       this.isComplete = found === undefined;
     }
     return this.cache.get(partition) ?? emptyReplica(partition);

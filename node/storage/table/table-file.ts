@@ -116,7 +116,7 @@ export class TableFile {
   }
 
   private openStore(newStoreId: string): string {
-    this.database.prepare('INSERT OR IGNORE INTO store VALUES (1, ?, 0)').run(newStoreId);
+    this.database.prepare('INSERT OR IGNORE INTO store VALUES (1, ?, 0, 0)').run(newStoreId);
     return this.database.prepare<[], string>('SELECT store_id FROM store').pluck().get() ?? '';
   }
 

@@ -21,9 +21,10 @@ import { prepareJobReads } from './job-index.js';
 type RowColumns = [content: Uint8Array | number, checksum: number, ...HeadColumns];
 
 const noValue = new Uint8Array(0);
+/** The slot is not verified, because a row's checksum covers its partition. `get` verifies it after a miss. */
 const isKeyOfPartition = 'slot = (SELECT slot FROM replicas WHERE partition = ?) AND key = ?';
 const deadlinesSql = `SELECT due_at AS at, key, expires_at AS expiresAt FROM rows INDEXED BY rows_by_deadline
-  WHERE slot = (SELECT slot FROM replicas WHERE partition = ?) AND (due_at, key) > (?, ?) AND due_at <> 0
+  WHERE slot = ? AND (due_at, key) > (?, ?) AND due_at <> 0
   ORDER BY due_at, key`;
 
 export class TableReader {
@@ -95,7 +96,8 @@ export class TableReader {
   readDeadlines(partition: number, { after, through, limit }: DeadlineRead): Deadline[] | 'corrupt' {
     return catchCorruption(() => {
       const found: Deadline[] = [];
-      for (const deadline of this.deadlineStatement.iterate(partition, after.at, after.key)) {
+      const { slot } = this.positions.get(partition);
+      for (const deadline of this.deadlineStatement.iterate(slot, after.at, after.key)) {
         found.push(deadline);
         if (found.length === limit || deadline.at > through) break;
       }
@@ -114,7 +116,7 @@ export class TableReader {
   }
 
   readJobs<T>(partition: number, read: (jobs: StoredJobs) => T): T | 'corrupt' {
-    return catchCorruption(() => read(this.jobsOf(partition)));
+    return catchCorruption(() => read(this.jobsOf(this.positions.get(partition).slot)));
   }
 
   /**

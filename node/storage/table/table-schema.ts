@@ -70,7 +70,9 @@ CREATE TABLE store (
   id INTEGER PRIMARY KEY CHECK (id = 1),
   store_id TEXT NOT NULL,
   -- Incremented by each checkpoint, whose commit syncs all earlier transactions.
-  checkpoints INTEGER NOT NULL
+  checkpoints INTEGER NOT NULL,
+  -- Number of rows in the table replicas, which reveals a missing row.
+  replica_count INTEGER NOT NULL
 ) STRICT;
 CREATE TABLE replicas (
   partition INTEGER PRIMARY KEY,

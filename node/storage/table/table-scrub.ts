@@ -13,16 +13,22 @@ import {
 import { matchesJobIndex, prepareJobReads } from './job-index.js';
 import { isIntactRow } from '../../../platform/row-checksum.js';
 import { parseRowColumns, rowColumnsSql, type TableRowColumns } from './table-schema.js';
-import { replicasSql, verifyMetadataRow, type Checksummed, type TableReplica } from './table-slots.js';
+import { prepareReplicaReads } from './table-slots.js';
 
 /** The columns that the check reads for one row. `isIndexed` is 1 unless an index fails to find the row. */
-type ScrubColumns = [id: number, partition: number | null, isIndexed: number | null, ...row: TableRowColumns];
+type ScrubColumns = [
+  id: number,
+  slot: number,
+  partition: number | null,
+  isIndexed: number | null,
+  ...row: TableRowColumns,
+];
 type BlockColumns = [id: number, partition: number | null, json: string, checksum: number, ...HeaderColumns];
 
 const isFoundBy = (index: string, condition = 'TRUE') => `rows.id = (SELECT id FROM rows AS same
   INDEXED BY ${index} WHERE same.slot = rows.slot AND same.key = rows.key AND ${condition})`;
 const rowsSql = `
-SELECT id, (SELECT partition FROM replicas WHERE replicas.slot = rows.slot),
+SELECT id, slot, (SELECT partition FROM replicas WHERE replicas.slot = rows.slot),
   ${isFoundBy('sqlite_autoindex_rows_1')}
     AND (due_at = 0 OR ${isFoundBy('rows_by_deadline', 'same.due_at <> 0 AND same.due_at = rows.due_at')}),
   ${rowColumnsSql}
@@ -57,7 +63,7 @@ export class TableScrubber {
   private readonly rowStatement;
   private readonly keyStatement;
   private readonly blockStatement;
-  private readonly replicaStatement;
+  private readonly replicas;
   private readonly digestStatement;
   private readonly largestStatement;
   private readonly jobsOf;
@@ -75,7 +81,7 @@ export class TableScrubber {
     this.keyStatement = database
       .prepare<[number, Uint8Array, number], [slot: number, key: Uint8Array, epoch: number]>(keysSql)
       .raw();
-    this.replicaStatement = database.prepare<[], Checksummed<TableReplica>>(replicasSql);
+    this.replicas = prepareReplicaReads(database);
     this.digestStatement = database.prepare<[number], number>(digestSql).pluck();
     this.largestStatement = database.prepare<[], number | null>('SELECT max(id) FROM rows').pluck();
     this.blockStatement = database.prepare<[number, number], BlockColumns>(blocksSql).raw();
@@ -123,12 +129,12 @@ export class TableScrubber {
   private stepRows(maxRows: number): Set<number | null> {
     const corrupt = new Set<number | null>();
     const rows = this.rowStatement.all(this.lastId, maxRows);
-    for (const [id, partition, isIndexed, ...columns] of rows) {
+    for (const [id, slot, partition, isIndexed, ...columns] of rows) {
       this.lastId = id;
       // Skip the rows of staged and discarded slots.
       if (partition === null) continue;
       const row = parseRowColumns(columns);
-      if (isIndexed !== 1 || !isIntactRow(partition, row) || !matchesJobIndex(this.jobsOf(partition), row))
+      if (isIndexed !== 1 || !isIntactRow(partition, row) || !matchesJobIndex(this.jobsOf(slot), row))
         corrupt.add(partition);
     }
     this.rows += rows.length;
@@ -155,7 +161,7 @@ export class TableScrubber {
       if (catchCorruption(parse) === 'corrupt') corrupt.add(partition);
     }
     if (blocks.length < maxBlocks) {
-      for (const { partition, slot, idempotencyDigest } of this.replicaStatement.all().map(verifyMetadataRow))
+      for (const { partition, slot, idempotencyDigest } of this.replicas.all())
         if (this.digestStatement.get(slot) !== idempotencyDigest) corrupt.add(partition);
       this.rounds += 1;
       this.startPhase('rows');

@@ -39,22 +39,38 @@ const emptySlot = { appliedLogTime: 0, idempotencyCount: 0, idempotencyDigest: 0
 
 const copyColumnsSql = `applied_log_time AS appliedLogTime, reply_count AS idempotencyCount,
   reply_digest AS idempotencyDigest`;
-/** SQL that selects each {@link TableReplica} for {@link verifyMetadataRow}. */
-export const replicasSql = `SELECT partition, slot, applied_seq AS appliedSeq, ${copyColumnsSql},
+const replicasSql = `SELECT partition, slot, applied_seq AS appliedSeq, ${copyColumnsSql},
   copy_number AS snapshotNumber, checksum FROM main.replicas`;
 const stagesSql = `SELECT partition, number, slot, at_seq AS atSeq, next_chunk AS nextChunk, complete,
   ${copyColumnsSql}, checksum FROM stages`;
 
-export type Checksummed<Row> = Row & { checksum: number };
+type Checksummed<Row> = Row & { checksum: number };
 
 /**
  * Returns a row of `replicas` or `stages` without its checksum. Its properties must be in the order of the columns.
- *
- * @throws An error that satisfies `isCorruptionError` if the checksum does not match.
  */
-export function verifyMetadataRow<Row extends Checksummed<{ partition: number }>>({ checksum, ...row }: Row) {
+function verifyMetadataRow<Row extends Checksummed<{ partition: number }>>({ checksum, ...row }: Row) {
   if (checksumOfFields(Object.values(row) as number[]) === checksum) return row;
   throw corruptionError(`the metadata row of partition ${row.partition} is corrupt`);
+}
+
+/** Verified reads of `replicas`. Corruption throws an error that satisfies `isCorruptionError`. */
+export function prepareReplicaReads(database: Database.Database) {
+  const one = database.prepare<[number], Checksummed<TableReplica>>(`${replicasSql} WHERE partition = ?`);
+  const all = database.prepare<[], Checksummed<TableReplica>>(replicasSql);
+  const count = database.prepare<[], number>('SELECT replica_count FROM main.store').pluck();
+  return {
+    /** Returns a partition's row. Only `all` can prove that there is none. */
+    find(partition: number): TableReplica | undefined {
+      const row = one.get(partition);
+      return row && verifyMetadataRow(row);
+    },
+    all(): TableReplica[] {
+      const rows = all.all().map(verifyMetadataRow);
+      if (new Set(rows.map(({ partition }) => partition)).size === count.get()) return rows;
+      throw corruptionError('the metadata row of a partition is missing');
+    },
+  };
 }
 
 /** Returns the state of a partition that is not in the table. Slot 0 has no rows. */
@@ -67,6 +83,8 @@ export class TableSlots {
   private readonly stages = new Map<number, StagedSnapshot>();
   private discarded: number[] = [];
   private nextSlot = 1;
+  private savedCount = 0;
+  private readonly putCount;
   private readonly putReplica;
   private readonly deleteReplica;
   private readonly putStage;
@@ -75,6 +93,7 @@ export class TableSlots {
   private readonly deleteDiscarded;
 
   constructor(private readonly database: Database.Database) {
+    this.putCount = database.prepare<[number]>('UPDATE store SET replica_count = ?');
     this.putReplica = database.prepare<[...ReplicaColumns, number]>(
       'INSERT OR REPLACE INTO replicas VALUES (?, ?, ?, ?, ?, ?, ?, ?)',
     );
@@ -92,8 +111,9 @@ export class TableSlots {
   load(): void {
     this.replicas.clear();
     this.stages.clear();
-    for (const row of this.database.prepare<[], Checksummed<TableReplica>>(replicasSql).all())
-      this.replicas.set(row.partition, verifyMetadataRow(row));
+    for (const replica of prepareReplicaReads(this.database).all())
+      this.replicas.set(replica.partition, replica);
+    this.savedCount = this.replicas.size;
     for (const row of this.database.prepare<[], Checksummed<StagedSnapshot>>(stagesSql).all())
       this.stages.set(row.partition, { ...verifyMetadataRow(row), complete: Number(row.complete) === 1 });
     this.discarded = this.database.prepare<[], number>('SELECT slot FROM discarded_slots').pluck().all();
@@ -149,6 +169,12 @@ export class TableSlots {
     ] as const;
     this.replicas.set(partition, replica);
     this.putReplica.run(...columns, checksumOfFields(columns));
+    this.saveCount();
+  }
+
+  private saveCount(): void {
+    if (this.savedCount !== this.replicas.size) this.putCount.run(this.replicas.size);
+    this.savedCount = this.replicas.size;
   }
 
   beginStage(partition: number, number: number, atSeq: number): StagedSnapshot {
@@ -196,6 +222,7 @@ export class TableSlots {
     if (replica === undefined) return;
     this.replicas.delete(partition);
     this.deleteReplica.run(partition);
+    this.saveCount();
     this.discard(replica.slot);
   }
 

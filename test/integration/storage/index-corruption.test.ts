@@ -261,13 +261,22 @@ it('the scrub reports a job that the index of ready jobs lacks', () => {
   table.close();
 });
 
-it.each(['partition = 66', 'slot = 66', 'applied_seq = 1'])(
-  'a partition does not appear empty or older if its metadata is changed to %s while the table is open',
+it.each([
+  'UPDATE replicas SET partition = 66',
+  'UPDATE replicas SET slot = 66',
+  'UPDATE replicas SET applied_seq = 1',
+  'DELETE FROM replicas',
+])(
+  'a partition does not appear empty or older if its metadata is damaged while the table is open: %s',
   async (change) => {
     const table = new TableFile(file, { newStoreId: '', limits: defaultLimits });
-    table.database.exec(`UPDATE replicas SET ${change} WHERE partition = 2`);
+    table.database.exec(`${change} WHERE partition = 2`);
     expect(table.reader.get(2, bytesOf(keys[0] ?? ''))).not.toBeNull();
-    expect(table.reader.getIdempotencyRecord(2, 'id')).toBe('corrupt');
+    expect([
+      table.reader.getIdempotencyRecord(2, 'id'),
+      table.reader.readJobs(2, (jobs) => jobs.lastId('{q}/')),
+      table.reader.readDeadlines(2, { after: { at: 0, key: bytesOf('') }, through: 1, limit: 1 }),
+    ]).toEqual(Array(3).fill('corrupt'));
     expect([countListedRows(table, 2, false), countSnapshotRows(table, 2)]).toEqual(['corrupt', keys.length]);
     const dump = dumpPartition(file, 1e6, { partition: 2, epoch: 5, afterSeq: 0 });
     await expect(dump.next()).rejects.toThrow(CorruptPartitionError);

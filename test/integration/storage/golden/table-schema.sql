@@ -93,7 +93,9 @@ CREATE TABLE store (
   id INTEGER PRIMARY KEY CHECK (id = 1),
   store_id TEXT NOT NULL,
   -- Incremented by each checkpoint, whose commit syncs all earlier transactions.
-  checkpoints INTEGER NOT NULL
+  checkpoints INTEGER NOT NULL,
+  -- Number of rows in the table replicas, which reveals a missing row.
+  replica_count INTEGER NOT NULL
 ) STRICT;
 
 CREATE TRIGGER job_deleted AFTER DELETE ON jobs BEGIN DELETE FROM job_counts WHERE slot = old.slot AND queue = old.queue AND state = old.state AND count = 1;
