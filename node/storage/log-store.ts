@@ -216,7 +216,7 @@ export class LogStore implements ReplicationLogStore {
     while (this.writerJob === null && !this.failed) {
       if (this.checkpoints.mustFinish) {
         this.writerJob = { type: 'checkpoint' };
-        this.writer.post({ type: 'finishCheckpoint', truncates: this.isScarce });
+        this.writer.post({ type: 'finishCheckpoint', shrinksWal: this.isScarce });
         return;
       }
       // A read in progress would miss the blocks that shrinking moves.

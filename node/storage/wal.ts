@@ -13,6 +13,10 @@ const maxLimitBytes = 64 * 1024 * 1024;
  * about three times into the disk space that a worker keeps free.
  */
 const diskShare = 1 / 64;
+/** Space that a WAL keeps when the disk is nearly full: a fraction of its size limit, up to `maxBytes`. */
+const retained = { share: 1 / 4, maxBytes: 2 * 1024 * 1024 };
+
+type CheckpointMode = 'PASSIVE' | 'RESTART' | 'TRUNCATE';
 
 interface CheckpointResult {
   busy: number;
@@ -38,11 +42,14 @@ export function setWalSizeLimit(database: Database.Database): void {
 
 /** Returns whether the WAL of a database file exceeds its size limit. SQLite only shrinks it on a later write. */
 export function isWalOversized(file: string): boolean {
-  const bytes = statSync(`${file}-wal`, { throwIfNoEntry: false })?.size ?? 0;
-  return bytes > walSizeLimitForDisk(path.dirname(file));
+  return walFileBytes(file) > walSizeLimitForDisk(path.dirname(file));
 }
 
-export function runWalCheckpoint(database: Database.Database, mode: 'PASSIVE' | 'TRUNCATE') {
+function walFileBytes(file: string): number {
+  return statSync(`${file}-wal`, { throwIfNoEntry: false })?.size ?? 0;
+}
+
+export function runWalCheckpoint(database: Database.Database, mode: CheckpointMode) {
   return (database.pragma(`wal_checkpoint(${mode})`) as CheckpointResult[])[0];
 }
 
@@ -50,7 +57,7 @@ export function runWalCheckpoint(database: Database.Database, mode: 'PASSIVE' | 
  * Runs a checkpoint, and returns whether it covered the entire WAL. If the disk is full or the file is locked,
  * the frames stay in the WAL and are read from there.
  */
-export function tryCheckpoint(database: Database.Database, mode: 'PASSIVE' | 'TRUNCATE'): boolean {
+export function tryCheckpoint(database: Database.Database, mode: CheckpointMode): boolean {
   try {
     const result = runWalCheckpoint(database, mode);
     // If another connection is checkpointing, SQLite reports only `busy`.
@@ -67,13 +74,41 @@ export function checkpointEntireWal(database: Database.Database): void {
     throw new FileLockedError(`another process is reading ${database.name}`);
 }
 
-/** Checkpoints and truncates the WAL. Returns false if a reader prevents it or the disk is full. */
-export function truncateWal(database: Database.Database): boolean {
+function checkpointAfterReaders(database: Database.Database, mode: 'RESTART' | 'TRUNCATE'): boolean {
   const timeoutMs = database.pragma('busy_timeout', { simple: true }) as number;
   database.pragma(`busy_timeout = ${readerWaitMs}`);
-  const isTruncated = tryCheckpoint(database, 'TRUNCATE');
+  const isComplete = tryCheckpoint(database, mode);
   database.pragma(`busy_timeout = ${timeoutMs}`);
-  return isTruncated;
+  return isComplete;
+}
+
+/** Checkpoints and truncates the WAL. Returns false if a reader prevents it or the disk is full. */
+export function truncateWal(database: Database.Database): boolean {
+  return checkpointAfterReaders(database, 'TRUNCATE');
+}
+
+/**
+ * Returns most of a checkpointed WAL's space to a nearly full disk. Another file may take that space, so the WAL
+ * keeps enough for small writes. Without them, a worker could neither free space nor take part in a failover.
+ *
+ * @returns False if a reader, a lock or a full disk prevents it.
+ */
+export function shrinkWal(database: Database.Database): boolean {
+  const limitBytes = walSizeLimitForDisk(path.dirname(database.name));
+  const retainedBytes = Math.floor(Math.min(retained.maxBytes, retained.share * limitBytes));
+  if (walFileBytes(database.name) <= retainedBytes) return true;
+  if (!checkpointAfterReaders(database, 'RESTART')) return false;
+  database.pragma(`journal_size_limit = ${retainedBytes}`);
+  try {
+    // SQLite applies the limit when a commit restarts the WAL. This one changes nothing.
+    database.pragma(`user_version = ${database.pragma('user_version', { simple: true }) as number}`);
+    return true;
+  } catch (error) {
+    if (isDiskFullError(error) || isLockError(error)) return false;
+    throw error;
+  } finally {
+    setWalSizeLimit(database);
+  }
 }
 
 /**

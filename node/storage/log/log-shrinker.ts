@@ -17,7 +17,7 @@ const blocksPerStep = 512;
  * Replaces both limits while disk space is scarce. The table may then need the
  * space to apply deletions, and a larger step might not fit into the WAL.
  */
-const scarceBlocks = 128;
+const scarceBlocks = 64;
 
 export class LogShrinker {
   /** Number of blocks that remain to be removed. */

@@ -12,9 +12,9 @@ export type LogWriterRequest =
   | { type: 'shrink'; plan: LogShrinkPlan }
   /**
    * Asks the writer thread to complete a SQLite WAL checkpoint between two commits. It handles the part of
-   * the WAL that the background checkpoint did not reach. With `truncates`, its space is returned to the disk.
+   * the WAL that the background checkpoint did not reach. With `shrinksWal`, most of its space is returned.
    */
-  | { type: 'finishCheckpoint'; truncates: boolean };
+  | { type: 'finishCheckpoint'; shrinksWal: boolean };
 
 /** Outcome of writing a transaction. `full`: the disk is full. `locked`: another process holds a lock. */
 export type CommitOutcome = 'done' | 'full' | 'locked';

@@ -20,7 +20,7 @@ import { LogTables } from './log-tables.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import { FileLockedError, withStorageError } from '../storage-error.js';
 import { serveThreadRequests } from '../storage-thread.js';
-import { truncateWal, tryCheckpoint } from '../wal.js';
+import { shrinkWal, tryCheckpoint } from '../wal.js';
 
 const { path } = workerData as LogThreadData;
 const database = new Database(path, { fileMustExist: true, timeout: busyTimeoutMs });
@@ -30,7 +30,7 @@ const clock = new ThreadClock();
 
 function handle(request: LogWriterRequest): LogWriterReply {
   if (request.type === 'finishCheckpoint') {
-    const finish = () => tryCheckpoint(database, 'PASSIVE') && (!request.truncates || truncateWal(database));
+    const finish = () => tryCheckpoint(database, 'PASSIVE') && (!request.shrinksWal || shrinkWal(database));
     return { type: 'checkpointed', isComplete: withStorageError('cannot checkpoint the log file', finish) };
   }
   const startedAt = clock.now();

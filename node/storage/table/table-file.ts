@@ -26,7 +26,7 @@ import type { ReceivedSnapshotChunk, TableCleanup } from '../../../core/replicat
 import { oldestDataFormat } from '../../../core/ring/data-format.js';
 import { isRuleEnabled } from '../../../core/safety-rules.js';
 import type { AppliedPosition } from '../../ports.js';
-import { truncateWal, makeCommitsDurable, setWalSizeLimit, tryCheckpoint } from '../wal.js';
+import { makeCommitsDurable, setWalSizeLimit, shrinkWal, tryCheckpoint } from '../wal.js';
 import { migrateSchema, migrateForDataFormat, type Migration } from '../schema-migration.js';
 import { busyTimeoutMs } from '../lock-holders.js';
 import {
@@ -407,9 +407,9 @@ export class TableFile {
     );
   }
 
-  /** Checkpoints and truncates the WAL. Returns false if this must be retried. @throws StorageError */
-  emptyWal(): boolean {
-    return withStorageError('cannot truncate the write-ahead log', () => truncateWal(this.database));
+  /** Returns most of the WAL's space to the disk. Returns false if this must be retried. @throws StorageError */
+  shrinkWal(): boolean {
+    return withStorageError('cannot shrink the write-ahead log', () => shrinkWal(this.database));
   }
 
   /** Ensures that all applied entries survive a power loss. @throws StorageError if the disk fails. */

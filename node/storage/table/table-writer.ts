@@ -64,7 +64,7 @@ class TableWriter {
   private vacuumTimer: NodeJS.Timeout | undefined;
   private reclaimTimer: NodeJS.Timeout | null = null;
   private ended = false;
-  /** True if the table may have been written to since its WAL was last truncated. */
+  /** True if the table may have been written to since its WAL was last shrunk. */
   private hasWal = true;
   /** True if the latest batch of log entries was rejected for lack of disk space. */
   private isApplyBlocked = false;
@@ -249,7 +249,7 @@ class TableWriter {
     const { freeBytes, reserveBytes } = this.diskCapacity();
     const needsSpace = this.isApplyBlocked || freeBytes < scarceReserveShare * reserveBytes;
     if ((needsSpace || isWalOversized(this.data.path)) && this.table.checkpointWal())
-      this.hasWal = !this.table.emptyWal();
+      this.hasWal = !this.table.shrinkWal();
   }
 
   /**

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
@@ -209,6 +209,7 @@ describe('a local store on a nearly full disk', () => {
     entry(1, seq, { key: `key-${keyNumber}`, value: String(seq % 7).repeat(valueBytes) });
   let directory: string;
   let store: LocalStore;
+  const isWalShrunk = (file: 'log' | 'table') => statSync(`${store.paths[file]}-wal`).size <= diskBytes / 256;
   beforeEach(async () => {
     directory = createTempDirectory();
     if (!mountSmallDisk(directory)) throw new Error('cannot mount a small disk');
@@ -234,7 +235,7 @@ describe('a local store on a nearly full disk', () => {
     while ((await apply(store, 1, [put(seq, seq % keyCount)])) === 'applied') seq += 1;
     expect(seq).toBeGreaterThan(80);
     store.table.closeSnapshot(handle);
-    await until(() => statSync(`${store.paths.table}-wal`).size === 0);
+    await until(() => isWalShrunk('table'));
     expect(await apply(store, 1, [put(seq)])).toBe('applied');
   });
 
@@ -253,7 +254,7 @@ describe('a local store on a nearly full disk', () => {
     const { size, blocks } = statSync(store.paths.table);
     expect(blocks * 512).toBeLessThan(size / 2);
     store.table.closeSnapshot(second.handle);
-    await until(() => statSync(`${store.paths.table}-wal`).size === 0);
+    await until(() => isWalShrunk('table'));
     expect(await apply(store, 1, [put(seq)])).toBe('applied');
   });
 
@@ -288,7 +289,7 @@ describe('a local store on a nearly full disk', () => {
     expect(await apply(store, 1, entries.slice(0, 50))).toBe('applied');
   });
 
-  itOnSmallDisk('truncates the WAL to make room for an entry that is being retried', async () => {
+  itOnSmallDisk('shrinks the WAL to make room for an entry that is being retried', async () => {
     await apply(store, 1, [put(1), put(2), put(3), put(4), put(5)]);
     await apply(store, 1, [put(6)]);
     await until(() => store.checkpointBytes() === 0);
@@ -310,12 +311,29 @@ describe('a local store on a nearly full disk', () => {
       await submitDone(store, [promise(1, 1), sync(1, 1, 0, entries)]);
       await until(() => store.checkpointBytes() === 0);
       writeFileSync(path.join(directory, 'filler'), Buffer.alloc(freeBytes(directory) - leftBytes));
-      await until(() => statSync(`${store.paths.log}-wal`).size === 0);
+      await until(() => isWalShrunk('log'));
       await submitDone(store, [{ type: 'trim', partition: 1, throughSeq: entries.length }]);
       const logBytes = statSync(store.paths.log).size;
       writeFileSync(path.join(directory, 'ballast'), Buffer.alloc(freeBytes(directory) - leftBytes));
       await until(() => statSync(store.paths.log).size < logBytes / 2);
       expect(await apply(store, 1, entries.slice(0, 10))).toBe('applied');
+    },
+  );
+
+  itOnSmallDisk(
+    'accepts small writes after another file takes the space that the WALs returned',
+    async () => {
+      const entries = Array.from({ length: 20 }, (_, index) => put(index + 1));
+      await submitDone(store, [promise(1, 1), sync(1, 1, 0, entries)]);
+      await apply(store, 1, entries);
+      await until(() => store.checkpointBytes() === 0);
+      writeFileSync(path.join(directory, 'filler'), Buffer.alloc(freeBytes(directory)));
+      await until(() => {
+        appendFileSync(path.join(directory, 'filler'), Buffer.alloc(freeBytes(directory)));
+        return isWalShrunk('log') && isWalShrunk('table') && freeBytes(directory) === 0;
+      });
+      expect(await submit(store, [promise(1, 2)])).toMatchObject([{ status: 'done' }]);
+      expect(await checkpoint(store)).toEqual([{ partition: 1, seq: entries.length }]);
     },
   );
 });

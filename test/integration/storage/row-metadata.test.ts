@@ -71,7 +71,7 @@ it.each(sizes)('a renewal keeps a %s value and its version, also in a snapshot',
 it('a renewal neither reads nor writes a large value, and does not hide its corruption', () => {
   apply(change('put', 'a', 10, large));
   table.database.exec('UPDATE large_values SET value = zeroblob(length(value))');
-  table.emptyWal();
+  table.makeDurable();
   apply(change('renew', 'a', 2 ** 40));
   expect(statSync(path.join(directory, 'table.db-wal')).size).toBeLessThan(32 * 1024);
   expect(stateOf('a', true)).toEqual({ seq: 1, bytes: 0, expiresAt: 2 ** 40 });
