@@ -45,7 +45,6 @@ async function underLoad({ recorder, urls }: Fixture, act: () => Promise<void>):
   let stopped = false;
   const clients = Array.from({ length: 4 }, () => recorder.clientLoop(urls, keys, () => stopped));
   try {
-    await recorder.moreWrites(25);
     await act();
     await recorder.moreWrites(25);
   } finally {
@@ -94,6 +93,7 @@ describeWith('small disks')('workers with full disks', () => {
     const { primary } = await running.explain('key-0');
     let handedOverAt = Infinity;
     await underLoad(fixture, async () => {
+      await recorder.moreWrites(25);
       disks.fill(primary);
       await until('the worker gives its primaries away', async () => {
         const full = (await running.status()).workers.find(({ id }) => id === primary);
@@ -119,9 +119,14 @@ describeWith('small disks')('workers with full disks', () => {
     const { running, recorder, disks } = fixture;
     await everyPutReturns(fixture, 'every key is written', [200, 201]);
     const before = await running.pids();
-    await underLoad(fixture, async () => {
+    // The load starts afterwards. Writes that are accepted before the workers measure their disks could use up the
+    // rest, and a partition then has no space for a failover.
+    await until('every disk is full', async () => {
       // Leaves slightly less than the reserve, which is 5% of a small disk.
       for (const worker of workers) disks.fill(worker, diskBytes / 21);
+      return (await running.status()).workers.every(({ diskFull }) => diskFull);
+    });
+    await underLoad(fixture, async () => {
       await everyPutReturns(fixture, 'every write is refused', [507]);
       const expected = { phase: 'degraded', workers: workers.map(() => ({ diskFull: true })) };
       const workerView = async () =>
@@ -146,11 +151,12 @@ describeWith('small disks')('workers with full disks', () => {
 
   it('a cluster loses no acknowledged write and recovers automatically when all disks fill up suddenly', async () => {
     const fixture = await start();
-    const { running, disks } = fixture;
+    const { running, recorder, disks } = fixture;
     await everyPutReturns(fixture, 'every key is written', [200, 201]);
     const before = await running.pids();
     await underLoad(fixture, async () => {
       for (let round = 0; round < 2; round += 1) {
+        await recorder.moreWrites(25);
         for (const worker of workers) disks.fill(worker);
         await everyPutReturns(fixture, 'no write is taken', [503, 504, 507]);
         for (const worker of workers) disks.freeSpace(worker);
