@@ -27,7 +27,7 @@ import {
 } from '../state/replica.js';
 
 const resyncEveryMs = 2_000;
-/** How long a partition declines snapshot offers after a transfer ran out of disk space, in milliseconds. */
+/** How long a partition waits to retry a snapshot or a sync that did not fit on the disk, in milliseconds. */
 const diskFullBackoffMs = 5_000;
 /**
  * Maximum time that a rate-limited follower waits before it requests the next snapshot chunk, in
@@ -185,8 +185,17 @@ export class FollowerCatchUp {
     if (receiver.bufferedBytes > 2 * Math.max(maxSyncBytes, maxApplyLagBytes)) {
       replica.receiver = null;
     } else if (message.last) {
-      this.installSync(found, message.epochStarts);
+      if (this.context.diskPressure.hasSpaceToCatchUp(receiver.bufferedBytes))
+        this.installSync(found, message.epochStarts);
+      else this.postponeSync(found);
     }
+  }
+
+  /** Discards a sync that does not fit on the disk. It restarts after a backoff, or in the next epoch. */
+  private postponeSync({ replica, receiver }: ActiveSync): void {
+    replica.catchUpRetryAt = receiver.progressAt = this.context.now + diskFullBackoffMs;
+    receiver.buffered = [];
+    receiver.bufferedBytes = 0;
   }
 
   private parseEntries(message: PeerMessageOf<'sync'>, afterSeq: number): Entry[] | null {
@@ -242,6 +251,7 @@ export class FollowerCatchUp {
     if (snapshot !== null) replica.tableBusy = true;
     resetLogTimeFromEntry(this.context, replica, buffered.at(-1));
     this.context.unmeasuredBytes = Infinity;
+    this.context.diskPressure.recordEntry(receiver.bufferedBytes, 0);
     this.context.persist(replica, command, {
       done: () => {
         replica.log.markSynced(command);
@@ -292,12 +302,13 @@ export class FollowerCatchUp {
     // If space is merely low, staging decides whether the snapshot fits: it may be smaller than the local
     // replica.
     const isDiskFull =
-      !this.context.diskPressure.accepts('catchUp') || this.context.now < replica.snapshotRetryAt;
+      !this.context.diskPressure.accepts('catchUp') || this.context.now < replica.catchUpRetryAt;
     const { number, atSeq } = message;
     if (receiver.snapshot?.number === number) return;
     if (isDiskFull) return this.declineSnapshot(found, { number, nextChunk: 0 });
     receiver.snapshot = { number, atSeq, nextChunk: 0, staging: false, staged: false, pullAt: 0 };
     receiver.buffered = [];
+    receiver.bufferedBytes = 0;
     receiver.progressAt = this.context.now;
     this.context.changed(replica);
     this.pull(replica, receiver, receiver.snapshot);
@@ -349,7 +360,7 @@ export class FollowerCatchUp {
         snapshot.staging = false;
         receiver.progressAt = this.context.now;
         if (outcome === 'full') {
-          replica.snapshotRetryAt = this.context.now + diskFullBackoffMs;
+          replica.catchUpRetryAt = this.context.now + diskFullBackoffMs;
           this.declineSnapshot(found, snapshot);
         }
         if (outcome !== 'staged')

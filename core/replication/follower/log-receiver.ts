@@ -110,8 +110,7 @@ export class LogReceiver {
     // Entries rejected for lack of capacity are resent later. Leases are still granted, so that the leader
     // can serve reads.
     const kind = message.previousSeq < message.commitSeq ? 'catchUp' : 'writes';
-    const hasSpace = this.context.diskPressure.accepts(kind === 'catchUp' ? kind : 'delete');
-    const isSaturated = this.context.lagRejects[kind] || !hasSpace;
+    const isSaturated = this.context.lagRejects[kind] || !this.hasSpaceFor(kind, message);
     if (isSaturated && message.entries.length > 0) this.refuse(from, message, replica, 'busy');
     const entries = isSaturated ? [] : this.newEntries(replica, message);
     if (entries === null) return;
@@ -134,6 +133,13 @@ export class LogReceiver {
     };
     this.context.persist(replica, { type: 'append', partition: replica.partition, epoch, entries }, { done });
     if (!isRuleEnabled('ack-after-durable')) this.acknowledge(from, message, replica, replica.log.lastSeq);
+  }
+
+  private hasSpaceFor(kind: 'catchUp' | 'writes', { entries }: Append): boolean {
+    const { diskPressure } = this.context;
+    if (kind === 'writes') return diskPressure.accepts('delete');
+    const bytes = entries.reduce((sum, { length }) => sum + length, 0);
+    return diskPressure.accepts(kind) && diskPressure.hasSpaceToCatchUp(bytes);
   }
 
   /**

@@ -233,12 +233,12 @@ export class VoteEligibility {
     context.logEvent('deleting quarantined files to free disk space', { number, bytes: found.bytes });
     context.emit({ type: 'deleteQuarantined', number });
     // A snapshot that did not fit may fit now.
-    for (const replica of context.replicas.values()) replica.snapshotRetryAt = -Infinity;
+    for (const replica of context.replicas.values()) replica.catchUpRetryAt = -Infinity;
   }
 
   private get hasDiskPressure(): boolean {
     const { diskPressure, replicas, now } = this.context;
-    return diskPressure.isHigh || [...replicas.values()].some(({ snapshotRetryAt }) => now < snapshotRetryAt);
+    return diskPressure.isHigh || [...replicas.values()].some(({ catchUpRetryAt }) => now < catchUpRetryAt);
   }
 
   /** Builds the report on this local store that is sent to peers. */

@@ -4,7 +4,7 @@
  *
  * New values are rejected when less than the reserve is available. The other classes of writes may use parts of
  * the reserve (see `floors`), and are sent only to the disks that their quorum needs. The rest is for promises,
- * syncs and entries already in the log, so that the partitions on a full disk can still be read and handed over.
+ * small syncs and logged entries, so that the partitions on a full disk can still be read and handed over.
  *
  * A database file that another process keeps locked is treated like a full disk: other workers take over what
  * they can until it is writable again.
@@ -77,6 +77,8 @@ const scarce = 2;
 const retentionShare = { scarce: 1 / 2, full: 1 / 16 };
 /** Estimated disk usage in the log file per byte of a log entry, in bytes, including storage overhead. */
 const logBytesPerEntryByte = 1.25;
+/** Size up to which missed entries are written without a check. They usually fit into the WAL of a full disk. */
+const smallCatchUpBytes = 64 * 1024;
 /**
  * Maximum fraction of the disk used for log entries that are kept so that unavailable workers can catch up.
  * Above this limit, the entries are compacted, and those workers must catch up from a snapshot.
@@ -147,6 +149,9 @@ export class DiskPressure {
    */
   private emptyInLogBytes = 0;
   private emptyInTableBytes = 0;
+  /** Log space for the entries since the last measurement, and for those before it, which it may have missed. */
+  private loggedBytes = 0;
+  private earlierLoggedBytes = 0;
   private totalBytes = Infinity;
   private keptInLogBytes = 0;
   private isWalOversized = false;
@@ -168,6 +173,19 @@ export class DiskPressure {
 
   accepts(writeClass: WriteClass): boolean {
     return levelAccepts(this.level, writeClass);
+  }
+
+  /**
+   * Returns whether a batch of missed entries leaves the last part of the reserve free, or half of what remains of it.
+   *
+   * The batch needs space in the log's WAL and again in the log file. If it fit only once, the WAL could never be
+   * reset, and no later write to the log would succeed, not even a compaction.
+   */
+  hasSpaceToCatchUp(entryBytes: number): boolean {
+    if (entryBytes <= smallCatchUpBytes) return true;
+    const bytes = logBytesPerEntryByte * entryBytes + this.earlierLoggedBytes;
+    const neededBytes = bytes + this.loggedBytes + Math.max(0, bytes - this.emptyInLogBytes);
+    return this.freeBytes - neededBytes >= Math.min(floors.delete * this.reserveBytes, this.freeBytes / 2);
   }
 
   /** The size above which the log is too large for this disk, in bytes. */
@@ -258,6 +276,8 @@ export class DiskPressure {
     this.freeBytes = freeBytes;
     this.quarantined = space.quarantined;
     this.emptyInLogBytes = emptyInLogBytes;
+    this.earlierLoggedBytes = this.loggedBytes;
+    this.loggedBytes = 0;
     this.emptyInTableBytes = emptyInTableBytes - unappliedBytes;
     this.isWalOversized = space.isWalOversized === true;
     this.totalBytes = totalBytes;
@@ -269,6 +289,7 @@ export class DiskPressure {
    * Accounts for new entries, so that a burst of writes cannot exhaust the reserve between two measurements.
    */
   recordEntry(entryBytes: number, tableBytes: number): void {
+    this.loggedBytes += logBytesPerEntryByte * entryBytes;
     this.emptyInLogBytes -= logBytesPerEntryByte * entryBytes;
     this.emptyInTableBytes -= tableBytes;
     if (Math.min(this.logFreeBytes, this.tableFreeBytes) < this.reserveBytes) this.assess();

@@ -124,8 +124,8 @@ export interface Replica {
    * rows must be cleaned up even if the replica has no other data.
    */
   stagedRows: boolean;
-  /** After a snapshot ran out of disk space, no other is accepted before this time. */
-  snapshotRetryAt: number;
+  /** After a snapshot or a sync did not fit on the disk, no snapshot is accepted before this time. */
+  catchUpRetryAt: number;
   /** Incremented when a snapshot replaces the table, so that results for the old table are ignored. */
   tableGeneration: number;
   /** True if the replica is being deleted. */
@@ -214,7 +214,7 @@ export function createReplicaFromDiskState(found: RecoveredReplica): Replica {
     receiver: null,
     tableBusy: false,
     stagedRows: false,
-    snapshotRetryAt: -Infinity,
+    catchUpRetryAt: -Infinity,
     tableGeneration: 0,
     deleting: false,
     corrupt: false,

@@ -168,6 +168,28 @@ describeWith('small disks')('workers with full disks', () => {
     expect(await running.pids()).toEqual(before);
   });
 
+  it('a follower does not fill its disk with the entries that it missed before a failover', async () => {
+    const { running, recorder, disks, urls } = await start([]);
+    await until('the follower gives its primaries away', async () => {
+      disks.fill('worker-3', diskBytes / 21);
+      return (await running.status()).workers.some(({ diskFull, primaries }) => diskFull && primaries === 0);
+    });
+    // These entries fit into the follower's free space once, but not twice.
+    const missedBytes = diskBytes / 28;
+    for (let written = 0; written < missedBytes; written += valueBytes)
+      await until('a write', async () => (await recorder.put(urls[2] ?? '', 'key-0')).status < 300);
+    process.kill(await running.pidOf((await running.explain('key-0')).primary), 'SIGKILL');
+    await until('a second attempt to catch up, or no free space', async () => {
+      const metrics = await (await fetch(`${urls[2]}/metrics`)).text();
+      const received = /^kvorum_catch_up_bytes_total\{.*"received".* (\d+)$/m.exec(metrics)?.[1];
+      return Number(received) > 1.5 * missedBytes || disks.freeBytes('worker-3') === 0;
+    });
+    expect(disks.freeBytes('worker-3')).toBeGreaterThan(missedBytes);
+    disks.freeSpace('worker-3');
+    await until('writes resume', async () => (await recorder.put(urls[2] ?? '', 'key-0')).status === 200);
+    expect(checkVersions(recorder.history)).toBeUndefined();
+  });
+
   it('a cluster whose disks are all full accepts deletes that free space, even while one worker is paused', async () => {
     const fixture = await start([]);
     const { running, recorder, urls } = fixture;

@@ -76,7 +76,7 @@ export class SmallDisks {
     }
   }
 
-  private freeBytes(worker: string): number {
+  freeBytes(worker: string): number {
     const { bavail, bsize } = statfsSync(this.place(worker));
     return bavail * bsize;
   }

@@ -4,6 +4,7 @@ import { defaultLimits } from '../../../core/limits.js';
 import type { WriteOperation, WriteOutcome } from '../../../core/protocol/model/operation.js';
 import type { OperationType } from '../../../core/protocol/model/transaction-operations.js';
 import { encodeTransaction } from '../../../core/protocol/model/transaction.js';
+import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import { buildReplicaReport } from '../../../core/replication/heartbeat.js';
 import { retainLogAfterCursor } from '../../../core/replication/state/archive-cursors.js';
 import { op } from '../../support/operations.js';
@@ -134,6 +135,74 @@ it.each([
   a.diskMeasured({ freeBytes: totalBytes, isWalOversized });
   for (const peer of ['b', 'c']) a.from(peer, a.reportMessage(2, {}));
   expect(a.worker.snapshotsBeingSent).toBe(count);
+});
+
+describe('a follower that has missed many entries', () => {
+  const mebibyte = 1024 * 1024;
+  const large = (count: number, afterSeq = 0) =>
+    Array.from({ length: count }, (_, index) =>
+      entry(1, afterSeq + index + 1, 'key', new Uint8Array(mebibyte)),
+    );
+
+  /** Lets the leader of a new epoch send a sync, and returns whether the follower stored it. */
+  function syncs(a: ScriptedWorker, entries: Entry[]): boolean {
+    a.from('b', a.appendMessage({ epoch: 2, previousSeq: entries.length, commitSeq: entries.length }));
+    a.settle();
+    const positions = { partition: 0, epoch: 2, cutTo: 0, previousSeq: 0, snapshotNumber: 0 };
+    const epochStarts = [
+      { epoch: 1, firstSeq: 1 },
+      { epoch: 2, firstSeq: entries.length + 1 },
+    ];
+    if (a.take('b', 'report').length > 0)
+      a.from('b', {
+        type: 'sync',
+        ...positions,
+        entries: entries.map(({ bytes }) => bytes),
+        last: true,
+        epochStarts,
+      });
+    a.settle();
+    return a.replica.log.syncedEpoch === 2;
+  }
+
+  it.each([
+    ['stores a sync that fits twice', 40, 0, large(8), true],
+    ['rejects a sync that fits only into the WAL', 12, 0, large(8), false],
+    ['rejects a sync that would use the end of the reserve', 30, 0, large(8), false],
+    ['counts the free blocks of the log', 30, 10, large(8), true],
+    ['uses the end of the reserve for a short sync', 8, 0, large(1), true],
+    ['attempts a small sync without any free space', 0, 0, [entry(1, 1)], true],
+  ])('%s', (_name, free, emptyInLog, entries, isStored) => {
+    const a = new ScriptedWorker();
+    a.diskMeasured({ freeBytes: free * mebibyte, emptyInLogBytes: emptyInLog * mebibyte });
+    expect(syncs(a, entries)).toBe(isStored);
+  });
+
+  it('retries a rejected sync after a backoff', () => {
+    const a = new ScriptedWorker();
+    a.diskMeasured({ freeBytes: 12 * mebibyte });
+    expect(syncs(a, large(8))).toBe(false);
+    a.diskMeasured({ freeBytes: 10 * reserve });
+    a.pass(1_000);
+    expect(syncs(a, large(8))).toBe(false);
+    a.pass(5_000);
+    expect(syncs(a, large(8))).toBe(true);
+  });
+
+  it('counts the entries that a disk measurement may have missed', () => {
+    const a = new ScriptedWorker();
+    const space = { freeBytes: 37 * mebibyte, emptyInTableBytes: 10 * reserve };
+    const append = () => {
+      a.from('b', a.appendMessage({ epoch: 2, previousSeq: 8, commitSeq: 10, entries: large(2, 8) }));
+      return a.replica.log.lastSeq;
+    };
+    a.diskMeasured(space);
+    expect(syncs(a, large(8))).toBe(true);
+    a.diskMeasured(space);
+    expect(append()).toBe(8);
+    a.diskMeasured(space);
+    expect(append()).toBe(10);
+  });
 });
 
 describe('idempotency records', () => {

@@ -5,10 +5,10 @@ import { checksum } from '../../../platform/checksum.js';
 
 const text = new TextEncoder();
 
-export function entry(epoch: number, seq: number, key = `key${seq}`): Entry {
+export function entry(epoch: number, seq: number, key = `key${seq}`, value = text.encode('value')): Entry {
   const content = { kind: 'put', version: { epoch, seq }, logTime: 1, created: true } as const;
   const texts = { contentType: '', idempotencyKey: '' };
-  return encodeEntry({ ...content, ...texts, key: text.encode(key), value: text.encode('value') }, checksum);
+  return encodeEntry({ ...content, ...texts, key: text.encode(key), value }, checksum);
 }
 
 export function put(key: string): WriteOperation {
