@@ -98,6 +98,8 @@ export class LogStore implements ReplicationLogStore {
   private shrinkTimer: NodeJS.Timeout | undefined;
   private isShrinkDue = false;
   private isScarce = false;
+  /** Size of the log file's blocks after the previous commit, including those that are only in the WAL. */
+  private sizeBytes = 0;
   private isFlushScheduled = false;
   private noteTimer: NodeJS.Timeout | null = null;
   private nextReadId = 1;
@@ -243,16 +245,32 @@ export class LogStore implements ReplicationLogStore {
     const startedAt = performance.now();
     // Without further commits, a large compaction would never be completed.
     const isReleasing = this.file.releaseCompacted();
-    this.isScarce = isDiskSpaceScarce(this.options.paths.log, this.options.limits.diskReserveBytes);
-    const plan = isReleasing ? null : this.shrinker.nextStep(this.isScarce);
+    const isScarce = this.measureScarcity();
+    const plan = isReleasing ? null : this.shrinker.nextStep(isScarce);
     if (plan === null) {
-      if (this.isScarce) this.checkpoints.start();
+      if (isScarce) this.checkpoints.start();
       this.scheduleShrink(isReleasing ? shrinkPause.minMs : this.options.vacuumDelayMs);
       return false;
     }
     this.writerJob = { type: 'shrink', plan, startedAt };
     this.writer.post({ type: 'shrink', plan });
     return true;
+  }
+
+  private measureScarcity(): boolean {
+    this.isScarce = isDiskSpaceScarce(this.options.paths.log, this.options.limits.diskReserveBytes);
+    return this.isScarce;
+  }
+
+  /**
+   * On a nearly full disk, checkpoints a commit that has added blocks without delay. Otherwise later writes could
+   * take the space that these blocks need in the file, and the WAL could never be reset.
+   */
+  private checkpointGrowth(): void {
+    const { freeBytes, usedBytes } = this.fileSpace;
+    const hasGrown = freeBytes + usedBytes > this.sizeBytes;
+    this.sizeBytes = freeBytes + usedBytes;
+    if (hasGrown && !this.closing && this.measureScarcity()) this.checkpoints.start();
   }
 
   private settleShrink({ plan, startedAt }: WriterJob & { type: 'shrink' }, outcome: CommitOutcome): void {
@@ -326,6 +344,7 @@ export class LogStore implements ReplicationLogStore {
       commitSeconds.record(ms / 1_000);
       commitEntries.record(entryCount(batch.commands));
       this.checkpoints.onCommit(this.file.slots.takeWrittenBlocks());
+      this.checkpointGrowth();
     }
     let offset = 0;
     for (const { count, done } of batch.submitted) {

@@ -82,7 +82,7 @@ export class FollowerCatchUp {
     const timeoutMs =
       (known?.snapshot ?? null) === null ? limits.syncStallTimeoutMs : snapshotTimeoutMs(limits);
     if (same && known.reported && now - known.progressAt < timeoutMs) return;
-    if (replica.tableBusy || replica.deleting) return;
+    if (replica.tableBusy || replica.deleting || (same && now < replica.catchUpRetryAt)) return;
     replica.receiver = this.newReceiver(epoch, leader, same ? stagedSnapshot(known) : null);
     if (replica.durablePromise >= epoch || !isRuleEnabled('promise-first')) this.promised(replica);
   }
@@ -193,9 +193,8 @@ export class FollowerCatchUp {
 
   /** Discards a sync that does not fit on the disk. It restarts after a backoff, or in the next epoch. */
   private postponeSync({ replica, receiver }: ActiveSync): void {
-    replica.catchUpRetryAt = receiver.progressAt = this.context.now + diskFullBackoffMs;
-    receiver.buffered = [];
-    receiver.bufferedBytes = 0;
+    replica.catchUpRetryAt = this.context.now + diskFullBackoffMs;
+    replica.receiver = this.newReceiver(receiver.epoch, receiver.leader, stagedSnapshot(receiver));
   }
 
   private parseEntries(message: PeerMessageOf<'sync'>, afterSeq: number): Entry[] | null {

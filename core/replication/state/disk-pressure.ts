@@ -77,8 +77,8 @@ const scarce = 2;
 const retentionShare = { scarce: 1 / 2, full: 1 / 16 };
 /** Estimated disk usage in the log file per byte of a log entry, in bytes, including storage overhead. */
 const logBytesPerEntryByte = 1.25;
-/** Size up to which missed entries are written without a check. They usually fit into the WAL of a full disk. */
-const smallCatchUpBytes = 64 * 1024;
+/** Fraction of the reserve that missed entries never use. The log needs it to record epochs and compactions. */
+const logMetadataShare = 1 / 16;
 /**
  * Maximum fraction of the disk used for log entries that are kept so that unavailable workers can catch up.
  * Above this limit, the entries are compacted, and those workers must catch up from a snapshot.
@@ -176,16 +176,20 @@ export class DiskPressure {
   }
 
   /**
-   * Returns whether a batch of missed entries leaves the last part of the reserve free, or half of what remains of it.
+   * Returns whether a batch of missed entries fits on the disk. It may use the space for deletes, because a failover
+   * can depend on it, but at most half of what remains of that space.
    *
    * The batch needs space in the log's WAL and again in the log file. If it fit only once, the WAL could never be
    * reset, and no later write to the log would succeed, not even a compaction.
    */
   hasSpaceToCatchUp(entryBytes: number): boolean {
-    if (entryBytes <= smallCatchUpBytes) return true;
+    if (entryBytes === 0) return true;
+    const { freeBytes, reserveBytes } = this;
     const bytes = logBytesPerEntryByte * entryBytes + this.earlierLoggedBytes;
-    const neededBytes = bytes + this.loggedBytes + Math.max(0, bytes - this.emptyInLogBytes);
-    return this.freeBytes - neededBytes >= Math.min(floors.delete * this.reserveBytes, this.freeBytes / 2);
+    const growthBytes = Math.max(0, bytes - this.emptyInLogBytes);
+    const leftBytes = freeBytes - this.loggedBytes - bytes - growthBytes;
+    const keptBytes = Math.min(floors.delete * reserveBytes, freeBytes / 2);
+    return leftBytes >= Math.max(keptBytes, logMetadataShare * reserveBytes);
   }
 
   /** The size above which the log is too large for this disk, in bytes. */

@@ -124,7 +124,7 @@ export interface Replica {
    * rows must be cleaned up even if the replica has no other data.
    */
   stagedRows: boolean;
-  /** After a snapshot or a sync did not fit on the disk, no snapshot is accepted before this time. */
+  /** After a snapshot or a sync did not fit on the disk, neither is retried before this time. */
   catchUpRetryAt: number;
   /** Incremented when a snapshot replaces the table, so that results for the old table are ignored. */
   tableGeneration: number;

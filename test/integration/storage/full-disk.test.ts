@@ -320,6 +320,15 @@ describe('a local store on a nearly full disk', () => {
     },
   );
 
+  itOnSmallDisk('checkpoints a small commit that extends the log without waiting for more', async () => {
+    await store.close();
+    store = await open(path.join(directory, 'data'), { walBytes: diskBytes, vacuumDelayMs: 3_600_000 });
+    const leftBytes = Math.round(diskReserveBytes(Infinity, diskBytes));
+    writeFileSync(path.join(directory, 'filler'), Buffer.alloc(freeBytes(directory) - leftBytes));
+    await submitDone(store, [promise(1, 1), sync(1, 1, 0, [put(1), put(2), put(3)])]);
+    await until(() => statSync(store.paths.log).size > 3 * valueBytes && store.checkpointBytes() === 0);
+  });
+
   itOnSmallDisk(
     'accepts small writes after another file takes the space that the WALs returned',
     async () => {

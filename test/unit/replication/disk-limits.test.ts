@@ -171,7 +171,8 @@ describe('a follower that has missed many entries', () => {
     ['rejects a sync that would use the end of the reserve', 30, 0, large(8), false],
     ['counts the free blocks of the log', 30, 10, large(8), true],
     ['uses the end of the reserve for a short sync', 8, 0, large(1), true],
-    ['attempts a small sync without any free space', 0, 0, [entry(1, 1)], true],
+    ['leaves the space that the log needs for its metadata', 3, 0, [entry(1, 1)], false],
+    ['attempts a sync without entries on a completely full disk', 0, 0, [], true],
   ])('%s', (_name, free, emptyInLog, entries, isStored) => {
     const a = new ScriptedWorker();
     a.diskMeasured({ freeBytes: free * mebibyte, emptyInLogBytes: emptyInLog * mebibyte });
