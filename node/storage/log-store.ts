@@ -263,7 +263,7 @@ export class LogStore implements ReplicationLogStore {
   }
 
   /**
-   * On a nearly full disk, checkpoints a commit that has added blocks without delay. Otherwise later writes could
+   * On a nearly full disk, starts a checkpoint after a commit that has added blocks. Otherwise later writes could
    * take the space that these blocks need in the file, and the WAL could never be reset.
    */
   private checkpointGrowth(): void {
