@@ -63,6 +63,7 @@ interface OpenCopy {
 interface ModelImage {
   log: ModelLog;
   table: ModelTableState;
+  corruptSeqs: ReadonlyMap<number, number>;
 }
 
 export class ModelEngine implements StorageEngine {
@@ -76,7 +77,7 @@ export class ModelEngine implements StorageEngine {
   /** Whether the table may contain a corrupt row. */
   private corrupt = false;
   /** The sequence number of an entry that the next start will find corrupt, by partition. */
-  private readonly corruptSeqs = new Map<number, number>();
+  private corruptSeqs = new Map<number, number>();
 
   constructor(
     private readonly limits: Limits,
@@ -325,11 +326,16 @@ export class ModelEngine implements StorageEngine {
   }
 
   image(): ModelImage {
-    return { log: this.openLog().copy(), table: copyTable(this.table) };
+    return {
+      log: this.openLog().copy(),
+      table: copyTable(this.table),
+      corruptSeqs: new Map(this.corruptSeqs),
+    };
   }
 
   restore(image: unknown): void {
-    const { log, table } = image as ModelImage;
+    const { log, table, corruptSeqs } = image as ModelImage;
+    this.corruptSeqs = new Map(corruptSeqs);
     this.log = log.copy();
     this.table = copyTable(table);
     this.synced = copyTable(table);

@@ -46,6 +46,7 @@ import {
 interface ShippingImage {
   log: Buffer;
   table: Buffer;
+  corruptLogs: readonly number[];
 }
 
 type RowColumns = [key: Uint8Array, epoch: number, seq: number, value: Uint8Array, ...MetadataColumns];
@@ -65,7 +66,7 @@ export class SqliteEngine implements StorageEngine {
   /** Whether the table may contain a corrupt row. */
   private corrupt = false;
   /** Partitions with an entry that the next start will find corrupt. */
-  private readonly corruptLogs = new Set<number>();
+  private corruptLogs = new Set<number>();
 
   constructor(
     private readonly limits: Limits,
@@ -205,11 +206,13 @@ export class SqliteEngine implements StorageEngine {
   }
 
   image(): ShippingImage {
-    return { log: this.databases.log.serialize(), table: this.databases.table.serialize() };
+    const { log, table } = this.databases;
+    return { log: log.serialize(), table: table.serialize(), corruptLogs: [...this.corruptLogs] };
   }
 
   restore(image: unknown): void {
-    const { log, table } = image as ShippingImage;
+    const { log, table, corruptLogs } = image as ShippingImage;
+    this.corruptLogs = new Set(corruptLogs);
     this.close();
     this.databases = { log: new Database(log), table: new Database(table) };
     this.log = null;
