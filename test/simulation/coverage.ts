@@ -87,7 +87,7 @@ const branches = [
   'worker: stepped down',
   'worker: replica deleted',
   'worker: snapshot transfer aborted',
-  'worker: table is corrupt; requesting a snapshot',
+  'worker: corruption_detected',
   'worker: disk space recovered',
   'worker: vote_suspended',
   'store of another worker rejected',
