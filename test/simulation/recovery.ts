@@ -6,7 +6,7 @@ import type { World } from './world.js';
 
 /**
  * Describes the first obstacle to recovery, or returns undefined if every partition is fully replicated,
- * available and in sync.
+ * available and in sync, and no worker is about to restart.
  */
 export function findRecoveryObstacle(world: World): string | undefined {
   const { profile } = world;
@@ -19,6 +19,23 @@ export function findRecoveryObstacle(world: World): string | undefined {
   for (const [partition, record] of ring.partitions.entries()) {
     const difference = partitionDifference(world, partition, record, profile.replicationFactor);
     if (difference !== undefined) return `partition ${partition}: ${difference}`;
+  }
+  return findPendingStoreReplacement(world);
+}
+
+/**
+ * Describes a worker whose local store the controller has rejected or has yet to check. The replacement of a store
+ * restarts its worker, which fails the calls that the worker forwards even if it hosts no replica.
+ */
+function findPendingStoreReplacement({ controllers, nodes }: World): string | undefined {
+  const views = controllers.flatMap(({ run }) => run?.controller.controllerView().view ?? []);
+  for (const { id, run } of nodes) {
+    const known = views.flatMap(({ workers }) => workers.get(id) ?? []);
+    const current = known.filter(({ bootId }) => bootId === run?.identity.bootId);
+    if (current.some(({ retirement, distrustReason }) => retirement !== '' || distrustReason !== ''))
+      return `${id} must replace its local store`;
+    if (known.length > 0 && !current.some(({ complete }) => complete))
+      return `${id} has not reported its replicas`;
   }
   return undefined;
 }

@@ -20,6 +20,16 @@ it.each([15_385, 15_464])(
   },
 );
 
+it('waits for the store replacement of a worker that hosts no replica', async () => {
+  const lines: string[] = [];
+  const { failure } = await runSeed({ seed: 787_354_971, trace: (line) => lines.push(line) });
+  expect(failure).toBeNull();
+  const events = lines.flatMap(
+    (line) => /w3 +ends: the controller requested quarantine|completed recovery$/.exec(line)?.[0] ?? [],
+  );
+  expect(events.slice(0, 2)).toEqual([expect.stringContaining('quarantine'), 'completed recovery']);
+});
+
 it('starts a cluster after the ring store has rejected every update for 20 seconds', async () => {
   const lines: string[] = [];
   const { failure } = await runSeed({
