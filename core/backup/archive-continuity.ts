@@ -1,4 +1,5 @@
 /** Compares the log archive with the logs that the replicas report, to determine whether they can continue it. */
+import type { WorkerId } from '../ring/ring-record.js';
 import type { LatestRestorePoint } from './log-archive-message.js';
 import type { BackupSourceSelectionInput } from './select-source-workers.js';
 
@@ -8,18 +9,30 @@ import type { BackupSourceSelectionInput } from './select-source-workers.js';
  * - An administrator has confirmed a data loss since the restore point was written.
  * - The restore point has a different number of partitions than the cluster.
  * - A primary's log ends before the restore point, which means that the cluster was rolled back.
+ *
+ * Writes do not update a replica's report, so a report shows a rollback only if it is newer than the restore point:
+ * it is from a later epoch, or the primary has sent a full report since the restore point was read.
+ *
+ * @param reportsBefore - Each worker's `completeReports` when the restore point was read.
+ * @returns The decision, or the primaries from which it needs a full report.
  */
-export function isOnTimeline(
+export function checkTimeline(
   { branch, partitions }: LatestRestorePoint,
   { record, workers }: BackupSourceSelectionInput,
   currentBranch: number,
-): boolean {
-  if (branch !== currentBranch || partitions.length !== record.partitionCount) return false;
-  return partitions.every(({ seq }, partition) => {
-    const { primary } = record.partitions[partition] ?? {};
-    const replica = workers.get(primary?.id ?? '')?.replicas.get(partition);
-    return replica === undefined || seq <= replica.lastSeq;
-  });
+  reportsBefore: ReadonlyMap<WorkerId, number>,
+): 'continues' | 'diverged' | ReadonlySet<WorkerId> {
+  if (branch !== currentBranch || partitions.length !== record.partitionCount) return 'diverged';
+  const awaited = new Set<WorkerId>();
+  for (const [partition, { epoch, seq }] of partitions.entries()) {
+    const primary = workers.get(record.partitions[partition]?.primary.id ?? '');
+    const replica = primary?.replicas.get(partition);
+    if (primary === undefined || replica === undefined || seq <= replica.lastSeq) continue;
+    const hasReported = primary.completeReports > (reportsBefore.get(primary.id) ?? 0);
+    if (hasReported || replica.syncedEpoch > epoch) return 'diverged';
+    if (primary.liveness !== 'dead') awaited.add(primary.id);
+  }
+  return awaited.size > 0 ? awaited : 'continues';
 }
 
 /** Returns whether the log of any voter starts after the archived position of its partition. */

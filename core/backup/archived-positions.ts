@@ -93,12 +93,21 @@ export class ArchivedPositionTracker {
     this.gaps += 1;
   }
 
-  recordFile(report: Omit<LogArchiveReportOf<'stored'>, 'type' | 'run'>): void {
+  /**
+   * Records a stored log file.
+   *
+   * @param takesGap - Whether a range that starts after the archived position is a gap. Otherwise it is ignored.
+   */
+  recordFile(
+    report: Omit<LogArchiveReportOf<'stored'>, 'type' | 'run'>,
+    takesGap: (partition: number) => boolean,
+  ): void {
     const { name, bytes, sha256, rows, ranges } = report;
     const partitions = new Set<number>();
     for (const { partition, afterSeq, throughSeq } of ranges) {
       const state = this.partitionStates[partition];
       if (state === undefined || throughSeq <= state.throughSeq) continue;
+      if (afterSeq > this.resumePosition(partition) && !takesGap(partition)) continue;
       this.recordStart(partition, afterSeq);
       state.throughSeq = throughSeq;
       partitions.add(partition);

@@ -15,7 +15,7 @@
 import { highestRingVersionOrEpoch } from '../ring/epoch-bounds.js';
 import type { RingRecord, WorkerId } from '../ring/ring-record.js';
 import type { ConsistentCutProvider } from './backup-machine.js';
-import { isOnTimeline, lacksUnarchivedEntries } from './archive-continuity.js';
+import { checkTimeline, lacksUnarchivedEntries } from './archive-continuity.js';
 import { LogArchiveAssignment } from './log-archive-assignment.js';
 import { ArchivedPositionTracker, type RestorePointDraft } from './archived-positions.js';
 import { encodeRestorePoint, restorePointFormatVersion, type RestorePoint } from './restore-point.js';
@@ -49,6 +49,8 @@ export interface LogArchiveOptions {
   /** Target interval between restore points, in milliseconds. This is the recovery point objective (RPO). */
   everyMs: number;
   cut: ConsistentCutProvider;
+  /** Asks a worker to report all of its replicas. */
+  requestFullReport: (worker: WorkerId) => void;
 }
 
 /** A log archive command and the worker to send it to. */
@@ -58,6 +60,11 @@ export interface AddressedLogArchiveCommand {
 }
 
 type RangeState = Pick<RestorePoint, 'number' | 'first' | 'sinceMs' | 'fromEpoch' | 'wallMs'>;
+
+/** The latest restore point on the target, before it has been compared with the logs. */
+interface Lookup extends Pick<LogArchiveReportOf<'latest'>, 'number' | 'newest'> {
+  reportsBefore: ReadonlyMap<WorkerId, number>;
+}
 
 interface Writing {
   type: 'writing';
@@ -123,6 +130,7 @@ export class LogArchiveCoordinator {
   private range: RangeState = { number: 0, first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0 };
   private lookupWorker: WorkerId | null = null;
   private lookupAt = -Infinity;
+  private lookup: Lookup | null = null;
   private step: Step = { type: 'resting' };
   private nextCutAt = -Infinity;
   private commands: AddressedLogArchiveCommand[] = [];
@@ -197,8 +205,9 @@ export class LogArchiveCoordinator {
    */
   tick(now: number, cluster: BackupSourceSelectionInput | null): AddressedLogArchiveCommand[] {
     if (cluster !== null) {
-      if (this.positions === null) this.lookUpLatest(now, cluster);
-      else this.advance(this.positions, now, cluster);
+      if (this.positions !== null) this.advance(this.positions, now, cluster);
+      else if (this.lookup !== null) this.resume(this.lookup, now, cluster);
+      else this.lookUpLatest(now, cluster);
     }
     return this.commands.splice(0);
   }
@@ -451,11 +460,9 @@ export class LogArchiveCoordinator {
     const { positions } = this;
     if (positions === null) return;
     this.failures.clear(worker);
-    const ranges = report.ranges.filter(
-      ({ partition, afterSeq }) =>
-        !this.isReplaced(partition, worker) || afterSeq <= positions.resumePosition(partition),
-    );
-    positions.recordFile({ ...report, ranges });
+    // A file of the previous controller can start after its last restore point. The logs may still have the rest.
+    const isHandedOver = this.step.type === 'takingOver';
+    positions.recordFile(report, (partition) => !isHandedOver && !this.isReplaced(partition, worker));
   }
 
   /** Returns whether another worker archives the partition, so that the entries that `worker` skips are no gap. */
@@ -469,13 +476,27 @@ export class LogArchiveCoordinator {
     now: number,
     cluster: BackupSourceSelectionInput | null,
   ): void {
-    if (worker !== this.lookupWorker || this.positions !== null) return;
+    if (worker !== this.lookupWorker || this.lookup !== null) return;
     if (reason !== '' || cluster === null) {
       this.reason = reason;
       this.lookupAt = now + retryMs;
       return;
     }
-    const latest = newest !== null && isOnTimeline(newest, cluster, this.options.branch) ? newest : null;
+    const reportsBefore = new Map(cluster.workers.all().map((one) => [one.id, one.completeReports]));
+    this.lookup = { number, newest, reportsBefore };
+    this.resume(this.lookup, now, cluster);
+  }
+
+  /** Continues the archive or starts a new one, once the reports show whether the logs match its latest point. */
+  private resume(
+    { number, newest, reportsBefore }: Lookup,
+    now: number,
+    cluster: BackupSourceSelectionInput,
+  ): void {
+    const { branch, requestFullReport } = this.options;
+    const timeline = newest === null ? 'diverged' : checkTimeline(newest, cluster, branch, reportsBefore);
+    if (typeof timeline !== 'string') return timeline.forEach((worker) => requestFullReport(worker));
+    const latest = timeline === 'continues' ? newest : null;
     this.range = { first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0, ...latest, number };
     this.positions = new ArchivedPositionTracker(this.assignment.partitionCount, latest?.partitions ?? null);
     this.step = { type: 'takingOver', requested: new Set(), completed: new Set(), until: now + handOverMs };

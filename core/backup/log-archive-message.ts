@@ -138,7 +138,10 @@ const latest = struct({
       fromEpoch: safeIntegerCodec,
       branch: safeIntegerCodec,
       wallMs: timeCodec,
-      partitions: list(struct({ seq: safeIntegerCodec, sinceSeq: safeIntegerCodec }), partitionsMax),
+      partitions: list(
+        struct({ epoch: safeIntegerCodec, seq: safeIntegerCodec, sinceSeq: safeIntegerCodec }),
+        partitionsMax,
+      ),
     }),
   ),
 });

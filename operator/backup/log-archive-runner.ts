@@ -38,6 +38,7 @@ export interface LogArchiveRunnerOptions extends Omit<BackupRunnerOptions, 'stat
   stats: LogArchiveStats;
   backups: Pick<BackupRunner, 'start' | 'list' | 'current' | 'configure'>;
   send: (worker: WorkerId, command: LogArchiveCommand) => void;
+  requestFullReport: (worker: WorkerId) => void;
 }
 
 interface RunningArchive {
@@ -102,7 +103,7 @@ export class LogArchiveRunner {
 
   private ensureRunning({ record, life, branch, halted }: ControllerStatusInput): RunningArchive | null {
     const { spec, options } = this;
-    const { clusterId, deploymentId, release, takeCut } = options;
+    const { clusterId, deploymentId, release, takeCut, requestFullReport } = options;
     if (spec === null || halted !== '') {
       this.end();
       return null;
@@ -117,7 +118,16 @@ export class LogArchiveRunner {
     const cut = new ConsistentCutAdapter(takeCut);
     this.sessionCount += 1;
     const run = `${options.id}-log-${this.sessionCount}`;
-    const archive = new LogArchiveCoordinator({ run, target, directory, release, branch, everyMs, cut });
+    const archive = new LogArchiveCoordinator({
+      run,
+      target,
+      directory,
+      release,
+      branch,
+      everyMs,
+      cut,
+      requestFullReport,
+    });
     const bases = new BaseBackupScheduler(archive, spec.target, options);
     this.running = { key, archive, bases, losses: 0, leaving: 0, isFinal: false };
     return this.running;

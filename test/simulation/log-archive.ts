@@ -181,7 +181,7 @@ class SimulatedChild {
   private poll(): void {
     const { run } = this;
     const { latest } = this.log;
-    const partitions = latest?.partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq })) ?? [];
+    const partitions = latest?.partitions.map(([epoch, seq, sinceSeq]) => ({ epoch, seq, sinceSeq })) ?? [];
     const report = latest === undefined ? null : { ...latest, partitions };
     this.report({ type: 'latest', run, reason: '', number: latest?.number ?? 0, newest: report });
   }

@@ -210,7 +210,10 @@ export class LogArchiver {
       }
       report.number = file.number;
       const { partitions, ...point } = await readRestorePoint(target, file);
-      report.newest = { ...point, partitions: partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq })) };
+      report.newest = {
+        ...point,
+        partitions: partitions.map(([epoch, seq, sinceSeq]) => ({ epoch, seq, sinceSeq })),
+      };
     } catch (error) {
       // If the restore point is corrupt or has an unsupported format, the next one does not continue it.
       if (!(error instanceof InvalidMetadataError)) report.reason = describeTargetError(error);

@@ -193,7 +193,7 @@ export class FakeLogArchiveWorker {
     if (this.isCutOff) return { type: 'latest', run, reason: 'no route', number: 0, newest: null };
     const restorePoint = this.logs.restorePoints.at(-1);
     if (restorePoint === undefined) return { type: 'latest', run, reason: '', number: 0, newest: null };
-    const partitions = restorePoint.partitions.map(([, seq, sinceSeq]) => ({ seq, sinceSeq }));
+    const partitions = restorePoint.partitions.map(([epoch, seq, sinceSeq]) => ({ epoch, seq, sinceSeq }));
     return {
       type: 'latest',
       run,

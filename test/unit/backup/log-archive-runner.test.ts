@@ -62,6 +62,7 @@ class Scenario {
         done({ type: 'listed', run: '', reason: '', backups: this.stored, expired: [] } as never),
     };
     this.log = new LogArchiveRunner({
+      requestFullReport: () => undefined,
       ...{
         id: 'controller',
         clusterId: 'c',

@@ -6,6 +6,7 @@ import {
 } from '../../../core/backup/log-archive-coordinator.js';
 import { LogArchiveAssignment } from '../../../core/backup/log-archive-assignment.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
+import { present } from '../../simulation/present.js';
 import { buildSelectionInput, buildRingAcross } from './fake-backup-workers.js';
 import { ArchivedLogs, FakeLogArchiveWorker } from './fake-log-archive-workers.js';
 
@@ -52,6 +53,7 @@ class Scenario {
       branch: 0,
       everyMs: 1_000,
       cut: restorePoint,
+      requestFullReport: (id) => void (present(this.input.workers.get(id)).completeReports += 1),
       ...change,
     });
     return this.archive;
@@ -216,6 +218,25 @@ describe('the log archive', () => {
     expect(scenario.logs.restorePoints.map(({ number }) => number)).toEqual(
       scenario.logs.restorePoints.map((_, at) => at + 1),
     );
+  });
+
+  it('rereads the entries between the latest restore point and a file that is handed over', () => {
+    const scenario = new Scenario();
+    scenario.goOn(40);
+    const { number, partitions } = present(scenario.logs.restorePoints.at(-1));
+    const [, seq] = present(partitions[0]);
+    scenario.logs.write(0, 9);
+    const archive = scenario.newController({ run: 'next' });
+    scenario.goOn(1);
+    const ranges = [{ partition: 0, afterSeq: seq + 5, throughSeq: seq + 9 }];
+    scenario.logs.files.push({ name: 'later', ranges });
+    const file = { name: 'later', bytes: 1, sha256: '0'.repeat(64), rows: 4, ranges };
+    archive.handleReport('a', { type: 'stored', run: 'next', ...file }, scenario.now, scenario.input);
+    scenario.goOn(40);
+    expect(archive.lossCount).toBe(0);
+    expect(scenario.logs.fault()).toBe('');
+    expect(scenario.logs.restorePoints.length).toBeGreaterThan(number);
+    expect(scenario.logs.restorePoints.at(-1)?.first).toBe(1);
   });
 
   it('starts a new sequence of restore points after the cluster has lost data or was rolled back', () => {
