@@ -26,11 +26,10 @@ export class BackupStats {
   listError = '';
   /** Number of finished backups since this process started, by result. */
   readonly ended = { success: 0, partial: 0, failed: 0 };
-  /**
-   * Error message of the last backup to the configured backup target, if that backup failed or was
-   * incomplete. Empty if it succeeded.
-   */
-  failure = '';
+  /** Error message of the last backup that this process ran to the configured target; '' if it succeeded. */
+  private ownFailure = '';
+  /** The backups that stopped together with their operator, so that no process has recorded their result. */
+  interrupted: readonly { startedAtMs: number; reason: string }[] = [];
   /**
    * Whether backups have disappeared: the backup target used to contain a successful backup and now has none.
    */
@@ -54,6 +53,12 @@ export class BackupStats {
    */
   testSchedule = { everyMs: 0, sinceMs: 0, lastMs: 0 };
 
+  /** Error message of the last backup if it failed, was incomplete or was interrupted. Empty if it succeeded. */
+  get failure(): string {
+    if (this.ownFailure !== '' || !this.isKnown) return this.ownFailure;
+    return this.interrupted.find(({ startedAtMs }) => startedAtMs > this.lastSuccessAtMs)?.reason ?? '';
+  }
+
   /**
    * Returns the milliseconds by which the next successful test restore is overdue, after a grace period of
    * one day. Returns 0 if it is not overdue.
@@ -70,7 +75,7 @@ export class BackupStats {
     this.isKnown = false;
     this.areLost = false;
     this.listError = '';
-    this.failure = '';
+    this.ownFailure = '';
     this.setLastSuccess(0, 0);
   }
 
@@ -86,7 +91,7 @@ export class BackupStats {
     else this.ended.failed += 1;
     if (!affectsHealth) return;
     const cause = reason || 'No reason was reported.';
-    this.failure =
+    this.ownFailure =
       phase === 'Completed' ? '' : phase === 'Partial' ? `The backup is partial (${cause}).` : cause;
     if (phase !== 'Completed') return;
     this.lastSuccessEndedAtMs = endedAtMs;

@@ -101,6 +101,9 @@ export class BackupReconciler extends ReconcileLoop<'kvorumbackups' | 'kvorumbac
     const { stats, target } = this.options;
     stats.schedules = schedules.filter(isScheduleActive);
     stats.hasTarget = target() !== null;
+    stats.interrupted = own
+      .filter(({ status }) => status.message === interrupted)
+      .map(({ status }) => ({ startedAtMs: Date.parse(status.startedAt ?? ''), reason: interrupted }));
     this.applyRetention(schedules, own, runner);
     // Stop at the first failed request: the next reconciliation continues.
     for (const { name } of excessFailedBackups(own)) if (!(await this.remove(name))) break;

@@ -189,6 +189,23 @@ describe('KvorumBackup', () => {
     await reached(() => statusOf('a')?.phase === 'Failed' && statusOf('b')?.phase === 'Running');
   });
 
+  it('counts as the last failure after an operator failover, until a later backup succeeds', async () => {
+    create('KvorumBackup', 'a', {});
+    const first = startReconciler();
+    await reached(() => statusOf('a')?.phase === 'Running');
+    first.stop();
+    measured = new BackupStats();
+    startReconciler(new BackupsAtHand());
+    await time.run(10_000);
+    // The target may contain a later backup.
+    expect(measured.failure).toBe('');
+    measured.recordListing([]);
+    measured.lastSuccessAtMs = startOfTime - 1_000;
+    expect(measured.failure).toContain('interrupted by an operator restart');
+    measured.lastSuccessAtMs = startOfTime + 1_000;
+    expect(measured.failure).toBe('');
+  });
+
   it.each([
     ['Completed', 'Completed'],
     ['Verifying', 'Failed'],
