@@ -103,7 +103,6 @@ export class Controller implements ControllerInbox {
       stats: this.stats.log,
       backups: this.backups,
       send: (worker, command) => connections.send(worker, { type: 'log', order: command }),
-      requestFullReport: (worker) => connections.send(worker, { type: 'reportAll' }),
     });
     this.keyRestores = new KeyRestoreRunner({
       ...shared,

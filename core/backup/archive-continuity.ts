@@ -1,38 +1,47 @@
 /** Compares the log archive with the logs that the replicas report, to determine whether they can continue it. */
-import type { WorkerId } from '../ring/ring-record.js';
+import { servingPrimaryReport } from '../control/planning/planner-input.js';
+import { maxReportedEpochStarts, type ReplicaReport } from '../protocol/messages/control-message.js';
+import type { Version } from '../protocol/model/operation.js';
 import type { LatestRestorePoint } from './log-archive-message.js';
 import type { BackupSourceSelectionInput } from './select-source-workers.js';
 
 /**
- * Returns whether log archiving can resume from an existing restore point. It cannot in these cases:
+ * Returns whether log archiving can resume from an existing restore point. The timeline has diverged in these cases:
  *
  * - An administrator has confirmed a data loss since the restore point was written.
  * - The restore point has a different number of partitions than the cluster.
- * - A primary's log ends before the restore point, which means that the cluster was rolled back.
+ * - A primary's log lacks the restore point's entry, which means that the cluster was rolled back.
  *
- * Writes do not update a replica's report, so a report shows a rollback only if it is newer than the restore point:
- * it is from a later epoch, or the primary has sent a full report since the restore point was read.
- *
- * @param reportsBefore - Each worker's `completeReports` when the restore point was read.
- * @returns The decision, or the primaries from which it needs a full report.
+ * The result is `unknown` while a partition has no serving primary.
  */
 export function checkTimeline(
   { branch, partitions }: LatestRestorePoint,
-  { record, workers }: BackupSourceSelectionInput,
+  cluster: BackupSourceSelectionInput,
   currentBranch: number,
-  reportsBefore: ReadonlyMap<WorkerId, number>,
-): 'continues' | 'diverged' | ReadonlySet<WorkerId> {
-  if (branch !== currentBranch || partitions.length !== record.partitionCount) return 'diverged';
-  const awaited = new Set<WorkerId>();
-  for (const [partition, { epoch, seq }] of partitions.entries()) {
-    const primary = workers.get(record.partitions[partition]?.primary.id ?? '');
-    const replica = primary?.replicas.get(partition);
-    if (primary === undefined || replica === undefined || seq <= replica.lastSeq) continue;
-    const hasReported = primary.completeReports > (reportsBefore.get(primary.id) ?? 0);
-    if (hasReported || replica.syncedEpoch > epoch) return 'diverged';
-    if (primary.liveness !== 'dead') awaited.add(primary.id);
+): 'continues' | 'diverged' | 'unknown' {
+  if (branch !== currentBranch || partitions.length !== cluster.record.partitionCount) return 'diverged';
+  let isComplete = true;
+  for (const [partition, position] of partitions.entries()) {
+    const report = servingPrimaryReport(cluster, partition);
+    if (report === null) isComplete = false;
+    else if (!hasEntry(report, position)) return 'diverged';
   }
-  return awaited.size > 0 ? awaited : 'continues';
+  return isComplete ? 'continues' : 'unknown';
+}
+
+/**
+ * Returns whether a primary's log is known to have a committed entry. This compares epochs (Raft, section 5.3): a
+ * rolled-back log continues in a new epoch, which starts at or before the entry. The length of the log proves nothing,
+ * because writes do not update the report, and new entries can take the place of lost ones.
+ */
+function hasEntry({ syncedEpoch, epochStarts }: ReplicaReport, { epoch, seq }: Version): boolean {
+  const later = epochStarts.filter((start) => start.epoch > epoch);
+  // If the report is full of later epochs, it may omit the first of them.
+  return (
+    syncedEpoch >= epoch &&
+    later.length < maxReportedEpochStarts &&
+    later.every(({ firstSeq }) => firstSeq > seq)
+  );
 }
 
 /** Returns whether the log of any voter starts after the archived position of its partition. */

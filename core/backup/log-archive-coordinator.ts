@@ -49,8 +49,6 @@ export interface LogArchiveOptions {
   /** Target interval between restore points, in milliseconds. This is the recovery point objective (RPO). */
   everyMs: number;
   cut: ConsistentCutProvider;
-  /** Asks a worker to report all of its replicas. */
-  requestFullReport: (worker: WorkerId) => void;
 }
 
 /** A log archive command and the worker to send it to. */
@@ -60,11 +58,6 @@ export interface AddressedLogArchiveCommand {
 }
 
 type RangeState = Pick<RestorePoint, 'number' | 'first' | 'sinceMs' | 'fromEpoch' | 'wallMs'>;
-
-/** The latest restore point on the target, before it has been compared with the logs. */
-interface Lookup extends Pick<LogArchiveReportOf<'latest'>, 'number' | 'newest'> {
-  reportsBefore: ReadonlyMap<WorkerId, number>;
-}
 
 interface Writing {
   type: 'writing';
@@ -130,7 +123,8 @@ export class LogArchiveCoordinator {
   private range: RangeState = { number: 0, first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0 };
   private lookupWorker: WorkerId | null = null;
   private lookupAt = -Infinity;
-  private lookup: Lookup | null = null;
+  /** The latest restore point on the target, or null until it has been looked up. */
+  private lookup: LogArchiveReportOf<'latest'> | null = null;
   private step: Step = { type: 'resting' };
   private nextCutAt = -Infinity;
   private commands: AddressedLogArchiveCommand[] = [];
@@ -159,7 +153,7 @@ export class LogArchiveCoordinator {
   private readonly requests = { made: 0, started: 0, served: 0 };
   private breakCount = 0;
 
-  constructor(private readonly options: LogArchiveOptions) {}
+  constructor(private options: LogArchiveOptions) {}
 
   /** Wall-clock time of the latest restore point, or 0 if there is none. */
   get latestRestorePointMs(): number {
@@ -187,6 +181,13 @@ export class LogArchiveCoordinator {
    */
   requestRestorePoint(): void {
     this.requests.made += 1;
+  }
+
+  /** Changes the interval between restore points, in milliseconds. A shorter one also applies to the next point. */
+  setInterval(everyMs: number): void {
+    if (everyMs < this.options.everyMs)
+      this.nextCutAt = Math.min(this.nextCutAt, this.startedAt + everyMs / 2);
+    this.options = { ...this.options, everyMs };
   }
 
   /** Returns the position through which a partition's log is stored on the target, or 0 if it is unknown. */
@@ -472,30 +473,28 @@ export class LogArchiveCoordinator {
 
   private handleLookup(
     worker: WorkerId,
-    { reason, number, newest }: LogArchiveReportOf<'latest'>,
+    report: LogArchiveReportOf<'latest'>,
     now: number,
     cluster: BackupSourceSelectionInput | null,
   ): void {
     if (worker !== this.lookupWorker || this.lookup !== null) return;
-    if (reason !== '' || cluster === null) {
-      this.reason = reason;
+    if (report.reason !== '' || cluster === null) {
+      this.reason = report.reason;
       this.lookupAt = now + retryMs;
       return;
     }
-    const reportsBefore = new Map(cluster.workers.all().map((one) => [one.id, one.completeReports]));
-    this.lookup = { number, newest, reportsBefore };
-    this.resume(this.lookup, now, cluster);
+    this.lookup = report;
+    this.resume(report, now, cluster);
   }
 
-  /** Continues the archive or starts a new one, once the reports show whether the logs match its latest point. */
+  /** Continues the archive or starts a new one, once the primaries have shown whether their logs match it. */
   private resume(
-    { number, newest, reportsBefore }: Lookup,
+    { number, newest }: LogArchiveReportOf<'latest'>,
     now: number,
     cluster: BackupSourceSelectionInput,
   ): void {
-    const { branch, requestFullReport } = this.options;
-    const timeline = newest === null ? 'diverged' : checkTimeline(newest, cluster, branch, reportsBefore);
-    if (typeof timeline !== 'string') return timeline.forEach((worker) => requestFullReport(worker));
+    const timeline = newest === null ? 'diverged' : checkTimeline(newest, cluster, this.options.branch);
+    if (timeline === 'unknown') return;
     const latest = timeline === 'continues' ? newest : null;
     this.range = { first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0, ...latest, number };
     this.positions = new ArchivedPositionTracker(this.assignment.partitionCount, latest?.partitions ?? null);

@@ -3,6 +3,7 @@
  * changed. Every heartbeat also reports which peers are reachable, and the health signal.
  */
 import {
+  maxReportedEpochStarts,
   maxControllerClaims,
   type ControllerClaim,
   type ReplicaReport,
@@ -31,15 +32,17 @@ export function buildReplicaReport(replica: Replica): ReplicaReport {
     caughtUp: isCaughtUp(replica, progress),
     lag: Math.max(0, replica.log.lastSeq - progress.matchSeq),
   }));
+  const serving = isServingPrimary(replica);
   return {
     partition: replica.partition,
     promisedEpoch: replica.promisedEpoch,
     syncedEpoch: replica.log.durable.syncedEpoch,
+    epochStarts: serving ? replica.log.durable.epochStarts.slice(-maxReportedEpochStarts) : [],
     baseSeq: replica.log.durable.baseSeq,
     lastSeq: replica.log.durable.lastSeq,
     commitSeq: replica.log.commitSeq,
     appliedSeq: replica.log.appliedSeq,
-    serving: isServingPrimary(replica),
+    serving,
     followers,
     corrupt: replica.corrupt || replica.lostLog,
     copying: (replica.receiver?.snapshot ?? null) !== null,

@@ -38,13 +38,12 @@ export interface LogArchiveRunnerOptions extends Omit<BackupRunnerOptions, 'stat
   stats: LogArchiveStats;
   backups: Pick<BackupRunner, 'start' | 'list' | 'current' | 'configure'>;
   send: (worker: WorkerId, command: LogArchiveCommand) => void;
-  requestFullReport: (worker: WorkerId) => void;
 }
 
 interface RunningArchive {
   /**
-   * Identifies the settings with which archiving was started: the backup target, the directory within it, the
-   * timeline and the restore point interval. Archiving restarts when any of them changes.
+   * Identifies the settings with which archiving was started: the backup target, the directory within it and the
+   * timeline. Archiving restarts when any of them changes.
    */
   key: string;
   archive: LogArchiveCoordinator;
@@ -95,6 +94,7 @@ export class LogArchiveRunner {
     const running = this.ensureRunning(state);
     if (running === null || this.spec === null) return;
     stats.recordActive(clock.wall(), this.spec.everyMs);
+    running.archive.setInterval(this.spec.everyMs);
     this.requestShutdownRestorePoint(running, state);
     this.execute(running.archive.tick(now, input));
     this.updateStats(running);
@@ -103,7 +103,7 @@ export class LogArchiveRunner {
 
   private ensureRunning({ record, life, branch, halted }: ControllerStatusInput): RunningArchive | null {
     const { spec, options } = this;
-    const { clusterId, deploymentId, release, takeCut, requestFullReport } = options;
+    const { clusterId, deploymentId, release, takeCut } = options;
     if (spec === null || halted !== '') {
       this.end();
       return null;
@@ -112,22 +112,13 @@ export class LogArchiveRunner {
     const target = toAsciiJson(spec.target);
     const directory = timelineDirectory(clusterId, life, deploymentId);
     const { everyMs } = spec;
-    const key = JSON.stringify([target, directory, branch, everyMs]);
+    const key = JSON.stringify([target, directory, branch]);
     if (this.running?.key === key) return this.running;
     this.end();
     const cut = new ConsistentCutAdapter(takeCut);
     this.sessionCount += 1;
     const run = `${options.id}-log-${this.sessionCount}`;
-    const archive = new LogArchiveCoordinator({
-      run,
-      target,
-      directory,
-      release,
-      branch,
-      everyMs,
-      cut,
-      requestFullReport,
-    });
+    const archive = new LogArchiveCoordinator({ run, target, directory, release, branch, everyMs, cut });
     const bases = new BaseBackupScheduler(archive, spec.target, options);
     this.running = { key, archive, bases, losses: 0, leaving: 0, isFinal: false };
     return this.running;

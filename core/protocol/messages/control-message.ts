@@ -216,11 +216,16 @@ export const controlRequestFrameCodec = list(controlRequestCodec, 65_536);
 export type ControlRequest = CodecValue<typeof controlRequestCodec>;
 export type ControlRequestOf<T extends ControlRequest['type']> = Extract<ControlRequest, { type: T }>;
 
+/** Maximum number of epochs whose start a replica reports. */
+export const maxReportedEpochStarts = 16;
+
 /** Codec for the status of one replica in a worker's heartbeat. */
 export const replicaReportCodec = struct({
   partition: u16,
   promisedEpoch: safeIntegerCodec,
   syncedEpoch: safeIntegerCodec,
+  /** The position at which each of the log's latest epochs starts. Empty unless the replica is serving. */
+  epochStarts: list(struct({ epoch: safeIntegerCodec, firstSeq: safeIntegerCodec }), maxReportedEpochStarts),
   /** The position after which the log starts. A snapshot causes a new report, but compaction does not. */
   baseSeq: safeIntegerCodec,
   lastSeq: safeIntegerCodec,

@@ -1,4 +1,4 @@
-/** The log archive when another controller or archiving session takes over while clients write. */
+/** The log archive when its controller or its interval changes while clients write. */
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { present } from '../present.js';
 import { ScenarioCluster } from './scenario-cluster.js';
@@ -47,10 +47,19 @@ it('continues the archive after a controller has crashed', () => {
   expectContinuation();
 });
 
-it('continues the archive after its interval has changed', () => {
+it('continues the archive after its interval has changed, without ending the archiving sessions', () => {
   const expectContinuation = rememberArchive();
-  const spec = present(scenario.cluster.logArchive.spec);
-  present(leader().run).controller.log.configure({ ...spec, everyMs: 3_000 });
+  const { log } = present(leader().run).controller;
+  const { everyMs, ...spec } = present(scenario.cluster.logArchive.spec);
+  log.configure({ ...spec, everyMs: 100 * everyMs });
+  write(10_000);
+  // Only the running sessions know which files they have stored since the latest restore point.
+  const archivedSeq = log.archivedSeq(0);
+  scenario.cluster.logArchive.delayMs = 500;
+  log.configure({ ...spec, everyMs });
+  write(300);
+  expect(log.archivedSeq(0)).toBeGreaterThanOrEqual(archivedSeq);
+  expect(archivedSeq).toBeGreaterThan(0);
   write(10_000);
   expectContinuation();
 });

@@ -7,40 +7,54 @@ const ids = ['a', 'b', 'c'];
 const partitions = [{ epoch: 5, seq: 10, sinceSeq: 0 }];
 const point = { first: 1, sinceMs: 1, fromEpoch: 1, branch: 0, wallMs: 1, partitions };
 
-/** Returns a cluster whose only primary has reported the given position before the restore point was read. */
-function clusterAt(syncedEpoch: number, lastSeq: number) {
+type Start = [epoch: number, firstSeq: number];
+
+/** Returns a cluster whose only primary serves in the last of the given epochs. */
+function clusterWith(starts: Start[], lastSeq: number) {
   const cluster = buildSelectionInput(buildRingAcross(ids, 1), ids);
-  const primary = present(cluster.workers.get(present(cluster.record.partitions[0]).primary.id));
-  const replica = Object.assign(present(primary.replicas.get(0)), { syncedEpoch, lastSeq });
-  const reportsBefore = new Map([[primary.id, primary.completeReports]]);
-  return { primary, replica, check: () => checkTimeline(point, cluster, 0, reportsBefore) };
+  const [epoch] = present(starts.at(-1));
+  const record = Object.assign(present(cluster.record.partitions[0]), { epoch, attempt: epoch });
+  const primary = present(cluster.workers.get(record.primary.id));
+  const epochStarts = starts.map(([epoch, firstSeq]) => ({ epoch, firstSeq }));
+  const replica = Object.assign(present(primary.replicas.get(0)), {
+    syncedEpoch: epoch,
+    epochStarts,
+    lastSeq,
+  });
+  return { primary, replica, check: () => checkTimeline(point, cluster, 0) };
 }
 
+const laterEpochs = (count: number) =>
+  Array.from({ length: count }, (_, index): Start => [6 + index, 11 + index]);
+
 describe('the comparison of a restore point with the logs', () => {
-  it('continues the archive at once if the reports have reached the point', () => {
-    expect(clusterAt(5, 10).check()).toBe('continues');
+  it.each<[string, Start[], number]>([
+    ['the report is older than the point', [[5, 1]], 3],
+    ['a later epoch starts after the point', laterEpochs(1), 10],
+    ['the report shows that all later epochs start after the point', [[5, 1], ...laterEpochs(15)], 99],
+  ])('continues the archive if %s', (_title, starts, lastSeq) => {
+    expect(clusterWith(starts, lastSeq).check()).toBe('continues');
   });
 
-  it.each([
-    [4, 10, 'continues'],
-    [5, 10, 'continues'],
-    [4, 9, 'diverged'],
-    [5, 9, 'diverged'],
-  ])('awaits a new report if one of epoch %i is behind, and at entry %i %s', (epoch, lastSeq, decision) => {
-    const { primary, replica, check } = clusterAt(epoch, 3);
-    expect(check()).toEqual(new Set([primary.id]));
-    replica.lastSeq = lastSeq;
-    primary.completeReports += 1;
-    expect(check()).toBe(decision);
+  it.each<[string, Start[], number]>([
+    ['a later epoch has begun with a shorter log', [[6, 4]], 3],
+    ['new entries have replaced the last entry of the point', [[6, 10]], 99],
+    ['another failover has followed the rollback', [[6, 4], ...laterEpochs(2).slice(1)], 99],
+    ['the primary serves in an earlier epoch', [[4, 1]], 99],
+    ['the report may omit a later epoch', laterEpochs(16), 99],
+  ])('starts a new archive if %s', (_title, starts, lastSeq) => {
+    expect(clusterWith(starts, lastSeq).check()).toBe('diverged');
   });
 
-  it('detects a rollback at once if a later epoch lacks entries of the point', () => {
-    expect(clusterAt(6, 9).check()).toBe('diverged');
-  });
-
-  it('does not wait for a dead primary', () => {
-    const { primary, check } = clusterAt(5, 3);
+  it('waits while the primary is dead', () => {
+    const { primary, check } = clusterWith([[5, 1]], 10);
     primary.liveness = 'dead';
-    expect(check()).toBe('continues');
+    expect(check()).toBe('unknown');
+  });
+
+  it('waits until the primary serves', () => {
+    const { replica, check } = clusterWith([[5, 1]], 10);
+    replica.serving = false;
+    expect(check()).toBe('unknown');
   });
 });

@@ -49,6 +49,7 @@ export function buildSelectionInput(
         corrupt: false,
         copying: false,
         baseSeq: 0,
+        epochStarts: [],
       };
       const report: ReplicaReport = { partition, ...positions, ...state };
       directory.get(id)?.replicas.set(partition, report);

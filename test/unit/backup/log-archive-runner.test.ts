@@ -62,7 +62,6 @@ class Scenario {
         done({ type: 'listed', run: '', reason: '', backups: this.stored, expired: [] } as never),
     };
     this.log = new LogArchiveRunner({
-      requestFullReport: () => undefined,
       ...{
         id: 'controller',
         clusterId: 'c',

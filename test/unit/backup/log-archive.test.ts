@@ -35,8 +35,6 @@ class Scenario {
   private run = 0;
 
   constructor() {
-    for (const { replicas } of this.input.workers.all())
-      for (const replica of replicas.values()) replica.lastSeq = 1e9;
     this.archive = this.newController();
   }
 
@@ -53,7 +51,6 @@ class Scenario {
       branch: 0,
       everyMs: 1_000,
       cut: restorePoint,
-      requestFullReport: (id) => void (present(this.input.workers.get(id)).completeReports += 1),
       ...change,
     });
     return this.archive;
@@ -248,7 +245,7 @@ describe('the log archive', () => {
     expect(scenario.logs.restorePoints.at(-1)).toMatchObject({ first: length + 1, branch: 7, fromEpoch: 20 });
     const next = scenario.logs.restorePoints.length;
     for (const { replicas } of scenario.input.workers.all())
-      for (const replica of replicas.values()) replica.lastSeq = 1;
+      for (const replica of replicas.values()) replica.epochStarts = [{ epoch: 1e6, firstSeq: 2 }];
     scenario.newController({ branch: 7 });
     scenario.goOn(40);
     expect(scenario.logs.restorePoints.at(-1)).toMatchObject({ first: next + 1 });

@@ -30,6 +30,7 @@ export function replicaReportOf(worker: FakeWorker, partition: number): ReplicaR
     followers,
     copying: false,
     baseSeq: 0,
+    epochStarts: [],
     corrupt: worker.corrupt.has(partition),
   };
 }

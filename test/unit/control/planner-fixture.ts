@@ -172,5 +172,6 @@ export function report(serving: boolean): ReplicaReport {
     corrupt: false,
     copying: false,
     baseSeq: 0,
+    epochStarts: [],
   };
 }
