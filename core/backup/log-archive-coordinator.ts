@@ -12,13 +12,13 @@
  * A worker whose log was compacted before it was archived reports a gap, which the next restore point
  * records.
  */
-import { highestRingVersionOrEpoch } from '../ring/epoch-bounds.js';
-import type { RingRecord, WorkerId } from '../ring/ring-record.js';
+import type { WorkerId } from '../ring/ring-record.js';
 import type { ConsistentCutProvider } from './backup-machine.js';
 import { checkTimeline, lacksUnarchivedEntries } from './archive-continuity.js';
 import { LogArchiveAssignment } from './log-archive-assignment.js';
 import { ArchivedPositionTracker, type RestorePointDraft } from './archived-positions.js';
-import { encodeRestorePoint, restorePointFormatVersion, type RestorePoint } from './restore-point.js';
+import { buildRestorePoint, type RangeState } from './build-restore-point.js';
+import { encodeRestorePoint, type RestorePoint } from './restore-point.js';
 import type { LogArchiveCommand, LogArchiveReport, LogArchiveReportOf } from './log-archive-message.js';
 import type { ConsistentCut } from './consistent-cut.js';
 import {
@@ -56,8 +56,6 @@ export interface AddressedLogArchiveCommand {
   worker: WorkerId;
   command: LogArchiveCommand;
 }
-
-type RangeState = Pick<RestorePoint, 'number' | 'first' | 'sinceMs' | 'fromEpoch' | 'wallMs'>;
 
 interface Writing {
   type: 'writing';
@@ -331,7 +329,7 @@ export class LogArchiveCoordinator {
     }
     this.assignment.forgetFailures();
     const draft = positions.draft(cut);
-    const written = this.buildRestorePoint(cut, draft, cluster.record);
+    const written = buildRestorePoint(this.range, cut, draft, cluster.record, this.options);
     this.step = { type: 'writing', restorePoint: written, draft, worker: null, resendAt: now };
   }
 
@@ -372,24 +370,6 @@ export class LogArchiveCoordinator {
       const items = own.map(({ partition, seq }) => ({ partition, seq }));
       this.send(worker, { type: 'seal', run: this.options.run, items });
     }
-  }
-
-  private buildRestorePoint(
-    { wallMs }: ConsistentCut,
-    { partitions, files, isFirst }: RestorePointDraft,
-    record: RingRecord,
-  ): RestorePoint {
-    const { release, branch } = this.options;
-    const number = this.range.number + 1;
-    const highestEpoch = highestRingVersionOrEpoch(record);
-    const { first, sinceMs } = isFirst ? { first: number, sinceMs: wallMs } : this.range;
-    // A new archive excludes backups from earlier epochs, which may predate an accepted data loss.
-    const fromEpoch = this.range.fromEpoch === 0 ? highestEpoch : this.range.fromEpoch;
-    return {
-      ...{ format: restorePointFormatVersion, release, number, first, sinceMs, fromEpoch, branch, wallMs },
-      ...{ dataFormat: record.formatVersion, highestEpoch, partitions, files },
-      timeline: this.options.directory,
-    };
   }
 
   private write(step: Writing, now: number, { workers }: BackupSourceSelectionInput): void {
