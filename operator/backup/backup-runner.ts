@@ -27,6 +27,9 @@ import { randomId } from '../../platform/random.js';
 import type { BackupStats } from '../metrics/backup-stats.js';
 import type { Clock } from '../ports.js';
 
+/** The failure reason of a backup that its controller cancels when it stops. */
+export const controllerStoppedReason = 'The controller was stopped.';
+
 export interface BackupRunnerOptions {
   clusterId: string;
   deploymentId: string;
@@ -233,7 +236,7 @@ export class BackupRunner {
 
   /** Cancels the running backup. Called when the controller stops. */
   stop(): void {
-    this.execute(this.run?.cancel('The controller was stopped.', this.options.clock.wall()) ?? []);
+    this.execute(this.run?.cancel(controllerStoppedReason, this.options.clock.wall()) ?? []);
   }
 }
 

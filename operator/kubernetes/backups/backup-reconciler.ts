@@ -4,7 +4,7 @@
  * operator failover, backups that were in progress are marked as failed.
  */
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
-import type { BackupRunner } from '../../backup/backup-runner.js';
+import { controllerStoppedReason, type BackupRunner } from '../../backup/backup-runner.js';
 import { nextScheduledTime } from '../../backup/cron-schedule.js';
 import type { ClusterEventSink } from '../../events/event-batcher.js';
 import type { BackupStats } from '../../metrics/backup-stats.js';
@@ -102,7 +102,7 @@ export class BackupReconciler extends ReconcileLoop<'kvorumbackups' | 'kvorumbac
     stats.schedules = schedules.filter(isScheduleActive);
     stats.hasTarget = target() !== null;
     stats.interrupted = own
-      .filter(({ status }) => status.message === interrupted)
+      .filter(({ status }) => status.message === interrupted || status.message === controllerStoppedReason)
       .map(({ status }) => ({ startedAtMs: Date.parse(status.startedAt ?? ''), reason: interrupted }));
     this.applyRetention(schedules, own, runner);
     // Stop at the first failed request: the next reconciliation continues.
