@@ -36,12 +36,11 @@ export function checkTimeline(
  */
 function hasEntry({ syncedEpoch, epochStarts }: ReplicaReport, { epoch, seq }: Version): boolean {
   const later = epochStarts.filter((start) => start.epoch > epoch);
-  // If the report is full of later epochs, it may omit the first of them.
-  return (
-    syncedEpoch >= epoch &&
-    later.length < maxReportedEpochStarts &&
-    later.every(({ firstSeq }) => firstSeq > seq)
-  );
+  const [next] = later;
+  if (next === undefined) return syncedEpoch === epoch;
+  if (epochStarts.some((start) => start.epoch === epoch)) return next.firstSeq > seq;
+  // A log does not list an epoch without entries. A report that is full of later epochs may omit the first of them.
+  return next.firstSeq === seq + 1 && later.length < maxReportedEpochStarts;
 }
 
 /** Returns whether the log of any voter starts after the archived position of its partition. */

@@ -474,6 +474,8 @@ export class LogArchiveCoordinator {
     cluster: BackupSourceSelectionInput,
   ): void {
     const timeline = newest === null ? 'diverged' : checkTimeline(newest, cluster, this.options.branch);
+    // A partition without a primary prevents a cut too.
+    this.refusedSince = timeline === 'unknown' ? (this.refusedSince ?? now) : null;
     if (timeline === 'unknown') return;
     const latest = timeline === 'continues' ? newest : null;
     this.range = { first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0, ...latest, number };

@@ -30,7 +30,15 @@ const laterEpochs = (count: number) =>
 describe('the comparison of a restore point with the logs', () => {
   it.each<[string, Start[], number]>([
     ['the report is older than the point', [[5, 1]], 3],
-    ['a later epoch starts after the point', laterEpochs(1), 10],
+    [
+      'a later epoch starts after the point',
+      [
+        [5, 1],
+        [6, 21],
+      ],
+      20,
+    ],
+    ['the epoch of the point had no entries', laterEpochs(1), 10],
     ['the report shows that all later epochs start after the point', [[5, 1], ...laterEpochs(15)], 99],
   ])('continues the archive if %s', (_title, starts, lastSeq) => {
     expect(clusterWith(starts, lastSeq).check()).toBe('continues');
@@ -40,6 +48,14 @@ describe('the comparison of a restore point with the logs', () => {
     ['a later epoch has begun with a shorter log', [[6, 4]], 3],
     ['new entries have replaced the last entry of the point', [[6, 10]], 99],
     ['another failover has followed the rollback', [[6, 4], ...laterEpochs(2).slice(1)], 99],
+    [
+      'a longer log never had the epoch of the point',
+      [
+        [2, 1],
+        [6, 21],
+      ],
+      99,
+    ],
     ['the primary serves in an earlier epoch', [[4, 1]], 99],
     ['the report may omit a later epoch', laterEpochs(16), 99],
   ])('starts a new archive if %s', (_title, starts, lastSeq) => {

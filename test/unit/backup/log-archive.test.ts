@@ -236,6 +236,22 @@ describe('the log archive', () => {
     expect(scenario.logs.restorePoints.at(-1)?.first).toBe(1);
   });
 
+  it('reports since when a partition without a primary has kept a new controller from taking over', () => {
+    const scenario = new Scenario();
+    scenario.goOn(40);
+    const primary = present(scenario.input.workers.get(present(record.partitions[0]).primary.id));
+    const replica = present(primary.replicas.get(0));
+    replica.serving = false;
+    const archive = scenario.newController();
+    const firstTickAt = scenario.now + 250;
+    scenario.goOn(40);
+    expect(archive.refusedSince).toBe(firstTickAt);
+    replica.serving = true;
+    scenario.goOn(40);
+    expect(archive.refusedSince).toBeNull();
+    expect(scenario.logs.restorePoints.at(-1)?.first).toBe(1);
+  });
+
   it('starts a new sequence of restore points after the cluster has lost data or was rolled back', () => {
     const scenario = new Scenario();
     scenario.goOn(40);
