@@ -27,9 +27,6 @@ import { randomId } from '../../platform/random.js';
 import type { BackupStats } from '../metrics/backup-stats.js';
 import type { Clock } from '../ports.js';
 
-/** The failure reason of a backup that its controller cancels when it stops. */
-export const controllerStoppedReason = 'The controller was stopped.';
-
 export interface BackupRunnerOptions {
   clusterId: string;
   deploymentId: string;
@@ -236,7 +233,7 @@ export class BackupRunner {
 
   /** Cancels the running backup. Called when the controller stops. */
   stop(): void {
-    this.execute(this.run?.cancel(controllerStoppedReason, this.options.clock.wall()) ?? []);
+    this.execute(this.run?.cancel('The controller was stopped.', this.options.clock.wall()) ?? []);
   }
 }
 
@@ -258,7 +255,7 @@ export function toSourceSelectionInput(state: ControllerStatusInput): BackupSour
 }
 
 /** Returns a string that identifies the location of a backup target, ignoring its encryption settings. */
-function locationOf(target: TargetSpec): string {
+export function locationOf(target: TargetSpec): string {
   if ('folder' in target) return path.resolve(target.folder);
   return formatTarget('claim' in target ? { claim: target.claim } : target);
 }

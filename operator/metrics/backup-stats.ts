@@ -10,6 +10,9 @@ interface ActiveSchedule {
   createdAtMs: number;
 }
 
+/** A failed or partial backup, and the location of the target to which it was written. */
+export type BackupFailure = Pick<BackupProgress, 'phase' | 'reason' | 'startedAtMs'> & { target: string };
+
 /**
  * A backup is reported as overdue when the last successful one is older than the schedule's interval times
  * this factor. The extra 10% gives the next backup time to finish.
@@ -28,8 +31,8 @@ export class BackupStats {
   readonly ended = { success: 0, partial: 0, failed: 0 };
   /** Error message of the last backup that this process ran to the configured target; '' if it succeeded. */
   private ownFailure = '';
-  /** The backups that stopped together with their operator, so that no process has recorded their result. */
-  interrupted: readonly { startedAtMs: number; reason: string }[] = [];
+  /** The failures that KvorumBackup objects record, latest first. Unlike `ownFailure`, they survive a restart. */
+  recordedFailures: readonly BackupFailure[] = [];
   /**
    * Whether backups have disappeared: the backup target used to contain a successful backup and now has none.
    */
@@ -53,10 +56,11 @@ export class BackupStats {
    */
   testSchedule = { everyMs: 0, sinceMs: 0, lastMs: 0 };
 
-  /** Error message of the last backup if it failed, was incomplete or was interrupted. Empty if it succeeded. */
+  /** Error message of the last backup to the configured target if it failed or was partial. Empty if it succeeded. */
   get failure(): string {
     if (this.ownFailure !== '' || !this.isKnown) return this.ownFailure;
-    return this.interrupted.find(({ startedAtMs }) => startedAtMs > this.lastSuccessAtMs)?.reason ?? '';
+    const latest = this.recordedFailures.find(({ target }) => target === this.target);
+    return latest !== undefined && latest.startedAtMs > this.lastSuccessAtMs ? describeFailure(latest) : '';
   }
 
   /**
@@ -90,9 +94,7 @@ export class BackupStats {
     else if (phase === 'Partial') this.ended.partial += 1;
     else this.ended.failed += 1;
     if (!affectsHealth) return;
-    const cause = reason || 'No reason was reported.';
-    this.ownFailure =
-      phase === 'Completed' ? '' : phase === 'Partial' ? `The backup is partial (${cause}).` : cause;
+    this.ownFailure = phase === 'Completed' ? '' : describeFailure({ phase, reason });
     if (phase !== 'Completed') return;
     this.lastSuccessEndedAtMs = endedAtMs;
     this.areLost = false;
@@ -133,4 +135,9 @@ export class BackupStats {
   lateMs(wallMs: number): number {
     return Math.max(0, wallMs - (this.dueMs() ?? wallMs));
   }
+}
+
+function describeFailure({ phase, reason }: Pick<BackupProgress, 'phase' | 'reason'>): string {
+  const cause = reason || 'No reason was reported.';
+  return phase === 'Partial' ? `The backup is partial (${cause}).` : cause;
 }

@@ -5,8 +5,8 @@ kind: CustomResourceDefinition
 metadata:
   name: kvorumbackups.kvorum.dev
   annotations:
-    kvorum.dev/schema-revision: '5'
-    kvorum.dev/schema-digest: 7ca39d7cedf0ea94
+    kvorum.dev/schema-revision: '6'
+    kvorum.dev/schema-digest: a51761f395856ec2
   labels:
     app.kubernetes.io/name: kvorum
     app.kubernetes.io/component: definition
@@ -47,7 +47,7 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          title: KvorumBackup, schema revision 5
+          title: KvorumBackup, schema revision 6
           type: object
           description: A backup of a KvorumCluster. Deleting this object leaves the backup to the retention policy.
           required:
@@ -146,6 +146,9 @@ spec:
                 id:
                   type: string
                   description: ID of the backup in the target.
+                target:
+                  type: string
+                  description: The location to which the backup is written.
                 size:
                   type: string
                   description: Amount of data written.

@@ -4,7 +4,7 @@
  * operator failover, backups that were in progress are marked as failed.
  */
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
-import { controllerStoppedReason, type BackupRunner } from '../../backup/backup-runner.js';
+import { locationOf, type BackupRunner } from '../../backup/backup-runner.js';
 import { nextScheduledTime } from '../../backup/cron-schedule.js';
 import type { ClusterEventSink } from '../../events/event-batcher.js';
 import type { BackupStats } from '../../metrics/backup-stats.js';
@@ -28,6 +28,7 @@ import {
   isScheduleActive,
   hasPendingBackup,
   nextPendingBackup,
+  recordedFailures,
   retentionPolicy,
   scheduledBackupName,
   buildBackupStatus,
@@ -101,9 +102,7 @@ export class BackupReconciler extends ReconcileLoop<'kvorumbackups' | 'kvorumbac
     const { stats, target } = this.options;
     stats.schedules = schedules.filter(isScheduleActive);
     stats.hasTarget = target() !== null;
-    stats.interrupted = own
-      .filter(({ status }) => status.message === interrupted || status.message === controllerStoppedReason)
-      .map(({ status }) => ({ startedAtMs: Date.parse(status.startedAt ?? ''), reason: interrupted }));
+    stats.recordedFailures = recordedFailures(own);
     this.applyRetention(schedules, own, runner);
     // Stop at the first failed request: the next reconciliation continues.
     for (const { name } of excessFailedBackups(own)) if (!(await this.remove(name))) break;
@@ -147,9 +146,10 @@ export class BackupReconciler extends ReconcileLoop<'kvorumbackups' | 'kvorumbac
     }
     emit('Normal', 'BackupStarted', `Started backup ${backup.name}`);
     const progress = runner.progress(started.id);
+    if (progress === null) return;
     // If this write fails, the object stays pending and is started again, which at worst creates an extra
     // backup.
-    if (progress !== null) await this.writeStatus(backup, buildBackupStatus(progress, {}, wall));
+    await this.writeStatus(backup, { ...buildBackupStatus(progress, {}, wall), target: locationOf(spec) });
   }
 
   private async reconcileSchedule(schedule: KvorumBackupSchedule, own: KvorumBackup[]): Promise<void> {

@@ -7,6 +7,7 @@ import {
   type RetentionPolicy,
 } from '../../../core/backup/retention.js';
 import { nextScheduledTime, validateCronExpression } from '../../backup/cron-schedule.js';
+import type { BackupFailure } from '../../metrics/backup-stats.js';
 import { buildCondition, compareByCreationTime, type Condition } from '../api/api-objects.js';
 import type { StatusUpdate } from '../schemas/parse-fields.js';
 import {
@@ -117,6 +118,17 @@ export function excessFailedBackups(backups: readonly KvorumBackup[]): KvorumBac
   return schedules.flatMap((name) =>
     failed.filter(({ schedule }) => schedule === name).slice(maxFailedBackups),
   );
+}
+
+/** Returns the backups that started and then failed or were partial, latest first. */
+export function recordedFailures(backups: readonly KvorumBackup[]): BackupFailure[] {
+  return backups
+    .flatMap(({ status: { phase, target, startedAt = '', message = '' } }) =>
+      target !== undefined && (phase === 'Failed' || phase === 'Partial')
+        ? [{ target, phase, reason: message, startedAtMs: Date.parse(startedAt) }]
+        : [],
+    )
+    .sort((a, b) => b.startedAtMs - a.startedAtMs);
 }
 
 const optionalTime = (ms: number) => (ms === 0 ? null : formatTime(ms));

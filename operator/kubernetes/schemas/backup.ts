@@ -54,6 +54,7 @@ export const backupStatus = z
   .object({
     ...operationStatus,
     id: z.string().describe('ID of the backup in the target.'),
+    target: z.string().describe('The location to which the backup is written.'),
     size: z.string().describe('Amount of data written.'),
   })
   .partial()

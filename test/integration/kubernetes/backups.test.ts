@@ -3,7 +3,12 @@ import { beforeEach, describe, expect, it } from '@jest/globals';
 import type { BackupPhase, BackupProgress } from '../../../core/backup/backup-machine.js';
 import type { RetentionCounts } from '../../../core/backup/retention.js';
 import type { TargetSpec } from '../../../core/backup/target-spec.js';
-import type { BackupRunner, BackupRequest, BackupListing } from '../../../operator/backup/backup-runner.js';
+import {
+  locationOf,
+  type BackupRunner,
+  type BackupRequest,
+  type BackupListing,
+} from '../../../operator/backup/backup-runner.js';
 import { BackupReconciler } from '../../../operator/kubernetes/backups/backup-reconciler.js';
 import type { BackupStatus } from '../../../operator/kubernetes/backups/backup-objects.js';
 import { BackupStats } from '../../../operator/metrics/backup-stats.js';
@@ -189,21 +194,39 @@ describe('KvorumBackup', () => {
     await reached(() => statusOf('a')?.phase === 'Failed' && statusOf('b')?.phase === 'Running');
   });
 
-  it('counts as the last failure after an operator failover, until a later backup succeeds', async () => {
-    create('KvorumBackup', 'a', {});
-    const first = startReconciler();
-    await reached(() => statusOf('a')?.phase === 'Running');
-    first.stop();
-    measured = new BackupStats();
-    startReconciler(new BackupsAtHand());
-    await time.run(10_000);
-    // The target may contain a later backup.
-    expect(measured.failure).toBe('');
-    measured.recordListing([]);
-    measured.lastSuccessAtMs = startOfTime - 1_000;
-    expect(measured.failure).toContain('interrupted by an operator restart');
-    measured.lastSuccessAtMs = startOfTime + 1_000;
-    expect(measured.failure).toBe('');
+  describe.each([
+    ['Running', 'The backup was interrupted by an operator restart or failover.'],
+    ['Failed', 'access denied'],
+    ['Partial', 'The backup is partial (access denied).'],
+  ] as const)('that is %s when its operator stops', (phase, failure) => {
+    beforeEach(async () => {
+      create('KvorumBackup', 'a', {});
+      const first = startReconciler();
+      await reached(() => statusOf('a')?.phase === 'Running');
+      if (phase !== 'Running') backups.end(phase, 'access denied');
+      await reached(() => statusOf('a')?.phase === phase);
+      first.stop();
+      measured = new BackupStats();
+      measured.useTarget(locationOf(place));
+      startReconciler(new BackupsAtHand());
+      await time.run(10_000);
+    });
+
+    it('counts as the last failure until a later backup succeeds', () => {
+      // The target may contain a later backup.
+      expect(measured.failure).toBe('');
+      measured.recordListing([]);
+      measured.lastSuccessAtMs = startOfTime - 1_000;
+      expect(measured.failure).toBe(failure);
+      measured.lastSuccessAtMs = startOfTime + 1_000;
+      expect(measured.failure).toBe('');
+    });
+
+    it('does not count as a failure of another target', () => {
+      measured.useTarget(locationOf({ claim: 'other' }));
+      measured.recordListing([]);
+      expect(measured.failure).toBe('');
+    });
   });
 
   it.each([
