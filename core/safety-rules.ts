@@ -261,6 +261,8 @@ export const safetyRules = {
   'latest-backup-retained': 'The latest successful backup is never deleted.',
   'files-outlive-manifest': 'The files of a backup are retained for two days after its manifest is deleted.',
   'archive-records-gaps': 'The next restore point records a gap if entries were never archived.',
+  'archive-ends-at-rollback':
+    "The log archive continues only if every primary's log has the entries of the latest restore point and backup.",
   'restore-point-after-files':
     'A restore point is written only after the log of every partition is archived up to it.',
   'replay-without-gaps':

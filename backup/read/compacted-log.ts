@@ -63,6 +63,13 @@ const mergeIdempotencyRecordsSql = `
 INSERT INTO replies SELECT found.partition, found.seq, found.epoch, found.idempotency_key, found.kind,
   found.created, found.log_time, found.result FROM part.replies AS found ${requestedRangeSql}
   AND found.log_time >= wanted.log_time - ?`;
+/**
+ * SQL that stops reading the positions that a file has supplied, so that each entry comes from the newest file that
+ * has it. Older files can differ: they may extend beyond their restore point, with entries that a rollback has undone.
+ */
+const narrowRangeSql = `
+UPDATE wanted SET through_seq = found.after_seq FROM part.ranges AS found WHERE found.partition = wanted.partition
+  AND found.after_seq < wanted.through_seq AND found.through_seq >= wanted.through_seq`;
 
 /**
  * Builds the compacted log in `workDirectory`. The caller must release it with `closeCompactedLog`.
@@ -134,6 +141,9 @@ function mergeFile(
       throw new CorruptBackupError(`${name} is not a log archive file, or was written by a later release.`);
     compacted.exec(`BEGIN; ${mergeChangesSql}`);
     compacted.prepare(mergeIdempotencyRecordsSql).run(idempotencyTtlMs);
+    // A file can have several ranges of a partition, and each run follows one.
+    const narrowRange = compacted.prepare(narrowRangeSql);
+    while (narrowRange.run().changes > 0);
     compacted.exec('COMMIT');
   } finally {
     // After a failure the transaction is still open, and the caller discards the entire database.

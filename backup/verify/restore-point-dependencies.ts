@@ -3,14 +3,16 @@
  * and the previous restore point.
  */
 import type { LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
-import { parseManifest } from '../../core/backup/manifest.js';
+import { parseManifest, type Manifest } from '../../core/backup/manifest.js';
 import { InvalidMetadataError } from '../../core/backup/metadata-encoding.js';
 import {
   backupDirectory,
+  latestPointerFileNames,
   logArchiveDirectory,
   restorePointFilePrefix,
   manifestFileName,
 } from '../../core/backup/target-layout.js';
+import { readLatestPointer } from '../format/latest-pointer.js';
 import { isMissingFileError, readEntireFile, type BackupTarget } from '../targets/target.js';
 
 /**
@@ -45,13 +47,28 @@ export async function checkBaseBackup(
   directory: string,
   id: string,
 ): Promise<LogArchiveReportOf<'unusableBase'>['problem'] | null> {
+  const manifest = await readManifest(target, directory, id);
+  if (manifest === null) return 'missing';
+  const normalized = (keys: readonly string[] = []) => [...new Set(keys)].sort().join();
+  return normalized(manifest.recipients) === normalized(target.keys?.recipients) ? null : 'recipients';
+}
+
+/**
+ * Returns the manifest of a timeline's latest complete backup, or null if there is no readable one.
+ *
+ * @throws TargetError
+ */
+export async function readLatestManifest(target: BackupTarget, directory: string): Promise<Manifest | null> {
+  const id = await readLatestPointer(target, `${directory}/${latestPointerFileNames.backup}`);
+  return id === null ? null : readManifest(target, directory, id);
+}
+
+async function readManifest(target: BackupTarget, directory: string, id: string): Promise<Manifest | null> {
   try {
     const content = await readEntireFile(target, `${backupDirectory(directory, id)}/${manifestFileName}`);
-    const { recipients } = parseManifest(content.toString());
-    const normalized = (keys: readonly string[] = []) => [...new Set(keys)].sort().join();
-    return normalized(recipients) === normalized(target.keys?.recipients) ? null : 'recipients';
+    return parseManifest(content.toString());
   } catch (error) {
-    if (error instanceof InvalidMetadataError || isMissingFileError(error)) return 'missing';
+    if (error instanceof InvalidMetadataError || isMissingFileError(error)) return null;
     throw error;
   }
 }

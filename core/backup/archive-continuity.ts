@@ -2,6 +2,7 @@
 import { servingPrimaryReport } from '../control/planning/planner-input.js';
 import { maxReportedEpochStarts, type ReplicaReport } from '../protocol/messages/control-message.js';
 import type { Version } from '../protocol/model/operation.js';
+import { isRuleEnabled } from '../safety-rules.js';
 import type { LatestRestorePoint } from './log-archive-message.js';
 import type { BackupSourceSelectionInput } from './select-source-workers.js';
 
@@ -10,21 +11,26 @@ import type { BackupSourceSelectionInput } from './select-source-workers.js';
  *
  * - An administrator has confirmed a data loss since the restore point was written.
  * - The restore point has a different number of partitions than the cluster.
- * - A primary's log lacks the restore point's entry, which means that the cluster was rolled back.
+ * - A primary's log lacks the last entry of the restore point or of a later backup, which means that the cluster was
+ *   rolled back. A restore must not replay new entries on top of either.
  *
  * The result is `unknown` while a partition has no serving primary.
  */
 export function checkTimeline(
-  { branch, partitions }: LatestRestorePoint,
+  { branch, partitions, backupPositions }: LatestRestorePoint,
   cluster: BackupSourceSelectionInput,
   currentBranch: number,
 ): 'continues' | 'diverged' | 'unknown' {
   if (branch !== currentBranch || partitions.length !== cluster.record.partitionCount) return 'diverged';
+  const stored = [
+    ...partitions.map((position, partition) => ({ ...position, partition })),
+    ...backupPositions.filter(({ partition, seq }) => seq > (partitions[partition]?.seq ?? Infinity)),
+  ];
   let isComplete = true;
-  for (const [partition, position] of partitions.entries()) {
-    const report = servingPrimaryReport(cluster, partition);
+  for (const position of stored) {
+    const report = servingPrimaryReport(cluster, position.partition);
     if (report === null) isComplete = false;
-    else if (!hasEntry(report, position)) return 'diverged';
+    else if (!hasEntry(report, position) && isRuleEnabled('archive-ends-at-rollback')) return 'diverged';
   }
   return isComplete ? 'continues' : 'unknown';
 }

@@ -142,6 +142,11 @@ const latest = struct({
         struct({ epoch: safeIntegerCodec, seq: safeIntegerCodec, sinceSeq: safeIntegerCodec }),
         partitionsMax,
       ),
+      /** The log positions of the latest complete backup, which may be newer than the restore point. */
+      backupPositions: list(
+        struct({ partition: partitionNumberCodec, epoch: safeIntegerCodec, seq: safeIntegerCodec }),
+        partitionsMax,
+      ),
     }),
   ),
 });

@@ -39,6 +39,12 @@ export const backupFaultProfiles: Partial<Record<SafetyRuleName, FaultProfile>> 
     archived(profile);
     faults(profile, { kill: 3, killController: 1 }, 500);
   },
+  // All disks are rolled back, and clients then write new entries at the positions of archived ones.
+  'archive-ends-at-rollback': (profile) => {
+    archived(profile);
+    Object.assign(profile, { restoresAll: true, clockSetAt: inUse });
+    faults(profile, { kill: 1, killController: 1 }, 2_000);
+  },
   'restore-point-after-files': (profile) => {
     archived(profile);
     faults(profile, { kill: 1 }, 1_000);

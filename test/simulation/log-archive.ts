@@ -37,12 +37,12 @@ export class SimulatedLogArchive {
   constructor(private readonly world: World) {}
 
   /**
-   * The log archive settings, or null if disabled. Seeds with a restore or accepted data loss disable it,
-   * because those reuse log positions.
+   * The log archive settings, or null if disabled. Seeds with a restore from a backup or accepted data loss
+   * disable it, because those start a new timeline, and the simulated target stores only one.
    */
   get spec(): LogArchiveSpec | null {
-    const { logEveryMs, restoresAll, losesMost } = this.world.profile;
-    if (logEveryMs === 0 || restoresAll || losesMost) return null;
+    const { logEveryMs, fromBackup, losesMost } = this.world.profile;
+    if (logEveryMs === 0 || fromBackup || losesMost) return null;
     return { target: { folder: 'archive' }, everyMs: logEveryMs, keepMs: 1 };
   }
 
@@ -84,13 +84,18 @@ export class SimulatedLogArchive {
       restorePoint.number > restorePoint.first ? 'restore point written' : 'log archive restarted',
     );
     this.restorePoints.push(restorePoint);
+    this.restorePoints.sort((a, b) => a.number - b.number || a.wallMs - b.wallMs);
     this.world.transactions.cutTaken(restorePoint.partitions.map(([, seq]) => seq));
     const own = this.restorePoints.filter(
       ({ number }) => number >= restorePoint.first && number <= restorePoint.number,
     );
     const names = new Set(own.flatMap(({ files }) => files.map(({ name }) => name)));
     const found = restorePoint.partitions.map(() => new Set<number>());
-    for (const { partition, epoch, seq } of [...names].flatMap((name) => this.files.get(name) ?? [])) {
+    // As in a restore, the newest file that has a position supplies its entry.
+    for (const { partition, epoch, seq } of [...names]
+      .reverse()
+      .flatMap((name) => this.files.get(name) ?? [])) {
+      if (found[partition]?.has(seq) === true) continue;
       const [, markedSeq = 0] = restorePoint.partitions[partition] ?? [];
       if (seq <= markedSeq && !this.world.invariants.isCommitted(partition, { epoch, seq }))
         throw new SimulationFailure(
@@ -182,7 +187,7 @@ class SimulatedChild {
     const { run } = this;
     const { latest } = this.log;
     const partitions = latest?.partitions.map(([epoch, seq, sinceSeq]) => ({ epoch, seq, sinceSeq })) ?? [];
-    const report = latest === undefined ? null : { ...latest, partitions };
+    const report = latest === undefined ? null : { ...latest, partitions, backupPositions: [] };
     this.report({ type: 'latest', run, reason: '', number: latest?.number ?? 0, newest: report });
   }
 }

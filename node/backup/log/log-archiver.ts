@@ -21,7 +21,11 @@ import { writeDataFile, type StoredFileInfo } from '../../../backup/format/data-
 import { writeLatestPointer } from '../../../backup/format/latest-pointer.js';
 import { listRestorePoints, readRestorePoint } from '../../../backup/read/restore-points.js';
 import type { LogArchiverReport, LogArchiveLocation, LogArchiverCommand } from './log-archive-ipc.js';
-import { checkBaseBackup, hasRestorePoint } from '../../../backup/verify/restore-point-dependencies.js';
+import {
+  checkBaseBackup,
+  hasRestorePoint,
+  readLatestManifest,
+} from '../../../backup/verify/restore-point-dependencies.js';
 import { LogTailFileBuilder } from '../log-tail-file.js';
 import { uploadAndVerifyFile, TargetError, type BackupTarget } from '../../../backup/targets/target.js';
 import { openSerializedTarget } from '../../../backup/targets/open-target.js';
@@ -213,6 +217,7 @@ export class LogArchiver {
       report.newest = {
         ...point,
         partitions: partitions.map(([epoch, seq, sinceSeq]) => ({ epoch, seq, sinceSeq })),
+        backupPositions: (await readLatestManifest(target, location.directory))?.partitions ?? [],
       };
     } catch (error) {
       // If the restore point is corrupt or has an unsupported format, the next one does not continue it.

@@ -5,7 +5,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from '@jest/globals';
 import { encodeRestorePoint, type RestorePoint } from '../../../core/backup/restore-point.js';
-import type { LogArchiveReport, LogArchiveReportOf } from '../../../core/backup/log-archive-message.js';
+import type {
+  LatestRestorePoint,
+  LogArchiveReport,
+  LogArchiveReportOf,
+} from '../../../core/backup/log-archive-message.js';
 import { LogArchiver } from '../../../node/backup/log/log-archiver.js';
 import type { LogArchiverCommand } from '../../../node/backup/log/log-archive-ipc.js';
 import { LogArchiveSession } from '../../../node/backup/log/log-archive-session.js';
@@ -23,24 +27,28 @@ export class LogArchiveHarness {
   readonly source: BackupHarness;
   readonly reports: LogArchiveReport[] = [];
   readonly restorePoints: RestorePoint[] = [];
-  readonly run: LogArchiveSession;
+  run: LogArchiveSession;
+  private readonly target: BackupTarget;
   private named = 0;
+  private sessions = 0;
 
   /** @param recipients - age public keys to encrypt all files to. */
-  constructor(fileBytes: number, other?: BackupTarget, recipients: readonly string[] = []) {
+  constructor(
+    private readonly fileBytes: number,
+    other?: BackupTarget,
+    recipients: readonly string[] = [],
+  ) {
     this.source = new BackupHarness(undefined, recipients);
-    const target = other ?? this.source.target;
+    this.target = other ?? this.source.target;
+    this.run = this.startSession();
+  }
+
+  private startSession(): LogArchiveSession {
+    const { target, fileBytes } = this;
     const later = (act: () => void) => void nextTurn().then(act);
     const archiver: LogArchiver = new LogArchiver({
-      ...{
-        location: place,
-        worker: 'w',
-        target,
-        attempt: 'abc123',
-        fileBytes,
-        retryDelayMs: 1,
-        wall: () => 1e12,
-      },
+      ...{ location: place, worker: 'w', target, attempt: `abc${123 + this.sessions++}` },
+      ...{ fileBytes, retryDelayMs: 1, wall: () => 1e12 },
       send: (message) => later(() => this.run.onMessage(message)),
     });
     const child = {
@@ -49,12 +57,28 @@ export class LogArchiveHarness {
       },
       end: () => undefined,
     };
-    this.run = new LogArchiveSession('r', this.source, child, (report) => this.reports.push(report));
+    return new LogArchiveSession('r', this.source, child, (report) => this.reports.push(report));
+  }
+
+  /** Replaces the archiving session, as a restart of the worker does. */
+  restart(): void {
+    this.run.end();
+    this.run = this.startSession();
   }
 
   follow(...partitions: number[]): void {
-    const items = partitions.map((partition) => ({ partition, seq: 0, takesGap: true }));
+    this.followAfter(0, ...partitions);
+  }
+
+  followAfter(seq: number, ...partitions: number[]): void {
+    const items = partitions.map((partition) => ({ partition, seq, takesGap: true }));
     this.run.handleCommand({ type: 'follow', ...place, items });
+  }
+
+  async findLatest(): Promise<LatestRestorePoint | null | undefined> {
+    const { length } = await this.waitForReports('latest', 0);
+    this.run.handleCommand({ type: 'findLatest', ...place });
+    return (await this.waitForReports('latest', length + 1)).at(-1)?.newest;
   }
 
   async waitForReports<T extends LogArchiveReport['type']>(
@@ -74,8 +98,8 @@ export class LogArchiveHarness {
     return [...this.source.logs].map(([partition, log]) => ({ partition, seq: log.length }));
   }
 
-  /** Writes a restore point as the controller would. Returns its time. */
-  async takeRestorePoint(sinceSeq = 0): Promise<number> {
+  /** Archives all entries and writes a restore point at `cut`, as the controller would. Returns its time. */
+  async takeRestorePoint(sinceSeq = 0, cut = this.positions()): Promise<number> {
     const items = this.positions();
     this.run.handleCommand({ type: 'seal', run: 'r', items });
     const isWritten = ({ partition, seq }: { partition: number; seq: number }) =>
@@ -97,7 +121,7 @@ export class LogArchiveHarness {
     const restorePoint: RestorePoint = {
       ...{ format: 1, release: '0', number, first: 1, sinceMs: 0, fromEpoch: 0, branch: 0, wallMs },
       ...{ dataFormat: oldestDataFormat, highestEpoch: 5, files, timeline: place.directory },
-      partitions: items.map(({ seq }) => [5, seq, sinceSeq]),
+      partitions: cut.map(({ seq }) => [5, seq, sinceSeq]),
     };
     this.restorePoints.push(restorePoint);
     const content = encodeRestorePoint(restorePoint);

@@ -72,6 +72,44 @@ it('a full backup and the log archive together restore the state at every restor
   expect(readdirSync(source.directory).filter((name) => /^(log|backup)-/.test(name))).toEqual([]);
 });
 
+it('a restore ignores entries beyond a restore point that a rollback has replaced', async () => {
+  const logged = createHarness(1e6);
+  const { source } = logged;
+  const write = (...keys: string[]) => keys.forEach((key) => source.write(0, { key, idempotencyKey: key }));
+  write('base');
+  source.apply(0);
+  logged.follow(0);
+  await logged.takeRestorePoint();
+  await logged.backUp();
+  write('in the point', 'kept', 'lost', 'also lost');
+  const before = await logged.takeRestorePoint(0, [{ partition: 0, seq: 2 }]);
+
+  source.logs.get(0)?.splice(3);
+  logged.restart();
+  write('new', 'newer', 'newest');
+  logged.followAfter(2, 0);
+  const after = await logged.takeRestorePoint();
+
+  expect(await logged.restored(0, before)).toEqual(stateAt(source, 0, 2));
+  expect(await logged.restored(0, after)).toEqual(stateAt(source, 0, 6));
+});
+
+it('the lookup of the latest restore point includes the positions of the latest complete backup', async () => {
+  const logged = createHarness(1e6);
+  const { source } = logged;
+  source.write(0, {});
+  logged.follow(0);
+  await logged.takeRestorePoint();
+  expect(await logged.findLatest()).toMatchObject({ partitions: [{ seq: 1 }], backupPositions: [] });
+  source.write(0, {});
+  source.apply(0);
+  await logged.backUp();
+  expect(await logged.findLatest()).toMatchObject({
+    partitions: [{ seq: 1 }],
+    backupPositions: [{ partition: 0, epoch: 5, seq: 2 }],
+  });
+});
+
 it('the log archive is encrypted with the same key as full backups', async () => {
   const { recipient, identity } = await generateAgeKeyPair();
   const logged = createHarness(1e6, undefined, [recipient]);

@@ -1,11 +1,12 @@
 import { describe, expect, it } from '@jest/globals';
 import { checkTimeline } from '../../../core/backup/archive-continuity.js';
+import type { ConsistentCutPosition } from '../../../core/backup/consistent-cut.js';
 import { present } from '../../simulation/present.js';
 import { buildRingAcross, buildSelectionInput } from './fake-backup-workers.js';
 
 const ids = ['a', 'b', 'c'];
 const partitions = [{ epoch: 5, seq: 10, sinceSeq: 0 }];
-const point = { first: 1, sinceMs: 1, fromEpoch: 1, branch: 0, wallMs: 1, partitions };
+const point = { first: 1, sinceMs: 1, fromEpoch: 1, branch: 0, wallMs: 1, partitions, backupPositions: [] };
 
 type Start = [epoch: number, firstSeq: number];
 
@@ -21,7 +22,9 @@ function clusterWith(starts: Start[], lastSeq: number) {
     epochStarts,
     lastSeq,
   });
-  return { primary, replica, check: () => checkTimeline(point, cluster, 0) };
+  const check = (...backupPositions: ConsistentCutPosition[]) =>
+    checkTimeline({ ...point, backupPositions }, cluster, 0);
+  return { primary, replica, check };
 }
 
 const laterEpochs = (count: number) =>
@@ -60,6 +63,21 @@ describe('the comparison of a restore point with the logs', () => {
     ['the report may omit a later epoch', laterEpochs(16), 99],
   ])('starts a new archive if %s', (_title, starts, lastSeq) => {
     expect(clusterWith(starts, lastSeq).check()).toBe('diverged');
+  });
+
+  it.each([
+    ['continues', 'the log has', { epoch: 5, seq: 20 }],
+    ['continues', 'the point includes', { epoch: 2, seq: 10 }],
+    ['diverged', 'a rollback has undone', { epoch: 5, seq: 21 }],
+  ])('returns %s if %s the last entry of the latest backup', (result, _title, position) => {
+    const { check } = clusterWith(
+      [
+        [5, 1],
+        [6, 21],
+      ],
+      99,
+    );
+    expect(check({ partition: 0, ...position })).toBe(result);
   });
 
   it('waits while the primary is dead', () => {

@@ -199,7 +199,7 @@ export class FakeLogArchiveWorker {
       run,
       reason: '',
       number: restorePoint.number,
-      newest: { ...restorePoint, partitions },
+      newest: { ...restorePoint, partitions, backupPositions: [] },
     };
   }
 }
