@@ -2,17 +2,18 @@
  * Checks that the backup target still contains the files that a new restore point builds on: the full backup
  * and the previous restore point.
  */
+import { isAheadOfRestorePoint } from '../../core/backup/archive-continuity.js';
 import type { LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
 import { parseManifest, type Manifest } from '../../core/backup/manifest.js';
 import { InvalidMetadataError } from '../../core/backup/metadata-encoding.js';
+import type { RestorePoint } from '../../core/backup/restore-point.js';
 import {
   backupDirectory,
-  latestPointerFileNames,
+  isBackupId,
   logArchiveDirectory,
   restorePointFilePrefix,
   manifestFileName,
 } from '../../core/backup/target-layout.js';
-import { readLatestPointer } from '../format/latest-pointer.js';
 import { isMissingFileError, readEntireFile, type BackupTarget } from '../targets/target.js';
 
 /**
@@ -54,13 +55,30 @@ export async function checkBaseBackup(
 }
 
 /**
- * Returns the manifest of a timeline's latest complete backup, or null if there is no readable one.
+ * Returns the manifests of a timeline's complete backups that are ahead of a restore point, newest first. It lists the
+ * backups, because the pointer to the latest one can be stale.
  *
  * @throws TargetError
  */
-export async function readLatestManifest(target: BackupTarget, directory: string): Promise<Manifest | null> {
-  const id = await readLatestPointer(target, `${directory}/${latestPointerFileNames.backup}`);
-  return id === null ? null : readManifest(target, directory, id);
+export async function readLaterManifests(
+  target: BackupTarget,
+  directory: string,
+  point: RestorePoint,
+): Promise<Manifest[]> {
+  const prefix = backupDirectory(directory, '');
+  const ids: string[] = [];
+  for await (const { name } of target.list(prefix)) {
+    const [id = '', file] = name.slice(prefix.length).split('/');
+    if (file === manifestFileName && isBackupId(id)) ids.push(id);
+  }
+  const manifests: Manifest[] = [];
+  for (const id of ids.sort().reverse()) {
+    const manifest = await readManifest(target, directory, id);
+    if (manifest?.outcome !== 'good') continue;
+    if (!isAheadOfRestorePoint(manifest, point)) break;
+    manifests.push(manifest);
+  }
+  return manifests;
 }
 
 async function readManifest(target: BackupTarget, directory: string, id: string): Promise<Manifest | null> {

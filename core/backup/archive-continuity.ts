@@ -1,10 +1,15 @@
 /** Compares the log archive with the logs that the replicas report, to determine whether they can continue it. */
 import { servingPrimaryReport } from '../control/planning/planner-input.js';
-import { maxReportedEpochStarts, type ReplicaReport } from '../protocol/messages/control-message.js';
-import type { Version } from '../protocol/model/operation.js';
+import { maxReportedEpochStarts } from '../protocol/messages/control-message.js';
+import { epochAtLogPosition } from '../replication/state/partition-log.js';
 import { isRuleEnabled } from '../safety-rules.js';
 import type { LatestRestorePoint } from './log-archive-message.js';
+import type { Manifest } from './manifest.js';
+import type { RestorePoint } from './restore-point.js';
 import type { BackupSourceSelectionInput } from './select-source-workers.js';
+
+/** More epochs than can match a report, including epoch 0 of an empty log. Further ones cannot change the result. */
+const maxBackupEpochs = maxReportedEpochStarts + 2;
 
 /**
  * Returns whether log archiving can resume from an existing restore point. The timeline has diverged in these cases:
@@ -13,6 +18,9 @@ import type { BackupSourceSelectionInput } from './select-source-workers.js';
  * - The restore point has a different number of partitions than the cluster.
  * - A primary's log lacks the last entry of the restore point or of a later backup, which means that the cluster was
  *   rolled back. A restore must not replay new entries on top of either.
+ *
+ * Entries are compared by epoch (Raft, section 5.3), because a rolled-back log continues in a new one. The length of
+ * the log proves nothing: writes do not update the report, and new entries can take the place of lost ones.
  *
  * The result is `unknown` while a partition has no serving primary.
  */
@@ -24,29 +32,54 @@ export function checkTimeline(
   if (branch !== currentBranch || partitions.length !== cluster.record.partitionCount) return 'diverged';
   const stored = [
     ...partitions.map((position, partition) => ({ ...position, partition })),
-    ...backupPositions.filter(({ partition, seq }) => seq > (partitions[partition]?.seq ?? Infinity)),
+    ...backupPositions,
   ];
   let isComplete = true;
-  for (const position of stored) {
-    const report = servingPrimaryReport(cluster, position.partition);
+  for (const { partition, epoch, seq } of stored) {
+    const report = servingPrimaryReport(cluster, partition);
     if (report === null) isComplete = false;
-    else if (!hasEntry(report, position) && isRuleEnabled('archive-ends-at-rollback')) return 'diverged';
+    else if (
+      epochAtLogPosition(report.epochStarts, seq) !== epoch &&
+      isRuleEnabled('archive-ends-at-rollback')
+    )
+      return 'diverged';
   }
   return isComplete ? 'continues' : 'unknown';
 }
 
 /**
- * Returns whether a primary's log is known to have a committed entry. This compares epochs (Raft, section 5.3): a
- * rolled-back log continues in a new epoch, which starts at or before the entry. The length of the log proves nothing,
- * because writes do not update the report, and new entries can take the place of lost ones.
+ * Returns whether a complete backup may contain entries that a restore point does not, and could become the base of
+ * its successors. A later epoch counts whatever the positions, because the cluster may have been rolled back in between.
  */
-function hasEntry({ syncedEpoch, epochStarts }: ReplicaReport, { epoch, seq }: Version): boolean {
-  const later = epochStarts.filter((start) => start.epoch > epoch);
-  const [next] = later;
-  if (next === undefined) return syncedEpoch === epoch;
-  if (epochStarts.some((start) => start.epoch === epoch)) return next.firstSeq > seq;
-  // A log does not list an epoch without entries. A report that is full of later epochs may omit the first of them.
-  return next.firstSeq === seq + 1 && later.length < maxReportedEpochStarts;
+export function isAheadOfRestorePoint(backup: Manifest, point: RestorePoint): boolean {
+  if (backup.highestEpoch < point.fromEpoch) return false;
+  return (
+    backup.highestEpoch > point.highestEpoch ||
+    backup.partitions.some(({ partition, seq }) => seq > (point.partitions[partition]?.[1] ?? 0))
+  );
+}
+
+/**
+ * Returns the part of a restore point that a new controller needs, with the positions that {@link checkTimeline}
+ * must find in the logs.
+ *
+ * @param laterBackups - The complete backups that are ahead of the restore point.
+ */
+export function summarizeRestorePoint(
+  { partitions, ...point }: RestorePoint,
+  laterBackups: readonly Pick<Manifest, 'partitions'>[],
+): LatestRestorePoint {
+  // A log that has an entry also has the earlier entries of that epoch.
+  const lastSeqs = partitions.map(() => new Map<number, number>());
+  for (const { partition, epoch, seq } of laterBackups.flatMap((backup) => backup.partitions))
+    lastSeqs[partition]?.set(epoch, Math.max(seq, lastSeqs[partition].get(epoch) ?? 0));
+  return {
+    ...point,
+    partitions: partitions.map(([epoch, seq, sinceSeq]) => ({ epoch, seq, sinceSeq })),
+    backupPositions: lastSeqs.flatMap((seqs, partition) =>
+      [...seqs].slice(0, maxBackupEpochs).map(([epoch, seq]) => ({ partition, epoch, seq })),
+    ),
+  };
 }
 
 /** Returns whether the log of any voter starts after the archived position of its partition. */

@@ -8,7 +8,7 @@
 
 export interface ConsistentCutPosition {
   partition: number;
-  /** Replication epoch in which the log entry at position `seq` was committed. */
+  /** Replication epoch in which the log entry at position `seq` was written, or 0 if the log is empty. */
   epoch: number;
   seq: number;
 }

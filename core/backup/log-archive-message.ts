@@ -142,10 +142,10 @@ const latest = struct({
         struct({ epoch: safeIntegerCodec, seq: safeIntegerCodec, sinceSeq: safeIntegerCodec }),
         partitionsMax,
       ),
-      /** The log positions of the latest complete backup, which may be newer than the restore point. */
+      /** The log positions of the complete backups that are ahead of the restore point. */
       backupPositions: list(
         struct({ partition: partitionNumberCodec, epoch: safeIntegerCodec, seq: safeIntegerCodec }),
-        partitionsMax,
+        32 * partitionsMax,
       ),
     }),
   ),

@@ -3,6 +3,7 @@
  * and the backup target are simulated here. Each restore point is validated against the committed log: it
  * must have no gaps and no uncommitted entries.
  */
+import { summarizeRestorePoint } from '../../core/backup/archive-continuity.js';
 import { parseRestorePoint, type RestorePoint } from '../../core/backup/restore-point.js';
 import type { LogArchiveReport, LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
 import type { WorkerReport } from '../../core/protocol/messages/control-message.js';
@@ -86,6 +87,12 @@ export class SimulatedLogArchive {
     this.restorePoints.push(restorePoint);
     this.restorePoints.sort((a, b) => a.number - b.number || a.wallMs - b.wallMs);
     this.world.transactions.cutTaken(restorePoint.partitions.map(([, seq]) => seq));
+    for (const [partition, [epoch, seq]] of restorePoint.partitions.entries())
+      if (seq > 0 && !this.world.invariants.isCommitted(partition, { epoch, seq }))
+        throw new SimulationFailure(
+          'log archive',
+          `position ${epoch}-${seq} of partition ${partition} is not committed`,
+        );
     const own = this.restorePoints.filter(
       ({ number }) => number >= restorePoint.first && number <= restorePoint.number,
     );
@@ -186,8 +193,7 @@ class SimulatedChild {
   private poll(): void {
     const { run } = this;
     const { latest } = this.log;
-    const partitions = latest?.partitions.map(([epoch, seq, sinceSeq]) => ({ epoch, seq, sinceSeq })) ?? [];
-    const report = latest === undefined ? null : { ...latest, partitions, backupPositions: [] };
+    const report = latest === undefined ? null : summarizeRestorePoint(latest, []);
     this.report({ type: 'latest', run, reason: '', number: latest?.number ?? 0, newest: report });
   }
 }

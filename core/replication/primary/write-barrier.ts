@@ -20,6 +20,7 @@ import type { ConsistentCutReport, ConsistentCutRequest } from '../../backup/con
 import { isRuleEnabled } from '../../safety-rules.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import type { LeaderState } from '../state/leader.js';
+import { epochAtLogPosition } from '../state/partition-log.js';
 import type { Replica } from '../state/replica.js';
 import { nextLeadershipCheckRound, isServingPrimary } from './read-lease.js';
 import type { ReadHandler } from './reads.js';
@@ -75,7 +76,9 @@ export class WriteBarrier {
     for (const replica of context.replicas.values()) {
       const { leader, partition, log } = replica;
       if (leader === null || !isServingPrimary(replica)) continue;
-      items.push({ replica, leader, position: { partition, epoch: leader.epoch, seq: log.lastSeq } });
+      const seq = log.lastSeq;
+      const epoch = epochAtLogPosition(log.epochStarts, seq);
+      items.push({ replica, leader, position: { partition, epoch, seq } });
     }
     context.pausedWrites = [];
     this.pause = { controller, requestId, until: context.now + Math.min(holdMs, maxWritePauseMs), items };

@@ -8,6 +8,7 @@
  */
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { summarizeRestorePoint } from '../../../core/backup/archive-continuity.js';
 import { sanitizeFailureReason } from '../../../core/backup/backup-message.js';
 import { InvalidMetadataError } from '../../../core/backup/metadata-encoding.js';
 import type { LogArchiveCommandOf, LogArchiveReport } from '../../../core/backup/log-archive-message.js';
@@ -24,7 +25,7 @@ import type { LogArchiverReport, LogArchiveLocation, LogArchiverCommand } from '
 import {
   checkBaseBackup,
   hasRestorePoint,
-  readLatestManifest,
+  readLaterManifests,
 } from '../../../backup/verify/restore-point-dependencies.js';
 import { LogTailFileBuilder } from '../log-tail-file.js';
 import { uploadAndVerifyFile, TargetError, type BackupTarget } from '../../../backup/targets/target.js';
@@ -213,12 +214,11 @@ export class LogArchiver {
         return;
       }
       report.number = file.number;
-      const { partitions, ...point } = await readRestorePoint(target, file);
-      report.newest = {
-        ...point,
-        partitions: partitions.map(([epoch, seq, sinceSeq]) => ({ epoch, seq, sinceSeq })),
-        backupPositions: (await readLatestManifest(target, location.directory))?.partitions ?? [],
-      };
+      const point = await readRestorePoint(target, file);
+      report.newest = summarizeRestorePoint(
+        point,
+        await readLaterManifests(target, location.directory, point),
+      );
     } catch (error) {
       // If the restore point is corrupt or has an unsupported format, the next one does not continue it.
       if (!(error instanceof InvalidMetadataError)) report.reason = describeTargetError(error);

@@ -5,7 +5,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { afterEach, expect, it } from '@jest/globals';
+import { afterEach, describe, expect, it } from '@jest/globals';
+import { encodeManifest } from '../../../core/backup/manifest.js';
 import { decodeEntryContent } from '../../../core/protocol/wire/log-entry.js';
 import { readArchivedVersions } from '../../../backup/read/key-history.js';
 import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
@@ -107,6 +108,43 @@ it('the lookup of the latest restore point includes the positions of the latest 
   expect(await logged.findLatest()).toMatchObject({
     partitions: [{ seq: 1 }],
     backupPositions: [{ partition: 0, epoch: 5, seq: 2 }],
+  });
+});
+
+describe('the lookup of the latest restore point', () => {
+  /** Writes a restore point at 5-10, and manifests without a pointer to them. Returns the reported positions. */
+  async function lookUp(
+    ...backups: [highestEpoch: number, epoch: number, seq: number, outcome?: 'partial'][]
+  ) {
+    const logged = createHarness(1e6);
+    const { source } = logged;
+    for (let count = 0; count < 10; count += 1) source.write(0, {});
+    logged.follow(0);
+    await logged.takeRestorePoint();
+    for (const [index, [highestEpoch, epoch, seq, outcome]] of backups.entries()) {
+      const id = `2030-01-0${index + 1}T00-00-00Z`;
+      const partitions = [{ partition: 0, epoch, seq }];
+      const manifest = { ...source.manifest(new Map(), []), id, highestEpoch, partitions };
+      const content = encodeManifest({ ...manifest, outcome: outcome ?? 'good' });
+      await source.target.put(`c/life/backups/${id}/manifest.json`, content);
+    }
+    return (await logged.findLatest())?.backupPositions.map(({ epoch, seq }) => `${epoch}-${seq}`);
+  }
+
+  it('finds a backup whose writer failed before it updated the pointer', async () => {
+    expect(await lookUp([5, 5, 12])).toEqual(['5-12']);
+  });
+
+  it('finds an undone backup behind one that followed the rollback', async () => {
+    expect(await lookUp([5, 5, 11], [5, 5, 12], [9, 9, 14])).toEqual(['9-14', '5-12']);
+  });
+
+  it('finds a backup of a later epoch whose log is shorter', async () => {
+    expect(await lookUp([9, 9, 8])).toEqual(['9-8']);
+  });
+
+  it('looks past a partial backup, and omits the backups that the point includes', async () => {
+    expect(await lookUp([3, 3, 4], [5, 5, 10], [5, 5, 12], [5, 5, 3, 'partial'])).toEqual(['5-12']);
   });
 });
 

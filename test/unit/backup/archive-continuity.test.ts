@@ -41,7 +41,6 @@ describe('the comparison of a restore point with the logs', () => {
       ],
       20,
     ],
-    ['the epoch of the point had no entries', laterEpochs(1), 10],
     ['the report shows that all later epochs start after the point', [[5, 1], ...laterEpochs(15)], 99],
   ])('continues the archive if %s', (_title, starts, lastSeq) => {
     expect(clusterWith(starts, lastSeq).check()).toBe('continues');
@@ -59,6 +58,14 @@ describe('the comparison of a restore point with the logs', () => {
       ],
       99,
     ],
+    [
+      'a log of the same length never had the epoch of the point',
+      [
+        [2, 1],
+        [6, 11],
+      ],
+      10,
+    ],
     ['the primary serves in an earlier epoch', [[4, 1]], 99],
     ['the report may omit a later epoch', laterEpochs(16), 99],
   ])('starts a new archive if %s', (_title, starts, lastSeq) => {
@@ -67,9 +74,10 @@ describe('the comparison of a restore point with the logs', () => {
 
   it.each([
     ['continues', 'the log has', { epoch: 5, seq: 20 }],
-    ['continues', 'the point includes', { epoch: 2, seq: 10 }],
+    ['continues', 'an empty log ended before', { epoch: 0, seq: 0 }],
+    ['diverged', 'another history has written', { epoch: 7, seq: 8 }],
     ['diverged', 'a rollback has undone', { epoch: 5, seq: 21 }],
-  ])('returns %s if %s the last entry of the latest backup', (result, _title, position) => {
+  ])('returns %s if %s the last entry of a later backup', (result, _title, position) => {
     const { check } = clusterWith(
       [
         [5, 1],

@@ -49,7 +49,7 @@ export function buildSelectionInput(
         corrupt: false,
         copying: false,
         baseSeq: 0,
-        epochStarts: [],
+        epochStarts: [{ epoch, firstSeq: 1 }],
       };
       const report: ReplicaReport = { partition, ...positions, ...state };
       directory.get(id)?.replicas.set(partition, report);

@@ -2,6 +2,7 @@
  * Fake workers that archive their logs, and the target that they write to. Entries are modeled as sequence
  * numbers, so that a test can check that each restore point is fully covered by files.
  */
+import { summarizeRestorePoint } from '../../../core/backup/archive-continuity.js';
 import { parseRestorePoint, type RestorePoint } from '../../../core/backup/restore-point.js';
 import type {
   LogArchiveCommand,
@@ -44,7 +45,12 @@ export class ArchivedLogs {
 
   takeCut(wallMs: number): ConsistentCut | { refused: string } {
     if (this.rejectsRestorePoint !== '') return { refused: this.rejectsRestorePoint };
-    return { wallMs, positions: this.logs.map(({ lastSeq: seq }, partition) => ({ partition, epoch, seq })) };
+    const positions = this.logs.map(({ lastSeq: seq }, partition) => ({
+      partition,
+      epoch: seq === 0 ? 0 : epoch,
+      seq,
+    }));
+    return { wallMs, positions };
   }
 
   /**
@@ -193,13 +199,12 @@ export class FakeLogArchiveWorker {
     if (this.isCutOff) return { type: 'latest', run, reason: 'no route', number: 0, newest: null };
     const restorePoint = this.logs.restorePoints.at(-1);
     if (restorePoint === undefined) return { type: 'latest', run, reason: '', number: 0, newest: null };
-    const partitions = restorePoint.partitions.map(([epoch, seq, sinceSeq]) => ({ epoch, seq, sinceSeq }));
     return {
       type: 'latest',
       run,
       reason: '',
       number: restorePoint.number,
-      newest: { ...restorePoint, partitions, backupPositions: [] },
+      newest: summarizeRestorePoint(restorePoint, []),
     };
   }
 }

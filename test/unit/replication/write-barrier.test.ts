@@ -42,6 +42,13 @@ describe('a primary that pauses writes to give a backup a consistent log positio
     expect(outcomes).toMatchObject([{ type: 'applied', version: { epoch: 2, seq: 2 } }]);
   });
 
+  it('reports the epoch of the last entry, which identifies the history, instead of its own', () => {
+    const a = new ScriptedWorker();
+    a.serve(2);
+    request(a, 'hold');
+    expect(a.marks).toMatchObject([{ step: 'held', positions: [{ partition: 0, epoch: 0, seq: 0 }] }]);
+  });
+
   it('serves reads while writes are paused', () => {
     expect(pausedPrimary().startRead('before')).toMatchObject([{ type: 'found' }]);
   });
