@@ -223,7 +223,7 @@ describe('KvorumBackup', () => {
     });
 
     it('does not count as a failure of another target', () => {
-      measured.useTarget(locationOf({ claim: 'other' }));
+      measured.useTarget(locationOf({ folder: 'other' }));
       measured.recordListing([]);
       expect(measured.failure).toBe('');
     });
