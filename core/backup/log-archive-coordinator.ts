@@ -272,7 +272,9 @@ export class LogArchiveCoordinator {
       requested.add(worker.id);
       this.send(worker.id, { type: 'handOver', ...this.location });
     }
-    const areAllDone = record.partitions.every(({ voters }) => voters.every(({ id }) => completed.has(id)));
+    // Nothing protects the unarchived entries from compaction during this step, so it does not wait for dead workers.
+    const isDone = (id: WorkerId) => completed.has(id) || workers.get(id)?.liveness === 'dead';
+    const areAllDone = record.partitions.every(({ voters }) => voters.every(({ id }) => isDone(id)));
     if (areAllDone || now >= until) this.step = { type: 'resting' };
   }
 
@@ -474,11 +476,17 @@ export class LogArchiveCoordinator {
     cluster: BackupSourceSelectionInput,
   ): void {
     const timeline = newest === null ? 'diverged' : checkTimeline(newest, cluster, this.options.branch);
-    // A partition without a primary prevents a cut too.
-    this.refusedSince = timeline === 'unknown' ? (this.refusedSince ?? now) : null;
-    if (timeline === 'unknown') return;
-    const latest = timeline === 'continues' ? newest : null;
+    const latest = timeline === 'diverged' ? null : newest;
     this.range = { first: 0, sinceMs: 0, fromEpoch: 0, wallMs: 0, ...latest, number };
+    if (timeline === 'unknown') {
+      // A partition without a primary prevents a cut too. A short wait is normal after a restart.
+      this.refusedSince ??= now;
+      if (now >= this.refusedSince + retryMs)
+        this.reason = 'Cannot create a restore point: a partition has no primary.';
+      return;
+    }
+    this.refusedSince = null;
+    this.reason = '';
     this.positions = new ArchivedPositionTracker(this.assignment.partitionCount, latest?.partitions ?? null);
     this.step = { type: 'takingOver', requested: new Set(), completed: new Set(), until: now + handOverMs };
   }

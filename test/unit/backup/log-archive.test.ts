@@ -246,9 +246,28 @@ describe('the log archive', () => {
     const firstTickAt = scenario.now + 250;
     scenario.goOn(40);
     expect(archive.refusedSince).toBe(firstTickAt);
+    expect(archive.latestRestorePointMs).toBe(scenario.logs.restorePoints.at(-1)?.wallMs);
+    expect(archive.reason).toBe('Cannot create a restore point: a partition has no primary.');
     replica.serving = true;
+    scenario.goOn(1);
+    expect(archive.reason).toBe('');
     scenario.goOn(40);
     expect(archive.refusedSince).toBeNull();
+    expect(scenario.logs.restorePoints.at(-1)?.first).toBe(1);
+  });
+
+  it('takes over without waiting for the files of a dead worker', () => {
+    const scenario = new Scenario();
+    scenario.goOn(40);
+    const { length } = scenario.logs.restorePoints;
+    const { input } = scenario;
+    // Worker e only has follower replicas.
+    const dead = Object.assign(present(input.workers.ensure('e', 0)), { liveness: 'dead' });
+    input.record = structuredClone(record);
+    present(input.record.partitions[0]).voters.push({ id: dead.id, storeId: 'store-e' });
+    scenario.newController();
+    scenario.goOn(20);
+    expect(scenario.logs.restorePoints.length).toBeGreaterThan(length);
     expect(scenario.logs.restorePoints.at(-1)?.first).toBe(1);
   });
 
