@@ -31,7 +31,13 @@ type ChangeRow = Omit<ArchivedVersion, 'isDelete' | 'isExpiring'> & {
   expiresAt: number;
 };
 
+interface SeqRange {
+  afterSeq: number;
+  throughSeq: number;
+}
+
 const downloadConcurrency = 4;
+const rangesSql = 'SELECT after_seq AS afterSeq, through_seq AS throughSeq FROM ranges WHERE partition = ?';
 const changesSql = `SELECT epoch, seq, kind, content_type AS contentType, value, log_time AS logTimeMs,
   expires_at AS expiresAt FROM changes WHERE partition = ? AND key = ? AND kind <> 'renew' ORDER BY seq DESC`;
 
@@ -60,11 +66,14 @@ async function* readTimelineVersions(
   workDirectory: string,
 ): AsyncGenerator<ArchivedVersion, void, undefined> {
   const downloads = new BackupFileDownloader(target, logArchiveDirectory(directory), workDirectory);
-  let lastSeq = Infinity;
+  const supplied: SeqRange[] = [];
+  let lastSeq: number | undefined;
   try {
     for await (const { content } of readRestorePointsBackward(restorePoints, readRestorePoint)) {
-      for (const version of await readVersions(content, key, downloads)) {
-        // Files can overlap, so skip duplicates.
+      const partition = partitionOf(key, content.partitions.length);
+      // Files can extend beyond the latest restore point, with entries that a rollback has undone.
+      lastSeq ??= (content.partitions[partition]?.[1] ?? 0) + 1;
+      for (const version of await readVersions(content, partition, key, downloads, supplied)) {
         if (version.seq < lastSeq) yield version;
         lastSeq = Math.min(lastSeq, version.seq);
       }
@@ -74,23 +83,32 @@ async function* readTimelineVersions(
   }
 }
 
+/**
+ * Returns the versions in the files of a restore point, newest first. As in a restore, the newest file that has a
+ * position supplies its entry.
+ *
+ * @param supplied - The positions that newer files have supplied. The ranges of these files are added.
+ */
 async function readVersions(
-  { partitions, files }: RestorePoint,
+  { files }: RestorePoint,
+  partition: number,
   key: Uint8Array,
   downloads: BackupFileDownloader,
+  supplied: SeqRange[],
 ): Promise<ArchivedVersion[]> {
-  const partition = partitionOf(key, partitions.length);
-  const partitionFiles = files.filter((file) => file.partitions.includes(partition));
+  const partitionFiles = files.filter((file) => file.partitions.includes(partition)).reverse();
   const versions: ArchivedVersion[] = [];
   const fetch = async (file: ArchivedLogFile) => ({ file, localPath: await downloads.file(file) });
   for await (const { file, localPath } of prefetch(partitionFiles, downloadConcurrency, fetch)) {
     const database = new Database(localPath, { readonly: true });
-    const changes = database.prepare<[number, Uint8Array], ChangeRow>(changesSql);
-    const rows = changes.all(partition, key);
+    const rows = database.prepare<[number, Uint8Array], ChangeRow>(changesSql).all(partition, key);
+    const ranges = database.prepare<[number], SeqRange>(rangesSql).all(partition);
     database.close();
     downloads.release(file);
     for (const { kind, expiresAt, ...change } of rows)
-      versions.push({ ...change, isDelete: kind === 'delete', isExpiring: expiresAt > 0 });
+      if (!supplied.some(({ afterSeq, throughSeq }) => afterSeq < change.seq && change.seq <= throughSeq))
+        versions.push({ ...change, isDelete: kind === 'delete', isExpiring: expiresAt > 0 });
+    supplied.push(...ranges);
   }
   return versions.sort((a, b) => b.seq - a.seq);
 }

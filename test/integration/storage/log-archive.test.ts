@@ -251,6 +251,31 @@ it('the log archive returns the version history of a key, latest first and witho
   ]);
 });
 
+it('the version history omits entries that a rollback has undone', async () => {
+  const logged = createHarness(1e6);
+  const { source } = logged;
+  const history = async () => {
+    const found = [];
+    const catalog = await BackupCatalog.open(source.target);
+    const work = path.join(source.directory, 'work');
+    for await (const { value } of readArchivedVersions(catalog, { store: '' }, bytesOf('page'), work))
+      found.push(textOf(value));
+    return found;
+  };
+  for (const value of ['kept', 'undone']) source.write(0, { key: 'page', value });
+  logged.follow(0);
+  await logged.takeRestorePoint(0, [{ partition: 0, seq: 1 }]);
+  expect(await history()).toEqual(['kept']);
+
+  source.logs.get(0)?.splice(1);
+  logged.restart();
+  source.write(0, { key: 'other' });
+  source.write(0, { key: 'page', value: 'new' });
+  logged.followAfter(1, 0);
+  await logged.takeRestorePoint();
+  expect(await history()).toEqual(['new', 'kept']);
+});
+
 it('a fetched log archive file is rejected if its hash does not match', async () => {
   const logged = createHarness(1e6);
   logged.source.write(0, {});
