@@ -24,13 +24,16 @@ function areConnected(view: PlannerInput, a: WorkerId, b: WorkerId): boolean {
   return reportsConnection(view, a, b) && reportsConnection(view, b, a);
 }
 
+/** Returns the live voters to which the primary can send writes, including itself. */
+function reachedVoters(view: PlannerInput, record: PartitionRecord): WorkerId[] {
+  const { id: primary } = record.primary;
+  const followers = liveVoters(view, record).flatMap(({ id }) => (id === primary ? [] : [id]));
+  return [primary, ...followers.filter((id) => areConnected(view, primary, id))];
+}
+
 /** Returns whether the primary is connected to enough live followers to commit. */
 export function primaryReachesQuorum(view: PlannerInput, record: PartitionRecord): boolean {
-  const { id: primary } = record.primary;
-  const reached = liveVoters(view, record).filter(
-    ({ id }) => id !== primary && areConnected(view, primary, id),
-  );
-  return 1 + reached.length >= commitQuorumSize(record.voters.length);
+  return reachedVoters(view, record).length >= commitQuorumSize(record.voters.length);
 }
 
 /** Returns whether a worker reports that its disk has stalled. */
@@ -44,9 +47,9 @@ export function hasStalledDisk(view: PlannerInput, id: WorkerId): boolean {
  * not necessarily degraded, because a fault that most workers share identifies none of them.
  */
 export function blockingDisks(view: PlannerInput, record: PartitionRecord): WorkerId[] {
-  const live = liveVoters(view, record).map(({ id }) => id);
-  const stalled = live.filter((id) => hasStalledDisk(view, id));
-  const hasQuorum = live.length - stalled.length >= commitQuorumSize(record.voters.length);
+  const reached = reachedVoters(view, record);
+  const stalled = reached.filter((id) => hasStalledDisk(view, id));
+  const hasQuorum = reached.length - stalled.length >= commitQuorumSize(record.voters.length);
   return hasQuorum && !stalled.includes(record.primary.id) ? [] : stalled;
 }
 

@@ -47,11 +47,6 @@ class Link {
   ) {}
 }
 
-function canCommit(replica: Replica | undefined): boolean {
-  if (!replica?.leader || !isServingPrimary(replica)) return false;
-  return hasQuorumMatching(replica.leader, ({ state, synced }) => synced && state === 'inSync');
-}
-
 export class HealthMonitor {
   readonly disk: DiskGauges = {
     logWrites: new DelayGauge(),
@@ -198,11 +193,19 @@ export class HealthMonitor {
     return isSlow;
   }
 
+  private canCommit(replica: Replica | undefined): boolean {
+    if (!replica?.leader || !isServingPrimary(replica)) return false;
+    return hasQuorumMatching(
+      replica.leader,
+      ({ id, state, synced }) => synced && state === 'inSync' && !this.isDiskStalled(id),
+    );
+  }
+
   private samplePrimaries(): void {
     const { now, ring, self, replicas } = this.context;
     this.unavailable = [];
     ring?.partitions.forEach(({ primary }, partition) => {
-      if (primary.id !== self.id || canCommit(replicas.get(partition)))
+      if (primary.id !== self.id || this.canCommit(replicas.get(partition)))
         return void this.blockedSince.delete(partition);
       const since = this.blockedSince.get(partition) ?? now;
       this.blockedSince.set(partition, since);

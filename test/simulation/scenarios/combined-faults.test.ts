@@ -60,6 +60,40 @@ it.each([
   expect([status().phase, seenByWorker()]).toEqual(['ready', []]);
 });
 
+it.each<[string, (primary: number, follower: number) => string[]]>([
+  ['has a broken connection to the primary', (primary, follower) => [`partition ${primary}|${follower}`]],
+  ['cannot send to the primary', (primary, follower) => [`one-way ${follower}>${primary}`]],
+  ['has crashed', (_, follower) => [`crash ${follower}`]],
+  ['has lost its volume', (_, follower) => [`wipe ${follower}`, `start ${follower}`]],
+  ['has discarded its log', (_, follower) => [`corrupt-log ${follower}`, `start ${follower}`]],
+])('reports whether writes fail if one follower has a stalled disk and the other %s', (_name, fault) => {
+  scenario = new ScenarioCluster((profile) => void Object.assign(profile.limits, defaultLimits));
+  run('cluster workers=4 partitions=1', 'run 15000', 'put 1 key early');
+  const worker = (number: number) => present(node(number).run).worker;
+  const numberOf = ({ id }: { id: string }) => Number(id.slice(1));
+  const record = present(worker(1).ring()?.partitions[0]);
+  const primary = numberOf(record.primary);
+  const followers = record.voters.map(numberOf).filter((number) => number !== primary);
+  const bystander = present([1, 2, 3, 4].find((number) => ![primary, ...followers].includes(number)));
+  const observed = () => ({
+    writes: run(`put ${bystander} key late`)[0]?.startsWith('applied'),
+    controller: present(scenario.cluster.controllers[0]?.run).controller.status().phase !== 'unavailable',
+    worker: !worker(bystander).isPrimaryBlocked(0),
+  });
+  node(present(followers[0])).disk.stalled = 'syncs';
+  run('run 8000');
+  expect(observed()).toEqual({ writes: true, controller: true, worker: true });
+  run(...fault(primary, present(followers[1])), 'run 5000');
+  for (const waitMs of [0, 30_000, 60_000]) {
+    run(`run ${waitMs}`);
+    const { writes, ...reports } = observed();
+    expect(reports).toEqual({ controller: writes, worker: writes });
+  }
+  scenario.cluster.heal();
+  run('recovered', 'run 5000');
+  expect(observed()).toEqual({ writes: true, controller: true, worker: true });
+});
+
 it('does not allow the restart of a slow worker while another disk is stalled', () => {
   scenario = new ScenarioCluster((profile) => void Object.assign(profile.limits, defaultLimits));
   run('cluster workers=3 partitions=8', 'run 15000');

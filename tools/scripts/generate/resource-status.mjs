@@ -51,7 +51,7 @@ const clusterConditions = [
   ],
   [
     'Available',
-    'All keys can be read and written.',
+    'All keys can be read, and written unless disks are full.',
     '`AllPartitionsAvailable`',
     '`Starting`, `Hibernated`, `NoRing`, `PartitionsWithoutQuorum`, `ControllerHalted`',
   ],
