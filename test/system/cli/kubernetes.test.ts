@@ -116,10 +116,11 @@ describe('the CLI with a cluster in Kubernetes', () => {
       'get key --context other': 2,
       'get key --endpoint localhost:7401': 2,
     };
-    const found = await Promise.all(Object.keys(endings).map((line) => run(line.split(' '))));
-    expect(found.map(({ code }) => code)).toEqual(Object.values(endings));
-    expect(found.map(({ stdout }) => stdout.toString()).join('')).toBe('');
-    expect(found[1]?.stderr).toContain('first, second');
+    for (const [line, expected] of Object.entries(endings)) {
+      const { code, stdout, stderr } = await run(line.split(' '));
+      expect([line, code, stdout.toString()]).toEqual([line, expected, '']);
+      if (line.endsWith('-n two')) expect(stderr).toContain('first, second');
+    }
     const homeless = { environment: { KUBECONFIG: '', HOME: kubernetes.directory } };
     expect(await run(['get', 'key'], homeless)).toMatchObject({ code: 2 });
     const near = await kvorum(['rm', 'key', '--namespace', 'default']);
