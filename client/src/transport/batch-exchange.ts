@@ -40,7 +40,9 @@ export class BatchExchange implements ResponseHandler {
     for (const call of calls) call.batch = this;
     const request = formatMultiplexRequest(calls.map(({ attempt }) => attempt.request));
     // Each call enforces its own deadline, and the last one to end cancels the request.
-    this.exchange = new Exchange(exchanges, endpoint, request, { timeLeftMs: Infinity, waitMs: 0 }, this);
+    const earliestDeadlineMs = Math.min(...calls.map(({ attempt }) => attempt.remainingMs()));
+    const limits = { timeLeftMs: Infinity, earliestDeadlineMs, waitMs: 0 };
+    this.exchange = new Exchange(exchanges, endpoint, request, limits, this);
   }
 
   onSettled(): void {

@@ -8,6 +8,13 @@ import { withTimeout } from './timeout.js';
 /** The result of a readiness probe. */
 export type Readiness = 'ready' | 'unready' | 'silent';
 
+/** A pending or completed probe. Its times are values of `performance.now()`. */
+interface Probe {
+  result: Promise<Readiness>;
+  sentAt: number;
+  expiresAt: number;
+}
+
 interface EndpointNetwork {
   probe(url: string): Promise<Readiness>;
   closeIdleConnections(url: string): void;
@@ -22,7 +29,7 @@ export class Endpoints {
   /** The endpoint for new calls. */
   current: string;
   private selection: Promise<string | undefined> | undefined;
-  private readonly probes = new Map<string, { result: Promise<Readiness>; expiresAt: number }>();
+  private readonly probes = new Map<string, Probe>();
   private nextResetAt = -Infinity;
 
   constructor(
@@ -76,10 +83,13 @@ export class Endpoints {
    * calls, because a retry adds load and can leave the outcome of a write unknown.
    */
   async shouldAbandon(url: string, slowMs: number): Promise<boolean> {
-    const readiness = this.probe(url);
+    const [readiness, startedAt] = [this.probe(url), performance.now()];
+    const pendingMs = startedAt - (this.probes.get(url)?.sentAt ?? startedAt);
     const best = (await this.select(slowMs)) ?? url;
     if (best === url) return (await readiness) === 'silent';
-    return (await withTimeout(2 * slowMs, undefined, 'silent', () => readiness)) !== 'ready';
+    // An endpoint is not faulty for being a little slower than another slow one.
+    const graceMs = Math.max(2 * slowMs, performance.now() - startedAt) - pendingMs;
+    return (await withTimeout(Math.max(0, graceMs), undefined, 'silent', () => readiness)) !== 'ready';
   }
 
   private async firstReady(candidates: string[], headStartMs: number): Promise<string | undefined> {
@@ -100,7 +110,7 @@ export class Endpoints {
   private probe(url: string): Promise<Readiness> {
     const cached = this.probes.get(url);
     if (cached !== undefined && performance.now() < cached.expiresAt) return cached.result;
-    const probe = { result: this.network.probe(url), expiresAt: Infinity };
+    const probe = { result: this.network.probe(url), sentAt: performance.now(), expiresAt: Infinity };
     void probe.result.then(() => (probe.expiresAt = performance.now() + minIntervalMs));
     this.probes.set(url, probe);
     return probe.result;

@@ -15,6 +15,8 @@ export type AttemptResult = ParsedResponse | FailedAttempt;
 export interface AttemptLimits {
   /** Time until the deadline of the call. */
   timeLeftMs: number;
+  /** For a batch, the time until the earliest deadline of its calls. */
+  earliestDeadlineMs?: number;
   /** How long the server may hold a blocking request before it responds. */
   waitMs: number;
   signal?: AbortSignal | undefined;
@@ -33,6 +35,10 @@ const probeMs = 1_000;
 const maxBlockingDelayMs = 2_500;
 /** Share of its timeout after which a request counts as slow at the latest. This leaves time for a retry. */
 const slowShareOfTimeout = 0.2;
+/** Upper bound of the backoff, in milliseconds. */
+const maxBackoffMs = 4_000;
+/** Idle time after which the backoff ends, in milliseconds. */
+const backoffResetMs = 10_000;
 /**
  * Minimum wait before a write is abandoned, unless that exceeds half of its timeout. Its retry may have to report an
  * unknown outcome, which a briefly overloaded worker must not cause.
@@ -50,6 +56,9 @@ const probe: HttpRequest = {
 
 export class Exchanges {
   readonly endpoints: Endpoints;
+  /** The longest recent duration of a request, in milliseconds. It is halved whenever a request ends. */
+  private recentMs = 0;
+  private lastEndedAt = -Infinity;
 
   constructor(
     readonly http: HttpClient,
@@ -80,13 +89,36 @@ export class Exchanges {
     });
   }
 
+  /** Records that a request has just succeeded or failed. `sentAt` is a value of `performance.now()`. */
+  recordDuration(sentAt: number): void {
+    this.lastEndedAt = performance.now();
+    this.recentMs = Math.max(this.lastEndedAt - sentAt, this.recentMs / 2);
+  }
+
+  /**
+   * Returns the backoff at `now`, in milliseconds: the minimum time before each probe for a request, and the minimum
+   * timeout of a probe. It is zero unless recent requests were slow.
+   *
+   * Like TCP's retransmission timer (RFC 6298), it follows the latency and grows after timeouts. With fixed times,
+   * every request to an overloaded cluster would cause probes, and be abandoned when they time out. The additional
+   * requests and connections would keep the cluster from recovering.
+   */
+  backoffAt(now: number, timeLeftMs: number): number {
+    if (now > this.lastEndedAt + backoffResetMs) this.recentMs = 0;
+    const excessMs = Math.max(0, this.recentMs - slowRequestMs);
+    return Math.min(4 * excessMs, slowShareOfTimeout * timeLeftMs, maxBackoffMs);
+  }
+
   private async probe(endpoint: string): Promise<Readiness> {
     const sentAt = performance.now();
-    const result = await this.fetch(endpoint, probe, { timeLeftMs: probeMs, waitMs: 0 });
+    const timeoutMs = Math.max(probeMs, this.backoffAt(sentAt, Infinity));
+    const result = await this.fetch(endpoint, probe, { timeLeftMs: timeoutMs, waitMs: 0 });
     // A proxy may not expose the path, and an opaque response has the status 0.
     if (result.type === 'answer') return result.status < 500 ? 'ready' : 'unready';
+    // The other pooled connections may be as stale, for example after a firewall has lost its state.
+    this.http.closeIdleConnections?.(endpoint);
     // After a blocked event loop, timers run before the responses that have arrived in the meantime.
-    const wasStalled = performance.now() - sentAt > probeMs + stalledClientMs;
+    const wasStalled = performance.now() - sentAt > timeoutMs + stalledClientMs;
     return result.type === 'silent' && wasStalled ? 'unready' : 'silent';
   }
 }
@@ -121,7 +153,10 @@ export class Exchange implements ResponseHandler {
   private readonly slowMs: number;
   /** Additional time before each probe. It is zero unless the request is blocking. */
   private readonly blockingDelayMs: number;
+  private readonly backoffMs: number;
   private readonly isProbe: boolean;
+  /** When the request was sent. Undefined for a probe or a blocking request, to which no backoff applies. */
+  private readonly sentAt: number | undefined;
   private readonly deadline: number;
   private readonly mayAbandonAt: number;
   /** When the attempt ends if the headers, or the next part of a streamed body, have not arrived. */
@@ -136,7 +171,7 @@ export class Exchange implements ResponseHandler {
     private readonly exchanges: Exchanges,
     private readonly endpoint: string,
     request: HttpRequest,
-    { timeLeftMs, waitMs }: AttemptLimits,
+    { timeLeftMs, earliestDeadlineMs = timeLeftMs, waitMs }: AttemptLimits,
     private readonly handler: ResponseHandler,
   ) {
     const { method, body = '', isStreamed = false } = request;
@@ -150,12 +185,13 @@ export class Exchange implements ResponseHandler {
     this.mayAbandonAt = now + (method === 'GET' ? 0 : Math.min(minWriteWaitMs, timeLeftMs / 2));
     this.isStreamed = isStreamed;
     this.isProbe = request === probe;
-    const canMove = !this.isProbe && exchanges.endpoints.urls.length > 1;
-    // A probe times out before it would be probed itself.
+    const canMove = exchanges.endpoints.urls.length > 1;
     this.slowMs = canMove ? Math.min(slowRequestMs, slowShareOfTimeout * timeLeftMs) : probeMs;
     this.blockingDelayMs = Math.min(maxBlockingDelayMs, waitMs / 4);
+    this.sentAt = this.isProbe || waitMs > 0 ? undefined : now;
+    this.backoffMs = this.sentAt === undefined ? 0 : exchanges.backoffAt(now, earliestDeadlineMs);
     this.stop = exchanges.http(endpoint, request, this);
-    const probeInMs = this.slowMs + this.blockingDelayMs;
+    const probeInMs = this.isProbe ? Infinity : Math.max(this.backoffMs, this.slowMs + this.blockingDelayMs);
     this.wait(headMs, now + probeInMs, probeInMs);
   }
 
@@ -197,6 +233,7 @@ export class Exchange implements ResponseHandler {
     const { isOpen } = this;
     this.isOpen = false;
     clearTimeout(this.timer);
+    if (isOpen && this.sentAt !== undefined) this.exchanges.recordDuration(this.sentAt);
     return isOpen;
   }
 
@@ -223,10 +260,11 @@ export class Exchange implements ResponseHandler {
     const { endpoints } = this.exchanges;
     if (this.blockingDelayMs === 0 && !this.hasProgressed) endpoints.resetConnections();
     this.hasProgressed = false;
+    const intervalMs = Math.max(this.backoffMs, probeMs);
     void endpoints.shouldAbandon(this.endpoint, this.slowMs).then((shouldAbandon) => {
       if (!this.isOpen) return;
       const now = performance.now();
-      if (!shouldAbandon || this.hasProgressed) this.waitUntil(now + probeMs + this.blockingDelayMs);
+      if (!shouldAbandon || this.hasProgressed) this.waitUntil(now + intervalMs + this.blockingDelayMs);
       else if (now < this.mayAbandonAt) this.waitUntil(this.mayAbandonAt);
       else this.onFailure({ type: 'dead' });
     });

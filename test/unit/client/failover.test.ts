@@ -2,6 +2,8 @@
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { connect, watch, withLock, type CallOptions, type Collection, type Fetch } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';
+import { Exchanges } from '../../../client/src/transport/exchanges.js';
+import { createFetchClient } from '../../../client/src/transport/fetch.js';
 
 interface Behavior {
   delayMs?: number;
@@ -35,6 +37,7 @@ let requests: string[];
 
 const fetch: Fetch = async (url, init) => {
   const { host, pathname } = new URL(url);
+  if (host === 'down') throw new Error('Connection refused');
   requests.push(host + pathname);
   const request = { isProbe: !pathname.startsWith('/v1/'), bytes: JSON.stringify(init).length };
   const { delayMs = 0, status, closes = false } = hosts[host]?.(request) ?? {};
@@ -174,6 +177,100 @@ describe('a waiting call', () => {
   });
 });
 
+describe('while all endpoints are slow', () => {
+  /** Returns a worker that takes 25 ms for each request in turn, even if its client has given up. */
+  function busyWorker(): Fault {
+    let idleAt = 0;
+    return () => {
+      idleAt = Math.max(idleAt, performance.now()) + 25;
+      return { delayMs: idleAt - performance.now() };
+    };
+  }
+
+  it.each<[string, string[], number, string[]]>([
+    ['three endpoints', ['a', 'b', 'c', 'a', 'b'], 3, []],
+    ['one endpoint', ['a', 'a', 'a'], 1, []],
+    ['a worker that is down', ['a', 'b', 'c', 'a', 'b'], 3, ['down']],
+  ])('40 clients per worker with %s complete their writes', async (_, names, length, others) => {
+    hosts = { a: busyWorker(), b: busyWorker(), c: busyWorker() };
+    const writers = Array.from({ length: 40 * length }, async (_, index) => {
+      const kv = client([...names.slice(index % 3, (index % 3) + length), ...others]);
+      for (let n = 0; n < 10; n += 1) await kv.put('key', 'x');
+    });
+    expect(await within(90_000, Promise.all(writers))).toHaveLength(writers.length);
+  });
+
+  it('a client stops probing for calls that are no slower than the previous ones', async () => {
+    hosts.a = hosts.b = hosts.c = () => ({ delayMs: 1_500 });
+    const kv = client();
+    await within(3_000, kv.put('key', value));
+    requests = [];
+    for (let n = 0; n < 5; n += 1) await within(2_000, kv.put('key', value));
+    expect(requests).toEqual(Array(5).fill('a/v1/kv'));
+  });
+
+  it('a client waits longer for its probes after a slow call', async () => {
+    hosts.a = hosts.b = hosts.c = () => ({ delayMs: 1_500 });
+    const kv = client();
+    await within(3_000, kv.put('key', value));
+    hosts.a = hosts.b = hosts.c = ({ isProbe }) => ({ delayMs: isProbe ? 2_000 : 6_000 });
+    requests = [];
+    expect(await within(6_500, kv.put('key', value))).toMatchObject({ key: 'key' });
+    expect(requests.filter((request) => request.endsWith('/v1/kv'))).toHaveLength(1);
+  });
+
+  it('a client leaves an endpoint that does not respond at all', async () => {
+    hosts.b = hosts.c = () => ({ delayMs: 1_100 });
+    hosts.a = faults['is paused'];
+    const kv = client();
+    for (let n = 0; n < 3; n += 1)
+      expect(await within(5_000, kv.put('key', value, { timeoutMs: 5_000 }))).toMatchObject({ key: 'key' });
+  });
+
+  it('the backoff leaves the calls of a batch time to move', async () => {
+    hosts.a = hosts.b = hosts.c = ({ isProbe }) => ({ delayMs: isProbe ? 0 : 1_500 });
+    const kv = client();
+    await within(3_000, kv.put('key', value));
+    hosts = { a: faults['is paused'] };
+    const calls = ['1', '2', '3'].map((key) => kv.put(key, value, { timeoutMs: 2_000 }));
+    expect(await within(2_000, Promise.all(calls))).toHaveLength(3);
+    expect(requests).toContain('a/v1/multiplex');
+  });
+
+  it('a call moves to the only endpoint that recovers', async () => {
+    for (let outageMs = 1_000; outageMs <= 20_000; outageMs += 1_000) {
+      hosts.a = hosts.b = hosts.c = () => silence;
+      const call = client().put('key', value, { timeoutMs: 40_000 });
+      await within(outageMs, call);
+      delete hosts.c;
+      expect(await within(8_000, call)).toMatchObject({ key: 'key' });
+    }
+  });
+
+  it('a short lock outlasts the failure of an endpoint', async () => {
+    hosts.a = hosts.b = hosts.c = () => ({ delayMs: 600 });
+    const work = async () => {
+      await later(5_000);
+      hosts.a = faults['is paused'];
+      return later(10_000).then(() => 'held');
+    };
+    expect(await within(20_000, withLock(client(), 'lock', work, { ttl: 5 }))).toBe('held');
+  });
+
+  it.each<[string, (kv: Collection<string>) => Promise<unknown>]>([
+    ['fast responses', (kv) => writeFor(1, kv)],
+    ['ten idle seconds', () => jest.advanceTimersByTimeAsync(10_000)],
+  ])('%s end the backoff', async (_, recover) => {
+    hosts.a = hosts.b = hosts.c = () => ({ delayMs: 1_500 });
+    const kv = client();
+    await within(3_000, kv.put('key', value));
+    hosts = {};
+    await recover(kv);
+    hosts = { a: faults['is paused'] };
+    expect(await within(1_000, kv.get('key'))).toMatchObject({ key: 'key' });
+  });
+});
+
 describe('a client', () => {
   it('sends no probes to a healthy endpoint', async () => {
     await writeFor(2, client());
@@ -198,6 +295,14 @@ describe('a client', () => {
     const kv = client(['a', 'b']);
     await within(2_000, kv.get('key'));
     expect(await nextRequests(kv)).not.toContain('a/v1/kv');
+  });
+
+  it('closes its idle connections to an endpoint that does not answer a probe', async () => {
+    const closeIdleConnections = jest.fn();
+    hosts.a = faults['is paused'];
+    const http = Object.assign(createFetchClient(fetch), { closeIdleConnections });
+    await within(2_000, new Exchanges(http, ['http://a', 'http://b'], 0).endpoints.select());
+    expect(closeIdleConnections.mock.calls).toEqual([['http://a']]);
   });
 
   it('starts at a random endpoint', async () => {
