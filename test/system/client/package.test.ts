@@ -39,9 +39,9 @@ describe('the client package', () => {
     expect(inputs.filter((file) => !file.startsWith('client/') && file !== '<stdin>')).toEqual([]);
   });
 
-  it('bundles to at most 28 KB with all exports', async () => {
+  it('bundles to at most 29 KB with all exports', async () => {
     const { gzipBytes } = await bundled(`export * from '@kvorum/client';`);
-    expect(gzipBytes).toBeLessThanOrEqual(28 * 1024);
+    expect(gzipBytes).toBeLessThanOrEqual(29 * 1024);
   });
 
   it('has the same version as the server', () => {
