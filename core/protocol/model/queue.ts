@@ -14,10 +14,12 @@ import { hasHashTag } from '../../ring/hash.js';
 
 const seqDigits = 16;
 /**
- * Matches the job ID at the end of a key: a 16-digit number and an optional suffix. A generated ID has exactly
- * one dot, so no part of the queue's name can be taken for it.
+ * Matches the start of a job ID: a 16-digit number, which ends the key or is followed by a suffix, `[.~][\w~-]+`.
+ * A generated ID has exactly one dot, so no part of the queue's name can be taken for it.
  */
-const jobId = /(?:0\d|10)\d{14}(?:[.~][\w~-]+)?$/;
+const jobIdStart = /(?:0\d|10)\d{14}(?:[.~].|$)/;
+/** Matches a key up to the last character that cannot follow the first character of a suffix. */
+const beforeSuffix = /^.*[^\w~-]/s;
 const tagged = /^[^{]*\{[^}]+\}/;
 /**
  * Maximum length of a queue name, in bytes. It is shorter than the key limit, because job keys
@@ -57,8 +59,11 @@ export function jobKey(queue: string, { epoch, seq }: Version, number: number): 
 
 /** Splits the `toKeyString` of a job's key into its queue and ID. Returns null for other keys. */
 export function parseJobKey(key: string): { queue: string; id: string } | null {
-  const at = key.includes('}') && tagged.test(key) ? key.search(jobId) : -1;
-  return at < 0 ? null : { queue: key.slice(0, at), id: key.slice(at) };
+  if (!key.includes('}') || !tagged.test(key)) return null;
+  // A single expression for the ID and its suffix would take quadratic time on a key with many numbers.
+  const from = Math.max(0, (beforeSuffix.exec(key)?.[0].length ?? 0) - seqDigits - 1);
+  const at = from + key.slice(from).search(jobIdStart);
+  return at < from ? null : { queue: key.slice(0, at), id: key.slice(at) };
 }
 
 /** Like {@link parseJobKey}, but avoids the conversion for keys that cannot be jobs. */

@@ -35,6 +35,9 @@ export type RangeResult = RangePage | NotAppliedOutcome;
 /**
  * Returns the length of the common prefix under which a key is listed, or 0 if it is listed itself. With the
  * delimiter `/`, the key `a/b` is listed as `a/`. The key is the part of `bytes` between `from` and `to`.
+ *
+ * Clients choose both the key and the delimiter, so the search must take linear time. It uses the algorithm of
+ * Knuth, Morris and Pratt, "Fast Pattern Matching in Strings" (1977).
  */
 export function groupLength(
   { prefix, delimiter }: RangeQuery,
@@ -43,10 +46,17 @@ export function groupLength(
   to = bytes.length,
 ): number {
   const { length } = delimiter;
-  for (let at = from + prefix.length; length > 0 && at + length <= to; at += 1) {
-    let matched = 0;
-    while (matched < length && bytes[at + matched] === delimiter[matched]) matched += 1;
-    if (matched === length) return at + length - from;
+  if (length === 0 || from + prefix.length + length > to) return 0;
+  // For each prefix of the delimiter, the length of the longest shorter prefix that is also its suffix.
+  const borders = [0];
+  const extend = (matched: number, byte: number | undefined) => {
+    while (matched > 0 && byte !== delimiter[matched]) matched = borders[matched - 1] ?? 0;
+    return byte === delimiter[matched] ? matched + 1 : 0;
+  };
+  for (let at = 1; at < length; at += 1) borders.push(extend(borders[at - 1] ?? 0, delimiter[at]));
+  for (let at = from + prefix.length, matched = 0; at < to; at += 1) {
+    matched = extend(matched, bytes[at]);
+    if (matched === length) return at + 1 - from;
   }
   return 0;
 }
