@@ -41,8 +41,8 @@ export interface KeyRead {
 export interface OperationLocks {
   shared?: Uint8Array[];
   exclusive?: Uint8Array[];
-  /** Selects keys whose writers the operation waits for, if they held their locks when it arrived. */
-  scan?: (key: string) => boolean;
+  /** Queues whose writers the operation waits for, if they held their locks when it arrived. */
+  queues?: string[];
 }
 
 /** The results of a transaction's reads from the job index, by queue name. */

@@ -23,7 +23,6 @@ import {
   jobKey,
   maxQueueNameBytes,
   deadLetterQueueOf,
-  parseJobKey,
   releasedBytesMax,
 } from '../protocol/model/queue.js';
 import { backoffMs, defaultRetryPolicy } from '../protocol/model/retry-policy.js';
@@ -38,7 +37,6 @@ import {
   type KeyRead,
   type KeyView,
   type OperationDefinition,
-  type OperationLocks,
 } from './definition.js';
 import { createMetadata } from '../protocol/model/row-metadata.js';
 import { metadataOfPut } from './key-operations.js';
@@ -86,7 +84,7 @@ export const claimJob: OperationDefinition<'claim'> = {
   // Jobs that are prepared later sort behind the first one, so they cannot starve the claim.
   locks({ key }, heads) {
     const head = heads?.get(toKeyString(key));
-    if (head === undefined) return scanQueues(toKeyString(key));
+    if (head === undefined) return { queues: [toKeyString(key)] };
     return { exclusive: [keyStringToBytes(head.preparedAhead ?? head.job)] };
   },
   // A retry reads the value from the job's key.
@@ -158,7 +156,7 @@ export const redriveJob: OperationDefinition<'redrive'> = {
 export const queueStats: OperationDefinition<'queueStats'> = {
   readSet: () => [],
   indexRead: 'summary',
-  locks: ({ key }) => scanQueues(toKeyString(key), deadLetterQueueOf(toKeyString(key))),
+  locks: ({ key }) => ({ queues: [toKeyString(key), deadLetterQueueOf(toKeyString(key))] }),
   writeClass: 'read',
 
   evaluate({ type, key }, { partition, logTime }) {
@@ -173,12 +171,6 @@ export const queueStats: OperationDefinition<'queueStats'> = {
     return { changes: [], result: { type, ...counts, dead, oldestReadyAgeMs } };
   },
 };
-
-function scanQueues(...queues: string[]): OperationLocks {
-  return {
-    scan: (key) => queues.some((queue) => key.startsWith(queue) && parseJobKey(key)?.queue === queue),
-  };
-}
 
 function readJob({ key }: { key: Uint8Array }): KeyRead[] {
   return [readValue(key)];

@@ -1,7 +1,7 @@
 /** Determines which locks a request needs, and which sets of locks conflict. */
 import type { IndexReads } from '../../operations/definition.js';
 import { definitionOf } from '../../operations/registry.js';
-import { type KeyRange, createKeyRangePredicate } from '../../protocol/model/key-range.js';
+import type { KeyRange } from '../../protocol/model/key-range.js';
 import type { WriteOperation } from '../../protocol/model/operation.js';
 import { tryDecodeTransaction, type Transaction } from '../../protocol/model/transaction.js';
 import { toKeyString } from '../../protocol/wire/log-entry.js';
@@ -17,7 +17,7 @@ export interface LockSet {
    * Set for a read of many keys, which waits only for the exclusive locks that existed at its arrival. A transaction that
    * locks a key later also commits later, so the key's previous state was current during the read.
    */
-  scan?: { contains: (key: string) => boolean; arrivedAt: number };
+  scan?: { arrivedAt: number } & ({ start: string; end: string | null } | { queues: string[] });
 }
 
 export function locksOfRead(key: Uint8Array): LockSet {
@@ -27,9 +27,10 @@ export function locksOfRead(key: Uint8Array): LockSet {
   };
 }
 
-export function locksOfRangeRead(range: KeyRange, arrivedAt: number): LockSet {
-  const contains = isRuleEnabled('lists-wait-for-locks') ? createKeyRangePredicate(range) : () => false;
-  return { shared: [], exclusive: [], scan: { contains, arrivedAt } };
+export function locksOfRangeRead({ start, end }: KeyRange, arrivedAt: number): LockSet {
+  if (!isRuleEnabled('lists-wait-for-locks')) return { shared: [], exclusive: [] };
+  const scan = { start: toKeyString(start), end: end === null ? null : toKeyString(end), arrivedAt };
+  return { shared: [], exclusive: [], scan };
 }
 
 /** Returns the locks that a put, a delete or a single-partition transaction has to wait for. */
@@ -51,15 +52,15 @@ export function locksOfTransaction(
 ): LockSet {
   const shared = [...conditions.map(({ key }) => key), ...reads];
   const exclusive: Uint8Array[] = [];
-  const scans: ((key: string) => boolean)[] = [];
+  const queues: string[] = [];
   for (const operation of operations) {
     const locks = definitionOf(operation).locks(operation, heads);
     shared.push(...(locks.shared ?? []));
     exclusive.push(...(locks.exclusive ?? []));
-    if (locks.scan !== undefined) scans.push(locks.scan);
+    queues.push(...(locks.queues ?? []));
   }
   const set: LockSet = { shared: distinctLockNames(shared), exclusive: distinctLockNames(exclusive) };
-  if (scans.length > 0) set.scan = { contains: (key) => scans.some((scan) => scan(key)), arrivedAt };
+  if (queues.length > 0) set.scan = { queues: [...new Set(queues)], arrivedAt };
   return set;
 }
 
@@ -92,10 +93,6 @@ export class LockIndex {
   /** Returns whether `locks` and the index have a key in common that at least one of them locks exclusively. */
   conflicts({ shared, exclusive }: LockSet): boolean {
     return exclusive.some((key) => this.has(key)) || shared.some((key) => this.exclusive.has(key));
-  }
-
-  exclusiveKeys(): Iterable<string> {
-    return this.exclusive.keys();
   }
 }
 

@@ -9,9 +9,11 @@
  * unavailable. Otherwise one waiter would extend that outage to all of its keys.
  */
 import { lockWaitMs } from '../../limits.js';
+import { lowerBound } from '../../protocol/model/key-range.js';
 import { notAppliedOutcome, type NotAppliedOutcome } from '../../protocol/model/operation.js';
 import type { ReplicaContext } from '../state/replica-context.js';
 import { LockIndex, type LockSet } from './lock-set.js';
+import { LockedJobs } from './locked-jobs.js';
 import { overloadedOutcome } from '../../rejections.js';
 
 /** A request for locks. Its callbacks are called within a step, and at most one of them is called. */
@@ -31,6 +33,8 @@ export interface LockTicket extends LockRequest {
   since: number;
   /** True for the locks of a stored intent, which a previous primary took before `since`. */
   isRestored?: boolean;
+  /** The exclusively locked keys in order. Set when a listing first searches them. */
+  sortedKeys?: string[];
 }
 
 /** The lock state of a key. A lock is `stalled` after half of the time that a request may wait for it. */
@@ -49,6 +53,7 @@ export const stillLoading = notAppliedOutcome(
 export class LockTable {
   /** True until a new primary has restored the locks of its intents. Until then, every key counts as locked. */
   isLoading = false;
+  readonly jobs = new LockedJobs<LockTicket>();
   private readonly holders = new Set<LockTicket>();
   private readonly held = new LockIndex();
   /** The subset of `held` that has been held for more than half of the time that a request may wait. */
@@ -80,22 +85,19 @@ export class LockTable {
     return this.stalled.has(key) ? 'stalled' : 'locked';
   }
 
-  /** Returns the keys that transactions have locked in order to write them. */
-  exclusiveKeys(): Iterable<string> {
-    return this.held.exclusiveKeys();
-  }
-
   /** Returns whether a request would have to wait. */
   blocks({ locks, takes }: Pick<LockRequest, 'locks' | 'takes'>): boolean {
     if (this.isLoading) return true;
     const { scan } = locks;
     if (this.held.conflicts(locks) || (takes && this.wanted.conflicts(locks))) return true;
     if (scan === undefined) return false;
-    return [...this.holders].some(
-      (holder) =>
-        (holder.isRestored === true || holder.since <= scan.arrivedAt) &&
-        holder.locks.exclusive.some(scan.contains),
-    );
+    const isEarlier = (holder: LockTicket) => holder.isRestored === true || holder.since <= scan.arrivedAt;
+    if ('queues' in scan) return scan.queues.some((queue) => this.jobs.holdersOf(queue).some(isEarlier));
+    return [...this.holders].some((holder) => {
+      const keys = (holder.sortedKeys ??= holder.locks.exclusive.toSorted());
+      const first = keys[lowerBound(keys, scan.start)];
+      return isEarlier(holder) && first !== undefined && (scan.end === null || first < scan.end);
+    });
   }
 
   /** Lets a request proceed immediately, queues it, or refuses it if the queue is full. */
@@ -134,7 +136,10 @@ export class LockTable {
 
   /** Unlocks the keys of a ticket or ends its wait. Waiters proceed in a later step. */
   release(ticket: LockTicket): void {
-    if (this.holders.delete(ticket)) this.held.remove(ticket.locks);
+    if (this.holders.delete(ticket)) {
+      this.held.remove(ticket.locks);
+      this.jobs.remove(ticket, ticket.locks.exclusive);
+    }
     if (ticket.state === 'stalled') this.stalled.remove(ticket.locks);
     ticket.state = 'ended';
     this.scheduleReview();
@@ -169,6 +174,7 @@ export class LockTable {
     ticket.since = this.context.now;
     this.holders.add(ticket);
     this.held.add(ticket.locks);
+    this.jobs.add(ticket, ticket.locks.exclusive);
   }
 
   private enqueue(ticket: LockTicket, state: 'waiting' | 'woken'): void {
