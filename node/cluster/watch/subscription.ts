@@ -12,6 +12,7 @@ import { ChangeFeed, type ChangeFeedOptions } from './change-feed.js';
 import type { PartitionLogPositions } from './cursor.js';
 import type { Watch, WatchRequest, WatchSink } from '../../ports.js';
 import type { ChangeFeedFreshnessTracker } from './feed-freshness.js';
+import { WatchIndex } from './watch-index.js';
 
 /** The change feed that all watches on a worker share, as seen by one watch subscription. */
 export interface SharedChangeFeed {
@@ -239,10 +240,9 @@ export class Subscription implements Watch {
     const isAhead = shared !== null && through.seq > shared.seq;
     const taken = isAhead ? entries.filter(({ seq }) => seq <= shared.seq) : entries;
     this.behind.set(partition, isAhead ? shared : through);
-    const { watched } = this.request;
-    const isWatched = (key: string) =>
-      watched.some(({ text, isPrefix }) => (isPrefix ? key.startsWith(text) : key === text));
-    const changes = taken.flatMap((entry) => extractChanges(entry, isWatched));
+    const index = new WatchIndex<this>();
+    for (const watched of this.request.watched) index.add(watched, this);
+    const changes = taken.flatMap((entry) => extractChanges(entry, (key) => index.has(key)));
     const hasCapacity = changes.length === 0 || this.sink.changes(changes);
     this.tryToFollow(partition);
     if (hasCapacity) this.notifyIfLive();

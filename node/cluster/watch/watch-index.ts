@@ -1,4 +1,5 @@
 /** Index from exact keys and prefixes to their watchers. Lookups do not scan unrelated watchers. */
+import { PrefixTree } from './prefix-tree.js';
 
 /** A watched key or prefix. `text` is the string form of its bytes. */
 export interface WatchTarget {
@@ -8,20 +9,25 @@ export interface WatchTarget {
 
 export class WatchIndex<Watcher> {
   private readonly byKey = new Map<string, Set<Watcher>>();
-  /** Prefix watchers, grouped by prefix length. */
-  private readonly byPrefix = new Map<number, Map<string, Set<Watcher>>>();
+  private readonly byPrefix = new PrefixTree<Watcher>();
 
   add({ text, isPrefix }: WatchTarget, watcher: Watcher): void {
-    const texts = isPrefix ? this.prefixesOf(text.length) : this.byKey;
-    texts.set(text, (texts.get(text) ?? new Set<Watcher>()).add(watcher));
+    if (isPrefix) return this.byPrefix.add(text, watcher);
+    this.byKey.set(text, (this.byKey.get(text) ?? new Set<Watcher>()).add(watcher));
   }
 
   delete({ text, isPrefix }: WatchTarget, watcher: Watcher): void {
-    const texts = isPrefix ? this.prefixesOf(text.length) : this.byKey;
-    const watchers = texts.get(text);
+    if (isPrefix) return this.byPrefix.delete(text, watcher);
+    const watchers = this.byKey.get(text);
     watchers?.delete(watcher);
-    if (watchers?.size === 0) texts.delete(text);
-    if (isPrefix && texts.size === 0) this.byPrefix.delete(text.length);
+    if (watchers?.size === 0) this.byKey.delete(text);
+  }
+
+  /** Returns whether a key has a watcher. */
+  has(key: string): boolean {
+    let isWatched = this.byKey.has(key);
+    this.byPrefix.forEachPrefix(key, () => (isWatched = true));
+    return isWatched;
   }
 
   /**
@@ -33,19 +39,12 @@ export class WatchIndex<Watcher> {
     for (const item of items) {
       const key = keyOf(item);
       append(byTarget, this.byKey.get(key), item);
-      for (const [length, texts] of this.byPrefix)
-        if (length <= key.length) append(byTarget, texts.get(key.slice(0, length)), item);
+      this.byPrefix.forEachPrefix(key, (watchers) => append(byTarget, watchers, item));
     }
     const byWatcher = new Map<Watcher, Item[][]>();
     for (const [watchers, matches] of byTarget)
       for (const watcher of watchers) append(byWatcher, watcher, matches);
     return byWatcher;
-  }
-
-  private prefixesOf(length: number): Map<string, Set<Watcher>> {
-    const texts = this.byPrefix.get(length) ?? new Map<string, Set<Watcher>>();
-    this.byPrefix.set(length, texts);
-    return texts;
   }
 }
 
