@@ -19,6 +19,7 @@ import {
   recordColumnsSql,
   type BlockHeader,
   type HeaderColumns,
+  type IdempotencyRow,
   type RecordColumns,
 } from './idempotency-blocks.js';
 import type { ReplicaPositions } from './replica-positions.js';
@@ -56,6 +57,8 @@ const blockSql = `SELECT ${recordColumnsSql} FROM reply_blocks WHERE slot = ? AN
 export class IdempotencyReader {
   private readonly partitions = new Map<number, PartitionIndex>();
   private changes = 1;
+  /** The block that was read last. A retried batch finds many of its records in the same block. */
+  private lastBlock: { slot: number; lastSeq: number; records: Map<string, IdempotencyRow> } | null = null;
   private readonly newerStatement;
   private readonly oldestStatement;
   private readonly blockStatement;
@@ -72,6 +75,7 @@ export class IdempotencyReader {
   /** Marks the in-memory indexes as outdated. Call it after each write to the table file. */
   changed(): void {
     this.changes += 1;
+    this.lastBlock = null;
     if (this.changes % maxIdleChanges !== 0) return;
     for (const [partition, { upToDateAt }] of this.partitions)
       if (upToDateAt <= this.changes - maxIdleChanges) this.partitions.delete(partition);
@@ -93,16 +97,24 @@ export class IdempotencyReader {
     const { slot, blocksByHash } = this.update(partition);
     // If a key has two records, the later one applies. The earlier one belongs to an expired request.
     for (const lastSeq of blocksOf(blocksByHash, hash).toReversed()) {
-      const block = this.blockStatement.get(slot, lastSeq);
-      assertIntactRecords(block?.[0] === lastSeq, partition);
-      const records = parseBlockRecords(partition, block);
-      const record = records.findLast((candidate) => idempotencyLookupId(candidate.idempotencyKey) === scope);
+      const record = this.readBlock(partition, slot, lastSeq).get(scope);
       if (record === undefined) continue;
       const { idempotencyKey, epoch, seq, created, kind, result } = record;
       const found = { idempotencyKey, version: { epoch, seq }, created, kind };
       return result === undefined ? found : { ...found, result };
     }
     return null;
+  }
+
+  /** Returns the latest record of a block for each lookup ID. */
+  private readBlock(partition: number, slot: number, lastSeq: number): Map<string, IdempotencyRow> {
+    if (this.lastBlock?.slot === slot && this.lastBlock.lastSeq === lastSeq) return this.lastBlock.records;
+    const block = this.blockStatement.get(slot, lastSeq);
+    assertIntactRecords(block?.[0] === lastSeq, partition);
+    const rows = parseBlockRecords(partition, block);
+    const records = new Map(rows.map((row) => [idempotencyLookupId(row.idempotencyKey), row]));
+    this.lastBlock = { slot, lastSeq, records };
+    return records;
   }
 
   private update(partition: number): PartitionIndex {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from '@jest/globals';
+import { describe, expect, it, jest } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { crc32 } from 'node:zlib';
 import type { Entry } from '../../../core/protocol/wire/log-entry.js';
@@ -61,6 +61,16 @@ describe('idempotency records (saved results of writes, stored on disk in blocks
       created: true,
       kind: 'put',
     });
+  });
+
+  it('are parsed once per block when a batch is retried', () => {
+    const table = open();
+    write(table, [keyed(1, 'a'), keyed(2, 'b'), keyed(3, 'c')]);
+    seqOf(table, 'a');
+    const parse = jest.spyOn(JSON, 'parse');
+    const found = [seqOf(table, 'b'), seqOf(table, 'c'), parse.mock.calls.length];
+    parse.mockRestore();
+    expect(found).toEqual([2, 3, 0]);
   });
 
   it.each([
