@@ -18,6 +18,7 @@ const limitDescriptions = {
   prepared_transactions: 'too many transactions are being prepared',
   transaction_reads: 'too many transactions are reading values',
   large_reads: 'too many requests are reading large values',
+  slow_requests: 'the partition has too many requests that are slow to evaluate',
   quorum_reads: 'too many reads are waiting for a quorum',
   request_memory: 'the requests in progress have used up the memory that this client may use',
   peer_send_queue: 'the send queue to another worker is full',

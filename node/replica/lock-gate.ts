@@ -26,6 +26,7 @@ import {
 import type { TransactionProtocol } from '../../core/replication/transactions/transaction-protocol.js';
 import type { LocalReplicas } from '../ports.js';
 import type { KeyLookup } from './key-lookup.js';
+import type { RequestPacer } from './request-pacer.js';
 
 /** Queues a request in the lock table of a partition. Exactly one of the callbacks is called. */
 type WaitForLocks = (
@@ -41,6 +42,7 @@ export class LockGate {
     private readonly transactions: Pick<TransactionProtocol, 'locksOf'>,
     private readonly local: Pick<LocalReplicas, 'read' | 'write' | 'readRange'>,
     private readonly lookup: Pick<KeyLookup, 'queueHeads'>,
+    private readonly pacer: Pick<RequestPacer, 'pace'>,
     private readonly wait: WaitForLocks,
   ) {}
 
@@ -83,7 +85,9 @@ export class LockGate {
       .find((partition) => this.transactions.locksOf(partition)?.blocks({ locks, takes: false }));
     if (locked === undefined) return false;
     const retry = () => this.local.readRange(partitions, read, done, arrivedAt);
-    this.wait(locked, locks, retry, (outcome) => done({ ...outcome, partitions: [locked] }));
+    const refuse = (outcome: NotAppliedOutcome) => done({ ...outcome, partitions: [locked] });
+    // A release wakes all waiting listings at once.
+    this.wait(locked, locks, () => this.pacer.pace(locked, retry, refuse), refuse);
     return true;
   }
 }

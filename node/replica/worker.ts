@@ -47,26 +47,17 @@ import { ControllerRelay } from './controller-relay.js';
 import { EffectRunner } from './effect-runner.js';
 import type { LocalReplicas, WorkerNetworkHandlers, WorkerOptions } from '../ports.js';
 import { KeyLookup } from './key-lookup.js';
-import { EventLoopBudget } from '../cluster/event-loop-budget.js';
+import { canBeSlow, RequestPacer, tooManyValues } from './request-pacer.js';
 import { LockGate } from './lock-gate.js';
 import { corruptRow, createTransactionHost } from './transaction-host.js';
 import { malformedTransaction } from '../../core/replication/transactions/transaction-runtime.js';
 import type { KeyLockState } from '../../core/replication/transactions/lock-table.js';
 import { toKeyString } from '../../core/protocol/wire/log-entry.js';
 import type { DeadlineScan } from '../../core/replication/primary/deadline-scan.js';
-import { overloadedOutcome } from '../../core/rejections.js';
 import { MemoryBudget, requestOverheadBytes } from '../../core/memory/memory-budget.js';
 import { thresholds } from '../../core/performance-thresholds.js';
 import { planMemory } from '../../core/memory/memory-plan.js';
 
-/** Budget for reading large values in one event loop iteration, in bytes. */
-const largeBytesPerIteration = 512 * 1024;
-
-/**
- * The outcome of a request when others have used up a budget for reading large values. The worker that
- * received the request from the client retries it until its deadline.
- */
-const tooManyValues = overloadedOutcome('large_reads', 'unavailable');
 const tooLargeToReplay: WriteOutcome = {
   type: 'unknown',
   reason: 'the idempotency key was used before, and the values that the transaction needs are too large',
@@ -77,7 +68,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
   private readonly effects: EffectRunner;
   private readonly lookup: KeyLookup;
   private readonly locks: LockGate;
-  private readonly largeReads: EventLoopBudget;
+  private readonly pacer: RequestPacer;
   /** The memory of all requests in this process. */
   readonly memory: MemoryBudget;
   private readonly controllers: ControllerRelay;
@@ -106,12 +97,12 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
       options.table,
       this.machine,
       (partition) => this.foundCorruption(partition),
-      (bytes) => this.largeReads.spend(bytes),
+      (bytes) => this.pacer.largeReads.spend(bytes),
     );
-    this.locks = new LockGate(this.machine.transactions, this, this.lookup, (...request) =>
+    this.pacer = new RequestPacer(options);
+    this.locks = new LockGate(this.machine.transactions, this, this.lookup, this.pacer, (...request) =>
       this.run(this.machine.waitForLocks(this.readClocks(), ...request)),
     );
-    this.largeReads = new EventLoopBudget(largeBytesPerIteration, options.defer);
     this.controllers = new ControllerRelay(options, (from, request) => this.controllerRequest(from, request));
     this.checkpoints = new CheckpointScheduler(options.table, options.clock, (positions) => {
       if (!this.effects.ended) this.run(this.machine.checkpointed(this.readClocks(), positions));
@@ -290,6 +281,18 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     done: WriteCallback,
     arrivedAt?: number,
   ): void {
+    if (!canBeSlow(operation)) return this.evaluateWrite(partition, epoch, operation, done, arrivedAt);
+    const run = () => this.evaluateWrite(partition, epoch, operation, done, arrivedAt);
+    this.pacer.pace(partition, run, done);
+  }
+
+  private evaluateWrite(
+    partition: number,
+    epoch: number,
+    operation: WriteOperation,
+    done: WriteCallback,
+    arrivedAt?: number,
+  ): void {
     if (this.effects.ended) return done(shuttingDown);
     const { machine } = this;
     const isDelayed =
@@ -299,7 +302,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     if (isDelayed) return;
     // Such a write may load a value that it does not return.
     if (operation.headOnly === true && this.mustWaitToLoad(partition, operation.key))
-      return this.waitToLoad(() => this.write(partition, epoch, operation, done), done);
+      return this.pacer.waitToLoad(() => this.write(partition, epoch, operation, done), done);
     const idempotency = this.lookup.idempotency(partition, operation);
     if (idempotency === 'corrupt') return done(corruptRow);
     if (operation.type === 'transaction')
@@ -312,15 +315,9 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
 
   private mustWaitToLoad(partition: number, key: Uint8Array): boolean {
     return (
-      this.largeReads.isSpent && this.options.table.valueBytes(partition, key) >= largeValueThresholdBytes
+      this.pacer.largeReads.isSpent &&
+      this.options.table.valueBytes(partition, key) >= largeValueThresholdBytes
     );
-  }
-
-  /** Queues `run`, and calls `reject` instead after a long wait, so that expired requests do not accumulate. */
-  private waitToLoad(run: () => void, reject: (outcome: typeof tooManyValues) => void): void {
-    const { clock, limits } = this.options;
-    const deadline = clock.now() + limits.requestDeadlineMs / 4;
-    this.largeReads.wait(() => (clock.now() < deadline ? run() : reject(tooManyValues)));
   }
 
   private transact(
@@ -334,8 +331,8 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     if (!isCrossPartition && this.lookup.isTooLarge(partition, operation))
       return respond(idempotency?.reply ? tooLargeToReplay : tooLargeOutcome);
     const bytes = this.lookup.returnedBytes(partition, operation);
-    if (bytes >= largeValueThresholdBytes && this.largeReads.isSpent)
-      return this.waitToLoad(() => this.write(partition, epoch, operation, respond), respond);
+    if (bytes >= largeValueThresholdBytes && this.pacer.largeReads.isSpent)
+      return this.pacer.waitToLoad(() => this.write(partition, epoch, operation, respond), respond);
     const done = this.holdValues(partition, bytes, respond);
     if (done === null) return respond(tooManyValues);
     if (isCrossPartition) {
@@ -353,11 +350,11 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
 
   read(partition: number, epoch: number, operation: ReadOperation, done: ReadCallback): void {
     if (this.effects.ended) return done(shuttingDown);
-    const { largeReads, machine } = this;
+    const { pacer, machine } = this;
     if (machine.transactions.hasLocks && this.locks.delaysRead(partition, epoch, operation, done)) return;
     if (!operation.headOnly && this.mustWaitToLoad(partition, operation.key)) {
       if (operation.isMultiplexed === true) return done(omittedValueOutcome);
-      return this.waitToLoad(() => this.read(partition, epoch, operation, done), done);
+      return this.pacer.waitToLoad(() => this.read(partition, epoch, operation, done), done);
     }
     const row = this.lookup.row(partition, operation);
     if (row === 'corrupt') return done(corruptRow);
@@ -367,7 +364,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
         ? this.lookup.loggedBytes(partition, operation.key)
         : 0;
     const bytes = operation.headOnly ? 0 : (row?.value.length ?? loggedBytes);
-    if (bytes >= largeValueThresholdBytes) largeReads.spend(bytes);
+    if (bytes >= largeValueThresholdBytes) pacer.largeReads.spend(bytes);
     // Only a separate request can wait for its turn as bulk work.
     if (operation.isMultiplexed === true && bytes >= thresholds.bulkRequestBytes)
       return done(omittedValueOutcome);
