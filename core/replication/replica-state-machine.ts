@@ -178,21 +178,18 @@ export class ReplicaStateMachine {
   /**
    * Queues a request until no conflicting lock is held, and then calls `retry`. Callers of `write`, `read` and
    * `readRange` must check `transactions.locksOf` first, and use this method if the request is blocked.
+   *
+   * @param retry - Submits the request again. Later transactions cannot take its locks until it calls `release`.
    */
   waitForLocks(
     at: ClockReading,
     partition: number,
     locks: LockSet,
-    retry: () => void,
+    retry: (release: () => void) => void,
     done: RefusalCallback,
   ): ReplicaEffect[] {
-    return this.step(at, () => {
-      const proceed = () => this.context.respond(retry);
-      const refuse = (refusal: NotAppliedOutcome) => this.refuse(done, refusal);
-      const table = this.transactions.locksOf(partition);
-      if (table === null) proceed();
-      else table.request({ locks, takes: false, proceed, refuse });
-    });
+    const refuse = (refusal: NotAppliedOutcome) => this.refuse(done, refusal);
+    return this.step(at, () => this.components.transactions.waitForLocks(partition, locks, retry, refuse));
   }
 
   /** Starts a cross-partition transaction in its coordinator partition. */

@@ -6,7 +6,8 @@
 
 export class EventLoopBudget {
   private spent = 0;
-  private readonly waiting: (() => void)[] = [];
+  /** The queues that are not empty, in the order of their turns. */
+  private readonly queues = new Map<string, (() => void)[]>();
   private readonly scheduleRenewal: () => void;
 
   /**
@@ -30,9 +31,15 @@ export class EventLoopBudget {
     return this.spent >= this.perIteration;
   }
 
-  /** Queues `run` until the budget is renewed. Callbacks run in call order. */
-  wait(run: () => void): void {
-    this.waiting.push(run);
+  /**
+   * Queues `run` until the budget is renewed. The callbacks of one queue run in call order.
+   *
+   * @param queueName - Queues take turns. A turn ends with the first callback that spends anything.
+   */
+  wait(run: () => void, queueName = ''): void {
+    const queue = this.queues.get(queueName);
+    if (queue === undefined) this.queues.set(queueName, [run]);
+    else queue.push(run);
   }
 
   /** Charges `cost` to the current iteration. The last charge may exceed the remaining budget. */
@@ -44,10 +51,13 @@ export class EventLoopBudget {
 
   private renew(): void {
     this.spent = 0;
-    while (!this.isSpent) {
-      const run = this.waiting.shift();
-      if (run === undefined) return;
-      run();
+    // A queue that is inserted again is visited again, after the others.
+    for (const [name, queue] of this.queues) {
+      if (this.isSpent) return;
+      const spentBefore = this.spent;
+      while (this.spent === spentBefore && queue.length > 0) queue.shift()?.();
+      this.queues.delete(name);
+      if (queue.length > 0) this.queues.set(name, queue);
     }
   }
 }

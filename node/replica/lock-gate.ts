@@ -32,7 +32,7 @@ import type { RequestPacer } from './request-pacer.js';
 type WaitForLocks = (
   partition: number,
   locks: LockSet,
-  retry: () => void,
+  retry: (release: () => void) => void,
   refuse: (outcome: NotAppliedOutcome) => void,
 ) => void;
 
@@ -42,8 +42,8 @@ export class LockGate {
     private readonly transactions: Pick<TransactionProtocol, 'locksOf'>,
     private readonly local: Pick<LocalReplicas, 'read' | 'write' | 'readRange'>,
     private readonly lookup: Pick<KeyLookup, 'queueHeads'>,
-    private readonly pacer: Pick<RequestPacer, 'pace'>,
-    private readonly wait: WaitForLocks,
+    private readonly pacer: Pick<RequestPacer, 'pace' | 'afterWait'>,
+    private readonly waitForLocks: WaitForLocks,
   ) {}
 
   delaysWrite(
@@ -87,7 +87,21 @@ export class LockGate {
     const retry = () => this.local.readRange(partitions, read, done, arrivedAt);
     const refuse = (outcome: NotAppliedOutcome) => done({ ...outcome, partitions: [locked] });
     // A release wakes all waiting listings at once.
-    this.wait(locked, locks, () => this.pacer.pace(locked, retry, refuse), refuse);
+    this.wait(locked, locks, () => this.pacer.pace(locked, 'complex', retry, refuse), refuse);
     return true;
+  }
+
+  /** Queues a request. It keeps its priority over later transactions even if the pacer delays its retry. */
+  private wait(
+    partition: number,
+    locks: LockSet,
+    retry: () => void,
+    refuse: (outcome: NotAppliedOutcome) => void,
+  ): void {
+    const proceed = (release: () => void) => {
+      retry();
+      this.pacer.afterWait(refuse, release);
+    };
+    this.waitForLocks(partition, locks, proceed, refuse);
   }
 }

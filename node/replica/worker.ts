@@ -47,7 +47,7 @@ import { ControllerRelay } from './controller-relay.js';
 import { EffectRunner } from './effect-runner.js';
 import type { LocalReplicas, WorkerNetworkHandlers, WorkerOptions } from '../ports.js';
 import { KeyLookup } from './key-lookup.js';
-import { canBeSlow, RequestPacer, tooManyValues } from './request-pacer.js';
+import { pacingClassOf, RequestPacer, tooManyValues } from './request-pacer.js';
 import { LockGate } from './lock-gate.js';
 import { corruptRow, createTransactionHost } from './transaction-host.js';
 import { malformedTransaction } from '../../core/replication/transactions/transaction-runtime.js';
@@ -281,9 +281,9 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     done: WriteCallback,
     arrivedAt?: number,
   ): void {
-    if (!canBeSlow(operation)) return this.evaluateWrite(partition, epoch, operation, done, arrivedAt);
+    const kind = pacingClassOf(operation);
     const run = () => this.evaluateWrite(partition, epoch, operation, done, arrivedAt);
-    this.pacer.pace(partition, run, done);
+    return kind === null ? run() : this.pacer.pace(partition, kind, run, done);
   }
 
   private evaluateWrite(
@@ -302,7 +302,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     if (isDelayed) return;
     // Such a write may load a value that it does not return.
     if (operation.headOnly === true && this.mustWaitToLoad(partition, operation.key))
-      return this.pacer.waitToLoad(() => this.write(partition, epoch, operation, done), done);
+      return this.pacer.waitToLoad(() => this.evaluateWrite(partition, epoch, operation, done), done);
     const idempotency = this.lookup.idempotency(partition, operation);
     if (idempotency === 'corrupt') return done(corruptRow);
     if (operation.type === 'transaction')
@@ -332,7 +332,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
       return respond(idempotency?.reply ? tooLargeToReplay : tooLargeOutcome);
     const bytes = this.lookup.returnedBytes(partition, operation);
     if (bytes >= largeValueThresholdBytes && this.pacer.largeReads.isSpent)
-      return this.pacer.waitToLoad(() => this.write(partition, epoch, operation, respond), respond);
+      return this.pacer.waitToLoad(() => this.evaluateWrite(partition, epoch, operation, respond), respond);
     const done = this.holdValues(partition, bytes, respond);
     if (done === null) return respond(tooManyValues);
     if (isCrossPartition) {

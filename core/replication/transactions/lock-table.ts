@@ -27,7 +27,7 @@ interface LockRequest {
 
 /** A request in the table. Pass it to `release` to unlock its keys or to stop waiting. */
 export interface LockTicket extends LockRequest {
-  /** `woken`: a waiter that takes no locks is about to be submitted again, and keeps its place until then. */
+  /** `woken`: a waiter that takes no locks may proceed. It keeps its place until it is released. */
   state: 'waiting' | 'woken' | 'held' | 'stalled' | 'ended';
   /** The time at which the request started to wait or, if it holds its locks, took them. */
   since: number;
@@ -141,8 +141,10 @@ export class LockTable {
       this.jobs.remove(ticket, ticket.locks.exclusive);
     }
     if (ticket.state === 'stalled') this.stalled.remove(ticket.locks);
+    const wasWoken = ticket.state === 'woken';
     ticket.state = 'ended';
-    this.scheduleReview();
+    // A review visits every waiter, so waiters that were woken together share one.
+    if (!wasWoken || !this.queue.some(({ state }) => state === 'woken')) this.scheduleReview();
   }
 
   finishLoading(): void {
@@ -193,7 +195,7 @@ export class LockTable {
 
   /** Rebuilds the queue in arrival order, without the waiters that can proceed or have timed out. */
   private review(): void {
-    const waiting = this.queue.filter(({ state }) => state === 'waiting');
+    const waiting = this.queue.filter(({ state }) => state === 'waiting' || state === 'woken');
     this.queue = [];
     this.queuedKeys = 0;
     this.wanted = new LockIndex();
@@ -201,7 +203,9 @@ export class LockTable {
     const expired: LockTicket[] = [];
     const ready: LockTicket[] = [];
     for (const ticket of waiting) {
-      if (ticket.since <= expiredSince) {
+      if (ticket.state === 'woken') {
+        this.enqueue(ticket, 'woken');
+      } else if (ticket.since <= expiredSince) {
         ticket.state = 'ended';
         expired.push(ticket);
       } else if (this.blocks(ticket)) {
@@ -213,9 +217,7 @@ export class LockTable {
       }
     }
     for (const ticket of ready) ticket.proceed();
-    // The next review removes the woken waiters, so it must not be scheduled ahead of their resubmission.
     this.isReviewScheduled = false;
-    if (ready.some(({ takes }) => !takes)) this.scheduleReview();
     for (const ticket of expired) ticket.refuse(this.isLoading ? stillLoading : timedOut);
   }
 }

@@ -19,7 +19,9 @@ import { WireError } from '../../protocol/wire/wire.js';
 import type { WorkerId } from '../../ring/ring-record.js';
 import { isRuleEnabled } from '../../safety-rules.js';
 import { CommitResolver } from './commit-resolver.js';
-import type { LockTable } from './lock-table.js';
+import type { NotAppliedOutcome } from '../../protocol/model/operation.js';
+import type { LockSet } from './lock-set.js';
+import type { LockTable, LockTicket } from './lock-table.js';
 import { Participant } from './participant.js';
 import { TransactionCoordinator } from './transaction-coordinator.js';
 import {
@@ -53,6 +55,20 @@ export class TransactionProtocol {
   /** Returns the lock table of a partition, or null if none of its keys is locked on this worker. */
   locksOf(partition: number): LockTable | null {
     return this.runtime.locking.get(partition)?.leader.locks ?? null;
+  }
+
+  /** Queues a request that takes no locks. See `ReplicaStateMachine.waitForLocks`. */
+  waitForLocks(
+    partition: number,
+    locks: LockSet,
+    retry: (release: () => void) => void,
+    refuse: (outcome: NotAppliedOutcome) => void,
+  ): void {
+    const table = this.locksOf(partition);
+    const release = this.runtime.inStep((waiter: LockTicket) => table?.release(waiter));
+    const proceed = () => this.runtime.context.respond(() => retry(() => ticket && release(ticket)));
+    const ticket: LockTicket | undefined = table?.request({ locks, takes: false, proceed, refuse });
+    if (ticket === undefined) proceed();
   }
 
   receive(from: WorkerId, message: TransactionMessage): void {

@@ -17,6 +17,13 @@ function createTable() {
         proceed: ignore,
         refuse: ignore,
       }),
+    wait: (...keys: string[]) =>
+      table.request({
+        locks: { exclusive: keys, shared: [] },
+        takes: false,
+        proceed: ignore,
+        refuse: ignore,
+      }),
     release: (ticket: LockTicket) => {
       table.release(ticket);
       while (steps.length > 0) steps.shift()?.();
@@ -40,4 +47,17 @@ it('a writer waits for the earlier transactions that read its key, but not for l
     release(ticket);
   }
   expect([writer.state, later.state]).toEqual(['held', 'waiting']);
+});
+
+it('a woken waiter delays later transactions until it is released, but not earlier ones', () => {
+  const { lock, wait, release } = createTable();
+  const [holderOfA, holderOfB] = [lock('a'), lock('b')];
+  const earlier = lock('a', 'c');
+  const waiter = wait('b', 'c');
+  const later = lock('b');
+  release(holderOfB);
+  release(holderOfA);
+  expect([earlier.state, waiter.state, later.state]).toEqual(['held', 'woken', 'waiting']);
+  release(waiter);
+  expect(later.state).toBe('held');
 });
