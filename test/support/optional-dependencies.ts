@@ -59,14 +59,14 @@ const dependencies = {
     isHere: () => succeeds('glua', '-v'),
     from: 'go install github.com/yuin/gopher-lua/cmd/glua@latest',
   },
-  go: { isHere: () => succeeds('go', 'version'), from: 'apt-get install golang, 1.21 or newer' },
+  go: { isHere: () => succeeds('go', 'version'), from: 'https://go.dev/dl, 1.27 or newer' },
   helm: { isHere: () => succeeds(helmProgram, 'version'), from: 'https://helm.sh, or KVORUM_HELM' },
   ipv6: {
     isHere: () =>
       Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1')),
     from: 'enable IPv6 on the loopback interface',
   },
-  java: { isHere: () => succeeds('javac', '-version'), from: 'apt-get install default-jdk, 17 or newer' },
+  java: { isHere: () => succeeds('javac', '-version'), from: 'https://adoptium.net, 25 or newer' },
   'keyv test suite': {
     isHere: () => existsSync(path.join(keyvSuiteDirectory, 'node_modules/@keyv/test-suite')),
     from: '.ci/install-tools',

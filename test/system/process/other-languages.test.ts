@@ -17,8 +17,8 @@ import { until } from '../../support/until.js';
 
 interface Language {
   need: Dependency;
-  /** Commands to run in the code's directory. The program's name is appended to the last one. */
-  commands: string[][];
+  /** Command to run in the code's directory. The program's name is appended to it. */
+  command: string[];
   /** Additional files to create, by name. */
   files?: Record<string, string>;
   /** Names of the documented example program and of the program that tests the edge cases. */
@@ -26,18 +26,14 @@ interface Language {
 }
 
 const languages: Record<string, Language> = {
-  python: { need: 'python3', commands: [['python3']], programs: ['greeting.py', 'check.py'] },
+  python: { need: 'python3', command: ['python3'], programs: ['greeting.py', 'check.py'] },
   go: {
     need: 'go',
-    commands: [['go', 'run', 'kvorum.go']],
-    files: { 'go.mod': 'module greeting\n\ngo 1.21\n' },
+    command: ['go', 'run', 'kvorum.go'],
+    files: { 'go.mod': 'module greeting\n\ngo 1.27\n' },
     programs: ['main.go', 'check.go'],
   },
-  java: {
-    need: 'java',
-    commands: [['javac', '-encoding', 'UTF-8', 'Store.java', 'Greeting.java', 'Check.java'], ['java']],
-    programs: ['Greeting', 'Check'],
-  },
+  java: { need: 'java', command: ['java'], programs: ['Greeting.java', 'Check.java'] },
 };
 
 jest.setTimeout(300_000);
@@ -65,8 +61,7 @@ describe.each(Object.entries(languages))('the documented code for %s', (name, la
       mkdirSync(place);
       writeFiles(name, place, language);
       const [greeting, check] = language.programs;
-      const [start = [], ...preparing] = [...language.commands].reverse();
-      for (const command of preparing) await run(command, place);
+      const start = language.command;
       expect(await run([...start, greeting], place)).toContain('current value: hello');
       await expectToLeaveFaultyEndpoints([...start, greeting], place);
       const store = connect(urls);
@@ -112,7 +107,7 @@ async function expectToLeaveFaultyEndpoints(command: string[], place: string): P
 /**
  * Writes each code block of the document to the file named in the preceding line, and adds the test files.
  */
-function writeFiles(name: string, place: string, { files = {} }: Language): void {
+function writeFiles(name: string, place: string, { files = {}, programs: [, check] }: Language): void {
   const page = readFileSync(path.join(root, 'docs/how-to/clients', `${name}.md`), 'utf8');
   const blocks = [...page.matchAll(/`([\w.]+)`[^`]*:\n\n```\w+\n(.*?)^```$/gms)];
   expect(blocks).toHaveLength(2);
@@ -124,7 +119,6 @@ function writeFiles(name: string, place: string, { files = {} }: Language): void
     writeFileSync(path.join(place, file), here);
   }
   for (const [file, text] of Object.entries(files)) writeFileSync(path.join(place, file), text);
-  const check = { python: 'check.py', go: 'check.go', java: 'Check.java' }[name] ?? '';
   copyFileSync(path.join(root, 'test/system/other-languages', check), path.join(place, check));
 }
 

@@ -21,7 +21,8 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { sync_ms = 2, max_held = 256 };
+constexpr int sync_ms = 2;
+constexpr int max_held = 256;
 
 // The contents of CONTROL_FILE.
 struct control {
@@ -29,23 +30,24 @@ struct control {
   int affected; // Output: the number of calls that the fault has affected.
 };
 
-static double now_ms(void) {
+static double now_ms() {
   struct timespec time;
   clock_gettime(CLOCK_MONOTONIC, &time);
   return time.tv_sec * 1e3 + time.tv_nsec / 1e6;
 }
 
-static int matches_path(struct seccomp_notif *call, char *part) {
-  char link[64], path[4096] = {0};
+static bool matches_path(const struct seccomp_notif *call, const char *part) {
+  char link[64], path[4096] = {};
   snprintf(link, sizeof link, "/proc/%u/fd/%d", call->pid, (int)call->data.args[0]);
   return readlink(link, path, sizeof path - 1) > 0 && strstr(path, part);
 }
 
-static void supervise(int listener, volatile struct control *control, int faulty_call, char *part) {
+[[noreturn]]
+static void supervise(int listener, volatile struct control *control, int faulty_call, const char *part) {
   struct { struct seccomp_notif_resp reply; double due; } held[max_held];
   for (int count = 0, wait_ms = -1;;) {
     struct pollfd event = {listener, count < max_held ? POLLIN : 0, 0};
-    struct seccomp_notif call = {0};
+    struct seccomp_notif call = {};
     poll(&event, 1, wait_ms);
     if ((event.revents & POLLIN) && ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) == 0) {
       int number = call.data.nr == SYS_fdatasync ? SYS_fsync : call.data.nr;
@@ -74,7 +76,7 @@ static void supervise(int listener, volatile struct control *control, int faulty
 int main(int argc, char **argv) {
   if (argc < 5) return 2;
   int file = open(argv[1], O_RDWR | O_CLOEXEC);
-  struct control *control = mmap(NULL, sizeof *control, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+  struct control *control = mmap(nullptr, sizeof *control, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
   int faulty_call = !strcmp(argv[2], "read") ? SYS_pread64 : !strcmp(argv[2], "write") ? SYS_pwrite64 : SYS_fsync;
   struct sock_filter filter[] = {
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),

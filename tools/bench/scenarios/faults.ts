@@ -47,7 +47,7 @@ export const faults = defineScenario({
     );
     const diskFaultProgram = harness.path('disk-fault');
     const source = path.join(distDirectory, '../tools/bench/programs/disk-fault.c');
-    execFileSync('cc', ['-O', '-o', diskFaultProgram, source]);
+    execFileSync('cc', ['-std=c23', '-Wall', '-Wextra', '-O', '-o', diskFaultProgram, source]);
     const shared = {
       workers,
       durationMs,
