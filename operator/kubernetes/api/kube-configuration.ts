@@ -23,6 +23,17 @@ export class PooledKubeConfig extends KubeConfig {
     }
     if (this.pool !== undefined) context.setDispatcher(this.pool);
   }
+
+  /**
+   * Disables HTTP/2. A timeout cancels only its own HTTP/2 stream, so later requests would use the same connection
+   * even if its API server has vanished. With HTTP/1.1, a timeout closes the connection.
+   */
+  override createDispatcherOptions(...args: Parameters<KubeConfig['createDispatcherOptions']>) {
+    const given = super.createDispatcherOptions(...args);
+    const options = given.type === 'none' ? { type: 'agent' as const, connect: {} } : given;
+    Object.assign(options.type === 'agent' ? options.connect : options.requestTls, { allowH2: false });
+    return options;
+  }
 }
 
 export interface KubeConnection {

@@ -1,12 +1,15 @@
 /** Tests how the Kubernetes client transport reports network failures to the operator. */
 import http from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createSecureServer } from 'node:http2';
+import type { AddressInfo, Socket } from 'node:net';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { ClientTransport } from '../../../operator/kubernetes/api/client-transport.js';
 import { PooledKubeConfig } from '../../../operator/kubernetes/api/kube-configuration.js';
+import { CertificateDirectory } from '../../support/certificates.js';
 
 type Answer = (request: http.IncomingMessage, response: http.ServerResponse) => void;
 
@@ -57,6 +60,34 @@ describe('a request to the Kubernetes API', () => {
     reply = (_request, response) => response.end('{}');
     for (let count = 0; count < 5; count += 1) expect((await get()).type).toBe('done');
     expect(connections).toBeLessThan(5);
+  });
+
+  it('does not reuse a connection that timed out, even if the server offers HTTP/2', async () => {
+    const certificates = new CertificateDirectory();
+    const { tlsCert, tlsKey } = certificates.files;
+    const options = { cert: readFileSync(tlsCert), key: readFileSync(tlsKey), allowHTTP1: true };
+    const sockets: Socket[] = [];
+    // The first connection leads to a server that has vanished.
+    const secure = createSecureServer(options, ({ socket }, response) => {
+      if (socket.remotePort !== sockets[0]?.remotePort) response.end('{}');
+    });
+    secure.on('connection', (socket: Socket) => sockets.push(socket));
+    await once(secure.listen(0, '127.0.0.1'), 'listening');
+    const config = new PooledKubeConfig();
+    const address = `https://127.0.0.1:${(secure.address() as AddressInfo).port}`;
+    config.loadFromClusterAndUser(
+      { name: 'fake', server: address, caFile: certificates.caFile, skipTLSVerify: false },
+      { name: 'operator' },
+    );
+    transport = new ClientTransport(config);
+    try {
+      expect((await get(1_000)).type).toBe('unanswered');
+      expect((await get(10_000)).type).toBe('done');
+    } finally {
+      for (const socket of sockets) socket.destroy();
+      secure.close();
+      certificates.remove();
+    }
   });
 
   it('has an unknown outcome when the response is missing or truncated', async () => {
