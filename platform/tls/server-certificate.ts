@@ -28,9 +28,10 @@ export interface CertificateReloadListener {
 
 /**
  * TLS settings of the client port. The P-384 curve is excluded, because Node.js clients offer it first and it
- * raises the CPU time of a handshake from 1 ms to 4 ms.
+ * raises the CPU time of a handshake from 1 ms to 4 ms. Without a session ID context, a socket that also accepts
+ * pre-shared keys resumes no session.
  */
-const settings = { minVersion: 'TLSv1.2', ecdhCurve: 'X25519:P-256' } as const;
+const settings = { minVersion: 'TLSv1.2', ecdhCurve: 'X25519:P-256', sessionIdContext: 'kvorum' } as const;
 const reloadIntervalMs = 10_000;
 /**
  * Interval at which the TLS certificate files are polled until a usable certificate has been loaded, in
