@@ -75,6 +75,10 @@ import type { RingRecord } from '../core/ring/ring-record.js';
 import { rejectObsoleteFiles, storePaths } from './storage/local-store-directory.js';
 import { planMemory } from '../core/memory/memory-plan.js';
 
+// A small buffer, such as the incomplete request of an idle connection, keeps its whole pool block alive. The memory
+// plan does not allow for the default of 64 KiB.
+Buffer.poolSize = 8 * 1024;
+
 /**
  * Time allowed at shutdown for finishing responses, such as large values to slow clients, in milliseconds.
  */

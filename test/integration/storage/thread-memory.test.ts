@@ -1,5 +1,6 @@
-/** Tests the measures that limit the memory of storage threads. */
+/** Tests the measures that limit the memory of a worker's threads. */
 import { execFileSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
 import { expect, it } from '@jest/globals';
 import { freeBuffer } from '../../../node/storage/free-buffer.js';
 import { workerNodeOptions } from '../../../platform/node-options.js';
@@ -24,4 +25,18 @@ it('a storage thread does not inherit the large young generation of the main thr
   })`;
   const output = execFileSync(process.execPath, [...workerNodeOptions(), '--eval', program]);
   expect(parseInt(output.toString(), 10)).toBeLessThanOrEqual(16 * 1024 * 1024);
+});
+
+it('a small buffer in a worker keeps at most 8 KiB alive', () => {
+  const measure = `process.on('exit', () => {
+    const copies = Array.from({ length: 100 }, () => Buffer.from(new Uint8Array(1000)));
+    console.log(copies.at(-1).buffer.byteLength);
+  })`;
+  const worker = fileURLToPath(new URL('../../../node/main.js', import.meta.url));
+  const preload = `data:text/javascript,${encodeURIComponent(measure)}`;
+  const output = execFileSync(process.execPath, ['--import', preload, worker, '--help'], {
+    encoding: 'utf8',
+  });
+  // The pool block includes padding for alignment.
+  expect(Number(output.trim().split('\n').at(-1))).toBeLessThan(9 * 1024);
 });
