@@ -6,29 +6,23 @@
 # The image contains only the compiled sources, the used parts of their dependencies, and the SQLite binding. The build
 # needs network access only to the npm registry.
 
-FROM --platform=$BUILDPLATFORM docker.io/library/node:24-bookworm AS build
+FROM --platform=$BUILDPLATFORM docker.io/library/node:26-bookworm AS build
 WORKDIR /app
-ENV npm_config_nodedir=/usr/local npm_config_update_notifier=false
-# Since Node.js 24.19, ObjectWrap removes a cleanup hook in its destructor. The garbage collector can run that destructor
-# without an environment, which aborts the process. The SQLite binding does not need the hook, so it is compiled
-# against headers without it.
-RUN sed -i -E '/^ +(Add|Remove)CleanupHook\(\);$/d' /usr/local/include/node/node_object_wrap.h
+ENV npm_config_update_notifier=false
 COPY package.json package-lock.json .npmrc ./
 COPY cli/package.json cli/
 COPY client/package.json client/
-RUN npm ci --ignore-scripts
-COPY tools/scripts/release/sqlite-binding.sh tools/scripts/release/
-ARG TARGETARCH
-RUN tools/scripts/release/sqlite-binding.sh $TARGETARCH
+RUN npm ci
 # .dockerignore selects the sources.
 COPY . .
-RUN node tools/scripts/package-image.mjs /image/app \
+ARG TARGETARCH
+RUN node tools/scripts/package-image.mjs /image/app $TARGETARCH \
  && mkdir /image/data /image/bin \
  && ln -s /app/dist/cli/main.js /image/bin/kvorum \
  && cp cli/local/image-entrypoint.sh /image/bin
 
 # This stage has no RUN instruction, so it builds for any architecture without emulation.
-FROM docker.io/library/node:24-bookworm-slim
+FROM docker.io/library/node:26-bookworm-slim
 ARG VERSION=dev
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="kvorum" \

@@ -44,6 +44,8 @@ export default defineConfig(
         'error',
         { ignoreArrowShorthand: true, ignoreVoidReturningFunctions: true },
       ],
+      // `z.NEVER` ends a failed Zod transform, and tests pass invalid arguments as `never`.
+      '@typescript-eslint/no-unsafe-never': 'off',
       // A leading underscore marks an intentionally unused name.
       '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_', varsIgnorePattern: '^_' }],
     },
@@ -137,6 +139,11 @@ export default defineConfig(
     // @grafana/schema declares LegendDisplayMode twice, and exports the copy that its panel options do not use.
     files: ['tools/monitoring/dashboards/panel.ts'],
     rules: { '@typescript-eslint/no-unsafe-enum-assignment': 'off' },
+  },
+  // The type of a thread's replies cannot be inferred, so its owner declares it.
+  {
+    files: ['node/storage/storage-thread.ts'],
+    rules: { '@typescript-eslint/no-unnecessary-type-parameters': 'off' },
   },
   // `struct` compiles codecs from the field names in the source code, never from input.
   { files: ['core/protocol/wire/wire.ts'], rules: { '@typescript-eslint/no-implied-eval': 'off' } },

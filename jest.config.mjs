@@ -40,6 +40,9 @@ const system = [
 
 /** Packages that ship only ES modules and are therefore transformed. */
 const esmPackages = [
+  'commander',
+  'fast-check',
+  'pure-rand',
   'jose',
   'age-encryption',
   '@noble',

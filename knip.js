@@ -22,7 +22,7 @@ export default {
       ],
       project: ['**/*.{ts,tsx,mjs,cjs}'],
       // These packages are used through their file paths.
-      ignoreDependencies: ['@changesets/config', '@mermaid-js/tiny', 'axe-core', 'jest', 'prettier'],
+      ignoreDependencies: ['@changesets/config', '@typescript/native', 'jest', 'prettier'],
       ignoreUnresolved: ['./compiled/index.js'],
     },
     cli: { entry: ['main.ts', 'watchdog-program.ts', 'local/{main,restore,test-restore}.ts'] },

@@ -4,14 +4,13 @@
  * requests.
  *
  * Node's `onread` option avoids this, but is available only for outgoing sockets, not accepted ones. This
- * module therefore sets the internal fields behind that option. It does so only on the Node versions on which
+ * module therefore sets the internal fields behind that option. It does so only on the Node.js version on which
  * it has been tested, and falls back to `data` events on others.
  */
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 
-const testedReleases: ReadonlySet<string> = new Set(['20', '24']);
-const isTested = testedReleases.has(process.versions.node.split('.')[0] ?? '');
+const isTested = process.versions.node.startsWith('26.');
 const bufferBytes = 64 * 1024;
 const shared = Buffer.alloc(bufferBytes);
 
@@ -46,7 +45,7 @@ export function subscribeToSocketData(socket: Socket, onBytes: (bytes: Buffer) =
     onBytes(bytes);
   };
   const readEarly = () => {
-    const early = socket.read() as Buffer | null;
+    const early = socket.read(socket.readableLength) as Buffer | null;
     if (early !== null) countedBytes(early);
   };
   const install = () => {

@@ -24,7 +24,7 @@ jobs:
       - uses: actions/checkout@v4
         with: { persist-credentials: false }
       - uses: actions/setup-node@v4
-        with: { node-version: 24, cache: npm }
+        with: { node-version: 26, cache: npm }
       - uses: azure/setup-helm@v4
       - uses: helm/kind-action@v1
         with: { install_only: true }

@@ -41,7 +41,7 @@ jobs:
         with: { persist-credentials: false }
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
           registry-url: ${{ vars.KVORUM_NPM_REGISTRY }}
       - uses: docker/setup-buildx-action@v3
       - uses: sigstore/cosign-installer@v3

@@ -38,8 +38,7 @@ jobs:
         with: { persist-credentials: false }
       - uses: actions/setup-node@v4
         with:
-          # The oldest supported version for `npm test`, and otherwise the version in the container image.
-          node-version: ${{ matrix.stage == 'test' && '20.19' || '24' }}
+          node-version: 26
           cache: npm
       - uses: mamba-org/setup-micromamba@v2
       - uses: azure/setup-helm@v4

@@ -38,8 +38,6 @@ export class S3Target implements BackupTarget {
   private readonly root: string;
 
   constructor(private readonly location: S3Location) {
-    // Suppress the SDK's Node.js deprecation warning, which a user who restores a cluster cannot act on.
-    process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
     // Some servers reject redundant slashes and dots. Others normalize object names, but not listing prefixes.
     this.root = path.posix.normalize(`/${location.prefix}/`).slice(1);
     this.description = describeTarget({ s3: location });

@@ -35,7 +35,10 @@ export function createAgentFetch(
 
 function toFetchResponse(response: IncomingMessage): Response {
   const { statusCode: status = 0 } = response;
-  const headers = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
+  const headers = Object.entries(response.headers).map(([name, value]): [string, string] => [
+    name,
+    String(value),
+  ]);
   if (!bodilessStatuses.has(status)) {
     return new Response(Readable.toWeb(response) as ReadableStream, { status, headers });
   }

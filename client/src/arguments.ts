@@ -7,7 +7,7 @@ export const ownerUnsupported =
 
 const isString = (value: unknown) => typeof value === 'string';
 const isNumber = (value: unknown) => typeof value === 'number' && !Number.isNaN(value);
-const has = (property: PropertyKey) => (value: unknown) => property in Object(value);
+const has = (property: PropertyKey) => (value: unknown) => property in (Object(value) as object);
 
 const checks = {
   any: () => true,

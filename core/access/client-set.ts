@@ -20,7 +20,7 @@ export class ClientSet<Item> {
   /** Adds an item that is not in the set. */
   add(client: string, item: Item): void {
     this.clients.set(item, client);
-    this.groups.set(client, (this.groups.get(client) ?? new Set<Item>()).add(item));
+    this.groups.getOrInsert(client, new Set()).add(item);
   }
 
   delete(item: Item): void {

@@ -285,8 +285,7 @@ export class BackupStateMachine {
     const items = new Map<WorkerId, { partition: number; seq: number }[]>();
     this.partitionStates.forEach(({ state, worker }, partition) => {
       if (worker === null || state === 'missing') return;
-      const share = items.get(worker) ?? [];
-      items.set(worker, [...share, { partition, seq: cutPositions.get(partition)?.seq ?? 0 }]);
+      items.getOrInsert(worker, []).push({ partition, seq: cutPositions.get(partition)?.seq ?? 0 });
     });
     const { run } = this.options;
     for (const [worker, share] of items)
@@ -347,8 +346,7 @@ export class BackupStateMachine {
   private files(): BackupFile[] {
     const finished = new Map<WorkerId, Set<number>>();
     this.partitionStates.forEach(({ worker, state }, partition) => {
-      if (worker !== null && state === 'finished')
-        finished.set(worker, (finished.get(worker) ?? new Set<number>()).add(partition));
+      if (worker !== null && state === 'finished') finished.getOrInsert(worker, new Set()).add(partition);
     });
     const tails = [...finished].flatMap(([worker, counted]) =>
       (this.tails.get(worker) ?? []).map((file) => {

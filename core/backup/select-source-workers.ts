@@ -129,7 +129,7 @@ export function assignBackupSources(
     const [chosen] = [...workers].sort((a, b) => (load.get(a) ?? 0) - (load.get(b) ?? 0));
     if (chosen === undefined) continue;
     load.set(chosen, (load.get(chosen) ?? 0) + 1);
-    shares.set(chosen, [...(shares.get(chosen) ?? []), partition]);
+    shares.getOrInsert(chosen, []).push(partition);
   }
   return shares;
 }

@@ -196,7 +196,7 @@ class Pool {
   }
 
   enqueue(client: string, waiter: Waiter): void {
-    this.waiting.set(client, (this.waiting.get(client) ?? new Set<Waiter>()).add(waiter));
+    this.waiting.getOrInsert(client, new Set()).add(waiter);
   }
 
   /** Grants memory to waiters, starting with the lightest client, and rejects those that have timed out. */

@@ -66,11 +66,7 @@ export function groupByDomain<T extends WorkerLocation>(
   workers: readonly T[],
   level: 'zone' | 'node',
 ): T[][] {
-  const groups = new Map<string, T[]>();
-  for (const worker of workers) {
-    const key = level === 'zone' ? worker.zone : `${worker.zone}/${worker.node}`;
-    groups.set(key, [...(groups.get(key) ?? []), worker]);
-  }
+  const groups = Map.groupBy(workers, ({ zone, node }) => (level === 'zone' ? zone : `${zone}/${node}`));
   return [...groups.values()];
 }
 

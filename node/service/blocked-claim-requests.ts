@@ -53,11 +53,8 @@ export class BlockedClaimRequests {
   /** Adds a claim request, and retries it until it gets a job, fails or times out. */
   add(claim: BlockedClaimRequest): void {
     const name = toKeyString(claim.queue);
-    let list = this.lists.get(name);
-    if (list === undefined) {
-      list = new WaitList(claim.queue, this.dependencies, () => this.lists.delete(name));
-      this.lists.set(name, list);
-    }
+    const create = () => new WaitList(claim.queue, this.dependencies, () => this.lists.delete(name));
+    const list = this.lists.getOrInsertComputed(name, create);
     list.add(claim);
   }
 }

@@ -68,7 +68,7 @@ function checkRange(
   throw new SettingError(`must be at least ${format(range.min)}${upperBound}, not '${text}'`);
 }
 
-export function parseInteger(text: string, range: NumericRange = unbounded): number {
+export function parseInteger(text: string, range = unbounded): number {
   if (!/^\d{1,16}$/.test(text.trim())) throw new SettingError(`must be an integer, not '${text}'`);
   return checkRange(Number(text), range, text, String);
 }
@@ -77,7 +77,7 @@ const dayMs = 86_400_000;
 const durationUnits = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: dayMs } as const;
 
 /** Parses a duration such as '500ms', '1.5s', '2m', '1h' or '7d' into milliseconds, the default unit. */
-export function parseDurationMs(text: string, range: NumericRange = unbounded): number {
+export function parseDurationMs(text: string, range = unbounded): number {
   const parts = /^(\d{1,12}(?:\.\d{1,6})?)\s*(ms|s|m|h|d)?$/.exec(text.trim());
   const unit = (parts?.[2] ?? 'ms') as keyof typeof durationUnits;
   if (parts === null)
@@ -88,7 +88,7 @@ export function parseDurationMs(text: string, range: NumericRange = unbounded): 
 const byteUnits = { B: 1, KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3 } as const;
 
 /** Parses a size such as '64KiB', '8MiB' or '1GiB' into bytes, the default unit. */
-export function parseBytes(text: string, range: NumericRange = unbounded): number {
+export function parseBytes(text: string, range = unbounded): number {
   const parts = /^(\d{1,16})\s*(B|KiB|MiB|GiB)?$/.exec(text.trim());
   const unit = (parts?.[2] ?? 'B') as keyof typeof byteUnits;
   if (parts === null)

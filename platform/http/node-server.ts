@@ -48,7 +48,7 @@ export function createNodeServer(
 
 /** Counts requests as they are parsed, which includes those that Node.js rejects without calling the handler. */
 class CountedRequest extends IncomingMessage {
-  constructor(socket: Socket & { server?: Server; parser?: { onIncoming(): number } | null }) {
+  constructor(socket: Socket & { parser?: { onIncoming(): number } | null }) {
     super(socket);
     if (addOpenRequests(socket, 1) <= openRequestsMax) return;
     socket.server?.emit('limit', 'pipelining');

@@ -125,5 +125,5 @@ export function splitCertificates(pem: string): string[] {
 }
 
 function toPem(key: KeyObject): string {
-  return key.export({ type: 'pkcs8', format: 'pem' }).toString();
+  return key.export({ type: 'pkcs8', format: 'pem' });
 }

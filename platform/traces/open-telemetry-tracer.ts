@@ -15,11 +15,11 @@ import {
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
 import { resourceFromAttributes } from '@opentelemetry/resources';
 import {
-  BasicTracerProvider,
   BatchSpanProcessor,
   ParentBasedSampler,
   TraceIdRatioBasedSampler,
-} from '@opentelemetry/sdk-trace-base';
+  TracerProvider,
+} from '@opentelemetry/sdk-trace';
 import { isTraceparent, type ActiveSpan, type Tracer, type TracerOptions } from './tracer.js';
 
 const maxQueuedSpans = 4_096;
@@ -28,16 +28,16 @@ const sendTimeoutMs = 5_000;
 const kinds = { server: SpanKind.SERVER, client: SpanKind.CLIENT, internal: SpanKind.INTERNAL } as const;
 
 export class OpenTelemetryTracer implements Tracer {
-  private readonly provider: BasicTracerProvider;
+  private readonly provider: TracerProvider;
   private readonly tracer: LibraryTracer;
 
   constructor({ endpoint, ratio, service, instance }: TracerOptions & { endpoint: string }) {
     const exporter = new OTLPTraceExporter({ url: endpoint, timeoutMillis: sendTimeoutMs });
     const batching = { maxQueueSize: maxQueuedSpans, scheduledDelayMillis: exportIntervalMs };
-    this.provider = new BasicTracerProvider({
+    this.provider = new TracerProvider({
       resource: resourceFromAttributes({ 'service.name': service, 'service.instance.id': instance }),
       sampler: new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(ratio) }),
-      spanProcessors: [new BatchSpanProcessor(exporter, batching)],
+      spanProcessors: [new BatchSpanProcessor({ exporter, ...batching })],
     });
     this.tracer = this.provider.getTracer('kvorum');
   }

@@ -5,7 +5,7 @@
  * and prints a table of results. The last line is "N passed, N failed".
  */
 import { parseArgs } from 'node:util';
-import { canInjectFault, faultDescriptions, run, type Fault } from './commands.js';
+import { canInjectFault, faultDescriptions, run } from './commands.js';
 import { Kubernetes } from './kubernetes.js';
 import { scenarios, type Scenario } from './scenarios/catalog.js';
 import { recordScenario } from './scenarios/installation.js';
@@ -126,7 +126,7 @@ async function runScenario(trial: Trial, scenario: Scenario): Promise<void> {
 }
 
 function missingFor({ name, needs }: Scenario): string[] {
-  const missing = needs.filter((fault: Fault) => !canInjectFault(fault)).map((fault) => `KVORUM_${fault}`);
+  const missing = needs.filter((fault) => !canInjectFault(fault)).map((fault) => `KVORUM_${fault}`);
   if (
     ['upgrade', 'rollback', 'operators-killed', 'operations-guides'].includes(name) &&
     options['next-image'] === ''

@@ -15,7 +15,7 @@ const lintOptions = ['--max-warnings', '0', ...(values.fix ? ['--fix'] : [])];
 const formatOptions = [values.fix ? '--write' : '--check', '--log-level', 'warn'];
 
 const checks = {
-  types: () => run('node_modules/typescript/bin/tsc', '--build'),
+  types: () => run('node_modules/@typescript/native/bin/tsc', '--build'),
   lint: () => run('node_modules/eslint/bin/eslint.js', '.', ...lintOptions),
   format: () => run('node_modules/prettier/bin/prettier.cjs', '.', ...formatOptions),
   unused: () => run('node_modules/knip/bin/knip.js', '--no-progress'),

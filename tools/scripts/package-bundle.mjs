@@ -24,7 +24,7 @@ export async function bundle({ plugins = [], ...options }) {
     splitting: true,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     plugins: [...plugins, treeShakeClient],
     // Bundled CommonJS packages need `require` to load Node.js built-in modules.
     banner: {

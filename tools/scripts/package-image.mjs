@@ -1,5 +1,5 @@
 // Builds the files of the container image in a new directory, and checks that its programs load from there:
-//   node tools/scripts/package-image.mjs DIRECTORY
+//   node tools/scripts/package-image.mjs DIRECTORY [amd64|arm64]
 // This rewrites the imports in dist/, so it is meant for a build container, not for a working copy.
 import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, readdirSync } from 'node:fs';
@@ -7,6 +7,7 @@ import path from 'node:path';
 import { buildIfStale } from './bootstrap/build.mjs';
 
 const image = path.resolve(process.argv[2]);
+const architecture = (process.argv[3] ?? process.arch).replace('amd64', 'x64');
 const load = (file) => import(path.join(image, 'dist', file));
 const run = (file, ...options) =>
   execFileSync(process.execPath, [path.join(image, 'dist', file), ...options], { cwd: image });
@@ -19,13 +20,8 @@ const browserFiles = [...packageFiles.values()].flatMap((file) => {
   const [name] = /^(@[^/]+\/)?[^/]+/.exec(file);
   return [file, `${name}/LICENSE`];
 });
-const sqliteFiles = ['lib', 'package.json', 'LICENSE', 'build/Release/better_sqlite3.node'];
-const unbundled = [
-  ...sqliteFiles.map((file) => `better-sqlite3/${file}`),
-  'bindings',
-  'file-uri-to-path',
-  ...browserFiles,
-];
+const sqliteFiles = ['lib', 'package.json', 'LICENSE', `prebuilds/linux-${architecture}.node`];
+const unbundled = [...sqliteFiles.map((file) => `better-sqlite3/${file}`), ...browserFiles];
 // The operator needs the CRDs, because Helm installs them but never upgrades them.
 const ownFiles = ['dist', 'package.json', 'LICENSE', 'ui/static', 'charts/kvorum/crds'];
 for (const file of [...ownFiles, ...unbundled.map((name) => `node_modules/${name}`)])

@@ -129,7 +129,6 @@ export class Transport {
     if (isWrite && this.startingWatches.size > 0)
       await withTimeout(remainingMs() / 2, call.signal, [], () => Promise.all(this.startingWatches));
     const request = { ...call };
-    // The spread comes last, because adding a property to a copy is ten times slower in Node.js 20.
     if (isWrite) request.headers = { 'Idempotency-Key': this.nextIdempotencyKey(), ...call.headers };
     this.budget.recordRequest();
     const hasVersionCondition = call.hasVersionCondition === true;

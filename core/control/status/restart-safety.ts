@@ -6,12 +6,7 @@
 import type { RestartSafetySnapshot } from '../../status-snapshot/cluster-snapshot.js';
 import { commitQuorumSize, type WorkerId } from '../../ring/ring-record.js';
 import type { PlannerInput } from '../planning/planner-input.js';
-import {
-  formatPartitionCount,
-  buildClusterStatus,
-  type ClusterStatus,
-  type WorkerStatus,
-} from './cluster-status.js';
+import { formatPartitionCount, buildClusterStatus, type WorkerStatus } from './cluster-status.js';
 import type { ControllerStatusInput } from './controller-status-input.js';
 import { inSyncVoters } from './out-of-sync-partitions.js';
 
@@ -40,7 +35,7 @@ export function describeRestartBlocker(others: readonly Known[], isFullyReplicat
 /** Returns, for every known worker, whether it can be restarted safely and, if not, the reason. */
 export function assessRestartSafety(
   controllerView: ControllerStatusInput,
-  { workers, partitions }: ClusterStatus = buildClusterStatus(controllerView),
+  { workers, partitions } = buildClusterStatus(controllerView),
 ): RestartSafety[] {
   const { view } = controllerView;
   const needed = view === null ? new Map<WorkerId, number>() : countDependentPartitions(view);

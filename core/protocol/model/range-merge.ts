@@ -97,8 +97,7 @@ export class RangeMerge {
     for (let row = cursors[0]; row !== undefined; row = cursors[0]) {
       let older: RowCursor | null = null;
       for (const other of cursors) {
-        const order: number =
-          other === row ? 1 : this.direction * other.compareKey(row.bytes, row.keyAt, row.typeAt);
+        const order = other === row ? 1 : this.direction * other.compareKey(row.bytes, row.keyAt, row.typeAt);
         if (order <= 0) older = order === 0 ? other : null;
         if (order < 0) row = other;
       }

@@ -57,9 +57,9 @@ const commitRecordCodec: Codec<CommitRecord> = list(
 );
 
 /** The key range of all intents in a partition. */
-export const intentRange: KeyRange = rangeOfKind(intentKind);
+export const intentRange = rangeOfKind(intentKind);
 /** The key range of all commit records in a partition. */
-export const commitRecordRange: KeyRange = rangeOfKind(commitRecordKind);
+export const commitRecordRange = rangeOfKind(commitRecordKind);
 
 function rangeOfKind(kind: number): KeyRange {
   return { start: Uint8Array.of(0, kind), end: Uint8Array.of(0, kind + 1) };

@@ -77,7 +77,7 @@ export class SnapshotSender {
   pull(message: PeerMessageOf<'snapshotPull'>, leader: LeaderState, progress: FollowerProgress): void {
     const { snapshot } = progress;
     const next = snapshot !== null && message.chunk === snapshot.chunk + 1 && !snapshot.last;
-    const sentBefore = snapshot !== null && message.chunk === snapshot.chunk && snapshot.rows !== null;
+    const sentBefore = message.chunk === snapshot?.chunk && snapshot.rows !== null;
     const again = sentBefore && snapshot.resent < resendsMax;
     if (snapshot === null || snapshot.handle < 0 || snapshot.number !== message.number || !(next || again)) {
       if (snapshot?.reading === true && snapshot.number === message.number) return;

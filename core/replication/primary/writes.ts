@@ -370,7 +370,7 @@ export class WriteHandler {
 
 function preconditionHolds(precondition: Precondition, current: Version | null): boolean {
   const matches = precondition.versions?.some(
-    (version) => current !== null && version.epoch === current.epoch && version.seq === current.seq,
+    (version) => version.epoch === current?.epoch && version.seq === current.seq,
   );
   if (precondition.type === 'none') return true;
   if (precondition.type === 'ifMatch') return matches ?? current !== null;

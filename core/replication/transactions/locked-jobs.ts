@@ -13,7 +13,7 @@ export class LockedJobs<Holder> {
   /** Adds the jobs among the exclusively locked `keys` of a holder. */
   add(holder: Holder, keys: readonly string[]): void {
     for (const [queue, ids] of groupByQueue(keys))
-      this.queues.set(queue, (this.queues.get(queue) ?? new Map<Holder, string[]>()).set(holder, ids.sort()));
+      this.queues.getOrInsert(queue, new Map()).set(holder, ids.sort());
   }
 
   /** Removes a holder. `keys` must be the keys with which it was added. */
@@ -63,10 +63,7 @@ function groupByQueue(keys: readonly string[]): Map<string, string[]> {
   const byQueue = new Map<string, string[]>();
   for (const key of keys) {
     const name = parseJobKey(key);
-    if (name === null) continue;
-    const ids = byQueue.get(name.queue) ?? [];
-    ids.push(name.id);
-    byQueue.set(name.queue, ids);
+    if (name !== null) byQueue.getOrInsert(name.queue, []).push(name.id);
   }
   return byQueue;
 }

@@ -143,15 +143,10 @@ export class ChangeFeedServer {
   }
 
   private commitListenerFor(partition: number): () => void {
-    let listener = this.commitListeners.get(partition);
-    if (listener === undefined) {
-      listener = () => {
-        for (const poll of this.waiting) if (poll.partitions.has(partition)) poll.changed.add(partition);
-        this.scheduleRead();
-      };
-      this.commitListeners.set(partition, listener);
-    }
-    return listener;
+    return this.commitListeners.getOrInsert(partition, () => {
+      for (const poll of this.waiting) if (poll.partitions.has(partition)) poll.changed.add(partition);
+      this.scheduleRead();
+    });
   }
 }
 

@@ -13,7 +13,7 @@ export class WatchIndex<Watcher> {
 
   add({ text, isPrefix }: WatchTarget, watcher: Watcher): void {
     if (isPrefix) return this.byPrefix.add(text, watcher);
-    this.byKey.set(text, (this.byKey.get(text) ?? new Set<Watcher>()).add(watcher));
+    this.byKey.getOrInsert(text, new Set()).add(watcher);
   }
 
   delete({ text, isPrefix }: WatchTarget, watcher: Watcher): void {

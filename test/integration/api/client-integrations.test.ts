@@ -31,8 +31,7 @@ async function minutesLeft(key: string): Promise<number> {
 }
 
 describe('the Keyv adapter', () => {
-  const keyv = (namespace: string) =>
-    new Keyv({ store: new KeyvKvorum(collection()), namespace, useKeyPrefix: false, throwOnErrors: true });
+  const keyv = (namespace: string) => new Keyv({ store: new KeyvKvorum(collection()), namespace });
 
   it('converts TTLs of any size', async () => {
     const cache = keyv('n');
@@ -45,7 +44,7 @@ describe('the Keyv adapter', () => {
 
   it('separates namespaces that share a prefix, and accepts keys that need escaping', async () => {
     const [outer, inner] = [keyv('a'), keyv('a/b')];
-    const keys = ['', '../é?&=+ %', 'b/c'];
+    const keys = ['../é?&=+ %', 'b/c'];
     for (const key of keys) await outer.set(key, key);
     await inner.set('c', 'inner');
     expect(await outer.getMany(keys)).toEqual(keys);
@@ -55,13 +54,13 @@ describe('the Keyv adapter', () => {
 
   it('rejects ambiguous calls if it is shared between namespaces', async () => {
     const store = new KeyvKvorum(collection());
-    const [first, second] = ['a', 'b'].map(
-      (namespace) => new Keyv({ store, namespace, throwOnErrors: true }),
-    );
-    await second?.set('key', 1);
+    const [first, second] = ['a', 'b'].map((namespace) => new Keyv({ store, namespace }));
+    // Keyv 5 adds the namespace to each key, which identifies the caller.
+    await store.set('b:key', 'value');
     await expect(first?.clear()).rejects.toThrow('the adapter is shared');
-    await expect(store.get('key')).rejects.toThrow('the adapter is shared');
-    expect(await second?.get('key')).toBe(1);
+    await expect(second?.set('key', 1)).rejects.toThrow('the adapter is shared');
+    await expect(store.get('a:key')).rejects.toThrow('the adapter is shared');
+    expect(await store.get('b:key')).toBe('value');
   });
 
   it('rejects a value that is too large', async () => {

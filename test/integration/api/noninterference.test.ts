@@ -4,7 +4,7 @@
  * not change. The test also verifies that it detects an authorizer that skips a request type.
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Permissions, accessVerbs, type AccessVerb } from '../../../core/access/permissions.js';
 import { KvorumError } from '../../../core/errors.js';
 import type { HistoryQuery, HistoryResult } from '../../../core/protocol/messages/history-message.js';
@@ -314,7 +314,7 @@ function property(request: fc.Arbitrary<TestRequest>) {
     minLength: 2,
     maxLength: 2,
   });
-  return fc.asyncProperty(anyRules, request, present, fc.boolean(), hold);
+  return fc.property(anyRules, request, present, fc.boolean(), hold);
 }
 
 const all = Object.entries(requested) as [ApiRequest['type'], fc.Arbitrary<TestRequest>][];
@@ -330,9 +330,9 @@ describe('data that a client may not read or change', () => {
     request: fc.Arbitrary<TestRequest>,
   ) {
     for (const subject of subjects) subject.forgotten = { type, checked: checkIndex };
-    const { failed } = await fc.check(property(request), { numRuns: 1_000, endOnFailure: true });
+    const outcome = await fc.assert(property(request), { numRuns: 1_000, endOnFailure: true }).catch(String);
     for (const subject of subjects) subject.forgotten = null;
-    expect(failed).toBe(true);
+    expect(outcome).toMatch(/Property failed after/);
   }
 
   // A multiplexed request has no permissions of its own: the requests that it encloses are authorized.

@@ -1,7 +1,7 @@
 /** Tests that arbitrary keys and values round-trip unchanged, with and without chunked encoding. */
 import { request } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RunningApi } from './running-api.js';
 
 let api: RunningApi;
@@ -47,7 +47,7 @@ describe('keys and values', () => {
     const parts = fc.array(fc.uint8Array({ maxLength: 30_000, size: 'max' }), { maxLength: 4 });
     const seen = new Map<string, Buffer>();
     await fc.assert(
-      fc.asyncProperty(anyKey, parts, fc.boolean(), async (key, value, chunked) => {
+      fc.property(anyKey, parts, fc.boolean(), async (key, value, chunked) => {
         const stored = await send('PUT', encodeURIComponent(key), value, chunked);
         expect(stored.status).toBe(seen.has(key) ? 200 : 201);
         expect((JSON.parse(stored.body.toString()) as { key: string }).key).toBe(key);

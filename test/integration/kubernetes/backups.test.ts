@@ -81,7 +81,7 @@ beforeEach(() => {
   measured = new BackupStats();
 });
 
-function startReconciler(created: BackupsAtHand = backups, faults: TransportFaults = {}): BackupReconciler {
+function startReconciler(created = backups, faults: TransportFaults = {}): BackupReconciler {
   const reconciler = new BackupReconciler({
     transport: new MemoryTransport(api, time, faults),
     timers: {

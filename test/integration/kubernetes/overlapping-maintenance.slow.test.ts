@@ -1,6 +1,6 @@
 /** Random sequences of overlapping maintenance operations must finish, and must neither break a quorum nor block a repair. */
-import { expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import { beforeAll, expect, it } from '@jest/globals';
+import * as fc from 'fast-check';
 import { MaintainedCluster } from './maintained-cluster.js';
 import { SafetyChecker } from './safety-checker.js';
 
@@ -24,6 +24,8 @@ const sequences = fc.record({
   ),
 });
 
+type Sequence = typeof sequences extends fc.Arbitrary<infer Value> ? Value : never;
+
 /** Returns whether every partition has a quorum of running voters without a node or a worker. */
 function toleratesLoss(cluster: MaintainedCluster, victim: string): boolean {
   const others = cluster
@@ -45,53 +47,68 @@ function isRepaired(cluster: MaintainedCluster): boolean {
   return running.length < replicationFactor || voters.every(({ id }) => running.includes(id));
 }
 
-it.each(fc.sample(sequences, { numRuns: 40, unbiased: true }))(
-  'sequence %# finishes: %j',
-  async ({ nodes, workers, localVolumes, copyMs, victim, steps }) => {
-    const cluster = new MaintainedCluster(nodes.split(''));
-    const { workloads, time } = cluster;
-    const checker = new SafetyChecker(cluster);
-    const isRunning = () => cluster.status.phase === 'Running';
-    workloads.localVolumes = localVolumes;
-    cluster.createCluster({ workers, partitions: 16 });
-    cluster.startOperator();
-    await time.runUntil(isRunning, 60_000);
-    cluster.writeAll();
-    cluster.keepWriting();
-    cluster.copyMs = copyMs;
+async function runSequence({ nodes, workers, localVolumes, copyMs, victim, steps }: Sequence): Promise<void> {
+  const cluster = new MaintainedCluster(nodes.split(''));
+  const { workloads, time } = cluster;
+  const checker = new SafetyChecker(cluster);
+  const isRunning = () => cluster.status.phase === 'Running';
+  workloads.localVolumes = localVolumes;
+  cluster.createCluster({ workers, partitions: 16 });
+  cluster.startOperator();
+  await time.runUntil(isRunning, 60_000);
+  cluster.writeAll();
+  cluster.keepWriting();
+  cluster.copyMs = copyMs;
 
-    let replicationFactor = 3;
-    let hasFailed = false;
-    for (const [index, { operation, choice, pauseMs }] of steps.entries()) {
-      if (operation === 'upgrade') cluster.patchSpec({ image: `kvorum:next-${index}` });
-      else if (operation === 'add node') workloads.addNode(`added-${index}`);
-      else if (operation === 'drain') cluster.drain(nodes.charAt(choice));
-      else if (operation === 'replace') cluster.requestReplacement(choice);
-      else if (operation === 'restart operator') cluster.restartOperator();
-      else if (operation !== 'fail') {
-        if (operation === 'change factor') replicationFactor = replicationFactor === 3 ? 5 : 3;
-        cluster.patchSpec({ replicationFactor, workers: replicationFactor + choice });
-      } else if (!hasFailed && toleratesLoss(cluster, victim)) {
-        hasFailed = true;
-        if (nodes.includes(victim)) workloads.deleteNode(victim);
-        else cluster.workers.get(victim)?.kill();
-        // The budget cannot allow for a failure that has not been detected yet.
-        checker.suspended = true;
-        cluster.after(3_000, () => (checker.suspended = false));
-        if (nodes.length === 3) workloads.addNode('spare');
-      }
-      await time.run(pauseMs);
+  let replicationFactor = 3;
+  let hasFailed = false;
+  for (const [index, { operation, choice, pauseMs }] of steps.entries()) {
+    if (operation === 'upgrade') cluster.patchSpec({ image: `kvorum:next-${index}` });
+    else if (operation === 'add node') workloads.addNode(`added-${index}`);
+    else if (operation === 'drain') cluster.drain(nodes.charAt(choice));
+    else if (operation === 'replace') cluster.requestReplacement(choice);
+    else if (operation === 'restart operator') cluster.restartOperator();
+    else if (operation !== 'fail') {
+      if (operation === 'change factor') replicationFactor = replicationFactor === 3 ? 5 : 3;
+      cluster.patchSpec({ replicationFactor, workers: replicationFactor + choice });
+    } else if (!hasFailed && toleratesLoss(cluster, victim)) {
+      hasFailed = true;
+      if (nodes.includes(victim)) workloads.deleteNode(victim);
+      else cluster.workers.get(victim)?.kill();
+      // The budget cannot allow for a failure that has not been detected yet.
+      checker.suspended = true;
+      cluster.after(3_000, () => (checker.suspended = false));
+      if (nodes.length === 3) workloads.addNode('spare');
     }
-    await time.run(10_000);
-    for (const node of nodes) cluster.setCordon(node, false);
-    await time.run(2_000);
-    await time.runUntil(() => isRepaired(cluster), 200_000);
-    expect(isRepaired(cluster) ? 'repaired' : cluster.status.message).toBe('repaired');
-    if (cluster.workers.get(victim)?.alive === false) workloads.killContainer(victim);
-    await time.runUntil(isRunning, 400_000);
+    await time.run(pauseMs);
+  }
+  await time.run(10_000);
+  for (const node of nodes) cluster.setCordon(node, false);
+  await time.run(2_000);
+  await time.runUntil(() => isRepaired(cluster), 200_000);
+  expect(isRepaired(cluster) ? 'repaired' : cluster.status.message).toBe('repaired');
+  if (cluster.workers.get(victim)?.alive === false) workloads.killContainer(victim);
+  await time.runUntil(isRunning, 400_000);
 
-    expect(`${cluster.status.phase}: ${cluster.status.message}`).toMatch(/^Running/);
-    expect([...checker.violations, ...cluster.lostWrites()]).toEqual([]);
+  expect(`${cluster.status.phase}: ${cluster.status.message}`).toMatch(/^Running/);
+  expect([...checker.violations, ...cluster.lostWrites()]).toEqual([]);
+}
+
+const count = 40;
+let sampled: Sequence[];
+
+beforeAll(async () => {
+  sampled = await fc.sample<Sequence>(sequences, { numRuns: count, plugins: [fc.unbiased()] });
+});
+
+it.each([...Array(count).keys()])(
+  'sequence %d finishes',
+  async (index) => {
+    const sequence = sampled[index];
+    if (sequence === undefined) throw new Error('Too few sequences were sampled');
+    await runSequence(sequence).catch((cause: unknown) => {
+      throw new Error(`The sequence failed: ${JSON.stringify(sequence)}`, { cause });
+    });
   },
   400_000,
 );

@@ -48,8 +48,8 @@ function createBackup(name: string, status: object): void {
 /** Reconciles once per simulated minute for `durationMs`. */
 async function keep(tests: TestRestoreReconciler, durationMs: number): Promise<void> {
   for (let passed = 0; passed < durationMs; passed += 60_000) {
-    const schedules = api.all(`${group}/kvorumbackupschedules`).map((one) => parseSchedule(one as object));
-    const backups = api.all(`${group}/kvorumbackups`).map((one) => parseBackup(one as object));
+    const schedules = api.all(`${group}/kvorumbackupschedules`).map((one) => parseSchedule(one));
+    const backups = api.all(`${group}/kvorumbackups`).map((one) => parseBackup(one));
     let isDone = false;
     void tests.reconcileOnce(schedules, backups).then(() => (isDone = true));
     await time.runUntil(() => isDone, 10_000);

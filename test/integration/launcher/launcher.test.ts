@@ -28,7 +28,7 @@ afterEach(async () => {
 
 const small = ['--workers', '3', '--partitions', '8', ...longTimeouts];
 
-async function start(options: string[] = small, environment: Record<string, string> = {}) {
+async function start(options = small, environment: Record<string, string> = {}) {
   const launcher = await ProcessCluster.spawn(directory, options, environment);
   started.push(launcher);
   return launcher;

@@ -2,7 +2,7 @@
  * Tests the status page over real sockets: its static files, its event stream, and its limits on excess or
  * slow viewers.
  */
-import { connect, type AddressInfo, type Socket } from 'node:net';
+import { connect, type AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import type { ClusterSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
 import { applySnapshotDelta, type SnapshotDelta } from '../../../core/status-snapshot/snapshot-delta.js';
@@ -245,7 +245,7 @@ describe('the event stream', () => {
 
   it('drops a viewer that stops reading, without affecting others', async () => {
     const reader = await view();
-    const stuck: Socket = connect((listener.server.address() as AddressInfo).port, '127.0.0.1');
+    const stuck = connect((listener.server.address() as AddressInfo).port, '127.0.0.1');
     let closed = false;
     stuck.on('close', () => (closed = true));
     stuck.on('error', () => undefined);

@@ -49,7 +49,7 @@ export class BackupHarness implements BackupReplicaSource {
     const target = bucket ?? new DirectoryTarget(path.join(this.directory, 'backups'));
     this.target = withBackupEncryption(target, loadEncryptionKeys(recipients, {}));
     const later = (act: () => void) => void nextTurn().then(act);
-    const archiver: BackupWriter = new BackupWriter({
+    const archiver = new BackupWriter({
       ...{ location: place, worker: 'w', tablePath: this.tablePath, target: this.target, attempt: 'abc123' },
       ...(fileBytes === undefined ? {} : { fileBytes }),
       send: (message) => later(() => this.run.onMessage(message)),

@@ -46,7 +46,7 @@ export class LogArchiveHarness {
   private startSession(): LogArchiveSession {
     const { target, fileBytes } = this;
     const later = (act: () => void) => void nextTurn().then(act);
-    const archiver: LogArchiver = new LogArchiver({
+    const archiver = new LogArchiver({
       ...{ location: place, worker: 'w', target, attempt: `abc${123 + this.sessions++}` },
       ...{ fileBytes, retryDelayMs: 1, wall: () => 1e12 },
       send: (message) => later(() => this.run.onMessage(message)),

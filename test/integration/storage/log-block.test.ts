@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Entry } from '../../../core/protocol/wire/log-entry.js';
 import {
   BlockBuilder,
@@ -42,9 +42,9 @@ function asFound(partition: number, { epoch, seq, bytes }: Entry): Found {
 const recordNumber = fc.integer({ min: 1, max: 2 ** 53 - 1 });
 
 describe('log block', () => {
-  it('round-trips entries of any size', () => {
+  it('round-trips entries of any size', async () => {
     const sizes = fc.array(fc.integer({ min: 100, max: 2_500 }), { minLength: 1, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, recordNumber, (lengths, record) => {
         const builder = new BlockBuilder();
         const taken: Found[] = [];
@@ -99,7 +99,7 @@ describe('log block', () => {
 });
 
 describe('a log record that spans several blocks', () => {
-  it('round-trips entries of any size in the minimum number of blocks', () => {
+  it('round-trips entries of any size in the minimum number of blocks', async () => {
     const size = fc.oneof(
       fc.integer({ min: 70, max: 700 }),
       fc.integer({ min: 2_000, max: 9_000 }),
@@ -111,7 +111,7 @@ describe('a log record that spans several blocks', () => {
       ),
       fc.constant(70_000),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(size, { minLength: 1, maxLength: 20 }), recordNumber, (lengths, record) => {
         const builder = new MultiBlockRecordBuilder();
         let taken: Found[] = [];

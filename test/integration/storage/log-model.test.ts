@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { LogWriterCommand } from '../../../core/protocol/messages/log-writer-command.js';
 import { LogFile } from '../../../node/storage/log/log-file.js';
 import { entry } from './entries.js';
@@ -156,14 +156,14 @@ describe('LogFile against a model', () => {
   });
   afterAll(() => removeTempDirectory(directory));
 
-  it("matches the model's results and contents after each transaction and after reopening", () => {
+  it("matches the model's results and contents after each transaction and after reopening", async () => {
     const transaction = fc.record({
       steps: fc.array(step, { minLength: 1, maxLength: 6 }),
       then: fc.constantFrom('continue', 'continue', 'reopen', 'reopen', 'disk full'),
     });
     let rejected = 0;
     let taken = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(transaction, { maxLength: 25 }), (transactions) => {
         files += 1;
         const file = path.join(directory, `${files}.db`);

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { LogFile } from '../../../node/storage/log/log-file.js';
 import { LogShrinker } from '../../../node/storage/log/log-shrinker.js';
 import { LogTables } from '../../../node/storage/log/log-tables.js';
@@ -35,7 +35,7 @@ function contentsOf(log: LogFile) {
 }
 
 describe('shrinking the log file', () => {
-  it('preserves the entries and the position across any sequence of appends, compactions and restarts', () => {
+  it('preserves the entries and the position across any sequence of appends, compactions and restarts', async () => {
     const partition = fc.constantFrom(1, 2);
     const action = fc.oneof(
       { weight: 4, arbitrary: fc.record({ partition, size: fc.constantFrom(200, 3_000, 9_000) }) },
@@ -43,7 +43,7 @@ describe('shrinking the log file', () => {
       { weight: 2, arbitrary: fc.record({ surplus: fc.nat(20), step: fc.integer({ min: 1, max: 5 }) }) },
       fc.constant('restart' as const),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 60, size: 'max' }), (actions) => {
         const database = new Database(':memory:');
         let log = openLog(database);

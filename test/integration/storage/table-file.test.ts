@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeEntryContent } from '../../../core/protocol/wire/log-entry.js';
 import { TableFile, type TableFileOptions } from '../../../node/storage/table/table-file.js';
 import { bytesOf, entries, entry, textOf } from './entries.js';
@@ -78,13 +78,13 @@ describe('TableFile', () => {
     expect(() => table.apply([{ partition: 1, entries: entries(5, 7, 7) }])).toThrow('without gaps');
   });
 
-  it('retains idempotency records up to their age and count limits, however the log entries are batched', () => {
+  it('retains idempotency records up to their age and count limits, however the log entries are batched', async () => {
     const write = fc.record({
       wait: fc.integer({ min: 0, max: 700 }),
       key: fc.constantFrom('', 'i1', 'i2', 'i3', 'i4', 'i5', 'i6'),
     });
     const plan = fc.tuple(fc.array(write, { maxLength: 30 }), fc.array(fc.integer({ min: 1, max: 7 })));
-    fc.assert(
+    await fc.assert(
       fc.property(plan, ([writes, sizes]) => {
         let logTime = 1_700_000_000_000;
         const log = writes.map(({ wait, key }, index) => {

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PartitionRangeRead } from '../../../core/protocol/messages/range-read.js';
 import { unreadKeyRange, type KeyRange } from '../../../core/protocol/model/key-range.js';
 import { TableFile } from '../../../node/storage/table/table-file.js';
@@ -55,7 +55,7 @@ function readAll(table: TableFile, from: readonly number[], read: PartitionRange
 const compare = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
 describe('reading keys from several partitions', () => {
-  it('returns exactly the keys of the requested partitions, in byte order', () => {
+  it('returns exactly the keys of the requested partitions, in byte order', async () => {
     const key = fc.string({
       unit: fc.constantFrom('a', 'b', '"', 'é', '\0', '\u{10ffff}'),
       minLength: 1,
@@ -73,7 +73,7 @@ describe('reading keys from several partitions', () => {
       isReverse: fc.boolean(),
       limit: fc.integer({ min: 1, max: 40 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(writes, query, (written, { from, start, end, ...order }) => {
         const isInRange = (name: string) =>
           compare(name, start) >= 0 && (end === null || compare(name, end) < 0);

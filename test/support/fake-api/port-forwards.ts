@@ -59,7 +59,7 @@ function pipe(socket: Duplex, pod: string, port: number, { isCut }: Forwarding):
   const inside = connect(port, '127.0.0.1');
   inside.on('error', ({ message }) => socket.write(frame(1, Buffer.from(message))));
   inside.on('close', () => socket.destroy());
-  inside.on('data', (chunk) => {
+  inside.on('data', (chunk: Buffer) => {
     if (isCut?.(pod) === true) inside.destroy();
     else socket.write(frame(0, chunk));
   });

@@ -45,7 +45,7 @@ it('the client package has type declarations for both module formats', () => {
     export const value: Promise<string | undefined> = connect().get('key').then((row) => row?.value);`;
   const files = ['commonjs.cts', 'module.mts'];
   for (const file of files) writeFileSync(path.join(project, file), source);
-  const compiler = path.join(root, 'node_modules/typescript/bin/tsc');
+  const compiler = path.join(root, 'node_modules/@typescript/native/bin/tsc');
   expect(node(compiler, '--noEmit', '--strict', '--module', 'node16', ...files)).toEqual({
     status: 0,
     output: '',

@@ -2,7 +2,7 @@
  * Starts a cluster and runs the client cases against it in every installed runtime:
  *
  *   node dist/test/system/client/runtimes.js                       node, deno, bun and chromium, if they are found
- *   node dist/test/system/client/runtimes.js /opt/node-24/bin/node ./node_modules/.bin/deno
+ *   node dist/test/system/client/runtimes.js node ./node_modules/.bin/deno
  *
  * The last line of output is "N passed, N failed, N skipped".
  */

@@ -43,7 +43,7 @@ export class TruncatingProxies {
       leftBytes = request.includes('GET /v1/watch?') ? this.bytesOfNext(index) : Infinity;
       worker.write(request);
     });
-    worker.on('data', (response) => {
+    worker.on('data', (response: Buffer) => {
       const isCut = response.length >= leftBytes;
       client.write(response.subarray(0, leftBytes), () => isCut && client.destroy());
       leftBytes -= response.length;

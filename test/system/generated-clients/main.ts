@@ -26,7 +26,7 @@ interface Language {
 
 const generatorArtifact = 'org.openapitools:openapi-generator-cli:7.27.0';
 const root = path.resolve(import.meta.dirname, '../../../..');
-const compiler = path.join(root, 'node_modules/typescript/bin/tsc');
+const compiler = path.join(root, 'node_modules/@typescript/native/bin/tsc');
 const compilerOptions =
   '--target es2022 --module nodenext --lib es2022,dom,dom.iterable --skipLibCheck --outDir compiled index.ts';
 

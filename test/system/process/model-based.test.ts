@@ -5,7 +5,7 @@
  * `KVORUM_MODEL_RUNS` sets the number of sequences, and `KVORUM_TEST_SEED` the seed.
  */
 import { beforeAll, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { sharedCluster, type SharedCluster } from './shared-cluster.js';
 import { routes, type Outcome, type Request } from './model/messages.js';
 import { runSequence } from './model/run-sequence.js';
@@ -29,16 +29,17 @@ it(
     const observe = ({ operation }: Request, { status }: Outcome) =>
       void seen.add(`${operation} ${status < 300 ? 'succeeded' : status}`);
     let started = 0;
-    const property = fc.asyncProperty(sequences, (steps) =>
+    const property = fc.property(sequences, (steps) =>
       runSequence(cluster.urls, `${cluster.prefix}s${(started += 1)}:`, steps, observe),
     );
     const options = {
       numRuns: Math.ceil(runs / lanes),
-      unbiased: true,
-      includeErrorInReport: true,
-      // Report the smallest counterexample so far before Jest times out.
-      interruptAfterTimeLimit: timeoutMs - 60_000,
-      markInterruptAsFailure: true,
+      plugins: [
+        fc.unbiased(),
+        fc.defaultReporter({ includeErrorInReport: true }),
+        // Report the smallest counterexample so far before Jest times out.
+        fc.interruptAfterTimeLimit(timeoutMs - 60_000, { failOnInterrupt: true }),
+      ],
     };
     const results = await Promise.allSettled(
       Array.from({ length: lanes }, (_, lane) =>

@@ -1,6 +1,6 @@
 /** Checks that access rules are additive and that key patterns are matched bytewise. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Permissions } from '../../../core/access/permissions.js';
 import { rangeOfPrefix } from '../../../core/protocol/model/key-range.js';
 import { validateKeyPattern, keyPatternRange } from '../../../platform/access/key-pattern.js';
@@ -40,12 +40,12 @@ describe('permissions', () => {
     expect([viewer.findMissing(view), mayRead(viewer, 'a')]).toEqual([null, false]);
   });
 
-  it('agree with a reference implementation of pattern matching', () => {
+  it('agree with a reference implementation of pattern matching', async () => {
     const text = fc.string({ unit: fc.constantFrom('a', 'b', 'é', '￿', '\u0001'), maxLength: 3 });
     const pattern = fc
       .tuple(text, fc.boolean())
       .map(([key, isPrefix]) => (isPrefix || key === '' ? `${key}*` : key));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(pattern, { maxLength: 5 }), text, (patterns, key) => {
         if (key === '') return;
         const fits = patterns.some((one) =>

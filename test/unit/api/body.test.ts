@@ -1,6 +1,6 @@
 /** Tests the parsing of fixed-length and chunked request bodies that arrive in pieces of any size. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KvorumError } from '../../../core/errors.js';
 import { ChunkedBody, FixedLengthBody, type RequestBodyDecoder } from '../../../node/rest/server/body.js';
 
@@ -40,9 +40,9 @@ const chunked = (text: string, sizes: number[] = [], lengthMax = 1_000) => {
 };
 
 describe('an HTTP request body of known length', () => {
-  it('is read up to exactly that length, however the input is split', () => {
+  it('is read up to exactly that length, however the input is split', async () => {
     const pieces = fc.array(fc.integer({ min: 1, max: 50 }), { maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 300 }), pieces, (value, sizes) => {
         const body = new FixedLengthBody(value.length, counting());
         const rest = pushAll(body, Buffer.concat([value, Buffer.from('next')]), sizes);
@@ -109,10 +109,10 @@ describe('a chunked body', () => {
       expect([end, chunked(input.slice(0, end)).isComplete]).toEqual([end, false]);
   });
 
-  it('decodes identically for any split of the input', () => {
+  it('decodes identically for any split of the input', async () => {
     const chunks = fc.array(fc.uint8Array({ minLength: 1, maxLength: 40 }), { maxLength: 8 });
     const pieces = fc.array(fc.integer({ min: 1, max: 30 }), { maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(chunks, pieces, (parts, sizes) => {
         const encoded = parts.flatMap((part) => [`${part.length.toString(16)}\r\n`, part, '\r\n']);
         const input = Buffer.concat([...encoded, '0\r\n\r\nrest'].map((part) => Buffer.from(part)));

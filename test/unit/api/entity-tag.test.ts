@@ -1,13 +1,13 @@
 /** Tests entity tags (RFC 9110) and the preconditions that use them. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseEntityTagCondition, parseWritePrecondition } from '../../../node/rest/entity-tag.js';
 import { formatVersion, matchesVersionList, parseVersion } from '../../../node/service/key-versions.js';
 
 describe('versions', () => {
-  it('round-trip', () => {
+  it('round-trip', async () => {
     const position = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
-    fc.assert(
+    await fc.assert(
       fc.property(position, position, (epoch, seq) => {
         expect(parseVersion(formatVersion({ epoch, seq }))).toEqual({ epoch, seq });
       }),
@@ -64,8 +64,8 @@ describe('HTTP preconditions', () => {
     expect(() => parseEntityTagCondition('If-Match', list(257))).toThrow(/more than 256/);
   });
 
-  it('parse or reject arbitrary long input without hanging', () => {
-    fc.assert(
+  it('parse or reject arbitrary long input without hanging', async () => {
+    await fc.assert(
       fc.property(fc.stringMatching(/^[ ,"W/*a1-]{0,2000}$/), (text) => {
         try {
           expect(Array.isArray(parseEntityTagCondition('If-None-Match', text).versions ?? [])).toBe(true);

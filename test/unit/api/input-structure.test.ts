@@ -1,6 +1,6 @@
 /** Tests that the work for parsing a request is limited by its structure. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { WatchIndex } from '../../../node/cluster/watch/watch-index.js';
 import { parseJson } from '../../../node/rest/json-body.js';
 import { parseQuery } from '../../../node/rest/key-path.js';
@@ -23,9 +23,9 @@ describe('a JSON body', () => {
     expect(() => parse(`{"${long}" :0}`)).toThrow('a field name is too long');
   });
 
-  it('has the same limit whatever its strings contain', () => {
+  it('has the same limit whatever its strings contain', async () => {
     const strings = fc.array(fc.string({ unit: fc.constantFrom('"', '\\', ',', '[', '{', ':') }));
-    fc.assert(
+    await fc.assert(
       fc.property(strings, (start) => {
         const items = [...start, ...Array<number>(jsonValuesMax - start.length).fill(0)];
         expect(parse(JSON.stringify(items))).toHaveLength(jsonValuesMax);

@@ -1,6 +1,6 @@
 /** Tests the decoding and validation of keys and query strings in request targets. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseKey, parseQuery, splitRequestTarget } from '../../../node/rest/key-path.js';
 
 const keyOf = (encoded: string) => parseKey(`/v1/kv/${encoded}`, 1_024).toString('utf8');
@@ -51,15 +51,15 @@ describe('a key in a URL path', () => {
     else expect(() => keyOf(unit.repeat(times))).toThrow(why);
   });
 
-  it('round-trips any text up to the length limit', () => {
+  it('round-trips any text up to the length limit', async () => {
     const key = fc
       .string({ unit: 'binary', minLength: 1, maxLength: 300 })
       .filter((text) => !text.includes('\0') && Buffer.byteLength(text) <= 1_024);
-    fc.assert(fc.property(key, (text) => expect(keyOf(encodeURIComponent(text))).toBe(text)));
+    await fc.assert(fc.property(key, (text) => expect(keyOf(encodeURIComponent(text))).toBe(text)));
   });
 
-  it('always decodes to valid UTF-8 without a zero byte, or is rejected', () => {
-    fc.assert(
+  it('always decodes to valid UTF-8 without a zero byte, or is rejected', async () => {
+    await fc.assert(
       fc.property(fc.stringMatching(/^(%[0-9a-fA-F]{2}|[a-c%]){1,12}$/), (encoded) => {
         let key: Buffer;
         try {

@@ -1,6 +1,6 @@
 /** Checks that the parser of request heads accepts what RFC 9112 allows and rejects everything else. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KvorumError } from '../../../core/errors.js';
 import { parseRequestHead } from '../../../node/rest/server/parse-request-head.js';
 
@@ -108,7 +108,7 @@ describe('the head of a request', () => {
     expect(lines(get, host, ...fields).head.target).toBe('/v1/kv/a');
   });
 
-  it('throws only KvorumError for arbitrary input', () => {
+  it('throws only KvorumError for arbitrary input', async () => {
     const piece = fc.constantFrom(
       'GET',
       ' ',
@@ -123,7 +123,7 @@ describe('the head of a request', () => {
       'chunked',
       '5',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 40 }), (pieces) => {
         expect(typeof codeOf(() => parseRequestHead(pieces.join(''), 64))).toBe('string');
       }),

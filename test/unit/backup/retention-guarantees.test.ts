@@ -3,7 +3,7 @@
  * guarantees.
  */
 import { afterEach, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { RetentionCounts } from '../../../core/backup/retention.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import {
@@ -213,7 +213,7 @@ async function simulate(origin: Settings, clone: Settings, cloneAt: number, seed
   }
 }
 
-const guaranteesHold = fc.asyncProperty(
+const guaranteesHold = fc.property(
   someSettings,
   someSettings,
   fc.nat(steps),

@@ -13,7 +13,7 @@ import {
 } from '../../../core/backup/retention.js';
 import { restorePointFileName } from '../../../core/backup/target-layout.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 afterEach(() => enableAllRules());
 
@@ -57,8 +57,8 @@ describe('backup retention', () => {
     );
   });
 
-  it('never deletes the latest successful backup, regardless of the policy', () => {
-    fc.assert(
+  it('never deletes the latest successful backup, regardless of the policy', async () => {
+    await fc.assert(
       fc.property(someBackups, someKeep, (backups, keep) => {
         expect(newestGood(left(backups, keep))).toEqual(newestGood(backups));
       }),
@@ -67,8 +67,8 @@ describe('backup retention', () => {
     expect(left([backup(1)], emptyRetentionCounts)).toEqual([]);
   });
 
-  it('does not count partial backups toward the number of backups to keep', () => {
-    fc.assert(
+  it('does not count partial backups toward the number of backups to keep', async () => {
+    await fc.assert(
       fc.property(someBackups, someKeep, (backups, keep) => {
         const good = backups.filter(({ outcome }) => outcome === 'good');
         expect(left(backups, keep).filter(({ outcome }) => outcome === 'good')).toEqual(left(good, keep));
@@ -82,8 +82,8 @@ describe('backup retention', () => {
     expect(pushedOut.map(({ id }) => id)).not.toContain('day-1');
   });
 
-  it('is idempotent', () => {
-    fc.assert(
+  it('is idempotent', async () => {
+    await fc.assert(
       fc.property(someBackups, someKeep, (backups, keep) => {
         const once = left(backups, keep);
         expect(left(once, keep)).toEqual(once);
@@ -112,7 +112,7 @@ describe('backup retention', () => {
     ]);
   });
 
-  it('keeps a base backup for the entire log retention period', () => {
+  it('keeps a base backup for the entire log retention period', async () => {
     const someDays = fc.integer({ min: 1, max: 400 });
     const checkAll = () =>
       fc.assert(
@@ -128,9 +128,9 @@ describe('backup retention', () => {
           expect(stay.some((found) => isBase(found) && found.startedAtMs >= fromMs)).toBe(true);
         }),
       );
-    checkAll();
+    await checkAll();
     disableRule('base-backup-retained');
-    expect(checkAll).toThrow();
+    await expect(checkAll()).rejects.toThrow(/Property failed/);
   });
 
   it('keeps all archived log entries since the last backup that precedes the retention period', () => {
@@ -179,8 +179,8 @@ describe('backup retention', () => {
   });
 });
 
-it('weekly, monthly and yearly backup retention periods follow the UTC calendar', () => {
-  fc.assert(
+it('weekly, monthly and yearly backup retention periods follow the UTC calendar', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 4e12 }), (time) => {
       const date = new Date(time);
       const month = 12 * date.getUTCFullYear() + date.getUTCMonth();

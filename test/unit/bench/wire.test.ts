@@ -1,6 +1,6 @@
 /** Tests how the load generator encodes requests to etcd and Redis and decodes their responses. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   countRows,
   decodePutRevision,
@@ -85,7 +85,7 @@ describe('Redis protocol', () => {
     expect(command.toString()).toBe('*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$3\r\nv\r\n\r\n');
   });
 
-  it('parses each reply type, and returns null for an incomplete reply', () => {
+  it('parses each reply type, and returns null for an incomplete reply', async () => {
     const replies: [string, unknown][] = [
       ['+OK\r\n', 'OK'],
       [':12\r\n', 12],
@@ -94,7 +94,7 @@ describe('Redis protocol', () => {
       ['$4\r\na\r\nb\r\n', Buffer.from('a\r\nb')],
       ['-ERR no\r\n', new Error('ERR no')],
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...replies), fc.string(), fc.nat(), ([text, expected], rest, length) => {
         const parsed = parseReply(Buffer.from(text + rest));
         expect(parsed).toEqual({ reply: expected, bytes: text.length });

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:f
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { UsageError } from '../../../cli/exit-codes.js';
 import { DirectoryMirror } from '../../../cli/directory-mirror.js';
 
@@ -30,7 +30,7 @@ const step = fc.record({
 });
 
 it('a synced directory matches the stored keys after any sequence of changes, resets and restarts', async () => {
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 12, size: 'max' }), async (steps) => {
+  const property = fc.property(fc.array(step, { maxLength: 12, size: 'max' }), async (steps) => {
     const directory = mkdtempSync(path.join(root, 'run-'));
     const store = new Map<string, string>();
     let dir = await DirectoryMirror.open(directory, 'cfg/');

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   EpochClock,
   maxEpochsAheadOfClock,
@@ -96,9 +96,9 @@ it.each([0, Date.UTC(2025, 11, 31), 1e17, Number.NaN])(
   },
 );
 
-it('the epoch counter never decreases, and stays far below Number.MAX_SAFE_INTEGER', () => {
+it('the epoch counter never decreases, and stays far below Number.MAX_SAFE_INTEGER', async () => {
   const counters = fc.double({ min: 0, max: 2 ** 42, noNaN: true }).map(Math.floor);
-  fc.assert(
+  await fc.assert(
     fc.property(counters, fc.double({ min: 0, max: 1e15, noNaN: true }), (least, wall) => {
       const raised = initialEpochCounter(least, wall, 0);
       expect(raised).toBeGreaterThanOrEqual(least);

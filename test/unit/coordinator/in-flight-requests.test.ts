@@ -1,6 +1,6 @@
 /** Checks that in-flight requests stay in arrival order, regardless of the order of removal. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   createReadRequest,
   InFlightRequests,
@@ -19,8 +19,8 @@ function listed(requests: InFlightRequests): number[] {
 }
 
 describe('InFlightRequests', () => {
-  it('lists the remaining requests in insertion order', () => {
-    fc.assert(
+  it('lists the remaining requests in insertion order', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat({ max: 12 }), { maxLength: 60 }), (steps) => {
         const requests = new InFlightRequests();
         const held: Request[] = [];

@@ -3,7 +3,7 @@
  * sorted list of keys.
  */
 import { afterEach, describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { defaultLimits } from '../../../core/limits.js';
 import { setThresholds } from '../../../core/performance-thresholds.js';
 import { peerFrameCodec, type PeerMessage } from '../../../core/protocol/messages/peer-message.js';
@@ -187,7 +187,7 @@ const name = fc.stringMatching(/^[ab/{}é]{1,7}$/);
 afterEach(() => setThresholds());
 
 describe('a listing across all partitions', () => {
-  it('pages through the sorted keys in both directions, with delimiters and values', () => {
+  it('pages through the sorted keys in both directions, with delimiters and values', async () => {
     const desired = fc.constantFrom('keys' as const, 'values' as const);
     const options = fc.record({
       prefix: fc.constantFrom('', 'a', 'a/', '{a}', 'é'),
@@ -199,7 +199,7 @@ describe('a listing across all partitions', () => {
       groupSize: fc.constantFrom(1, 2, 128),
       rejectedRead: fc.nat(30),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uniqueArray(name, { maxLength: 60 }), options, (keys, requested) => {
         const { prefix, delimiter, isReverse, groupSize, rejectedRead, ...others } = requested;
         setThresholds({ listingPartitionsPerStep: groupSize });

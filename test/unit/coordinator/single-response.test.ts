@@ -1,6 +1,6 @@
 /** Property test: every request gets exactly one response under any sequence of faults and responses. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { applied, found, get, CoordinatorHarness, put } from './coordinator-harness.js';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
 import { buildRing } from '../../support/ring-builder.js';
@@ -8,7 +8,7 @@ import { buildRing } from '../../support/ring-builder.js';
 const moved: WriteOutcome = { type: 'notApplied', reason: 'moved', detail: '' };
 
 describe('the coordinator', () => {
-  it('responds to every request exactly once under arbitrary faults', () => {
+  it('responds to every request exactly once under arbitrary faults', async () => {
     const step = fc.constantFrom(
       'write',
       'read',
@@ -21,7 +21,7 @@ describe('the coordinator', () => {
       'ring',
       'time',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const workers = new CoordinatorHarness();
         const responses: number[] = [];

@@ -3,7 +3,7 @@
  * `WireError`.
  */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { u32, WireError, decode } from '../../../core/protocol/wire/wire.js';
 import { peerFrameCodec, peerMessageCodec } from '../../../core/protocol/messages/peer-message.js';
 import { FrameParser, preamble } from '../../../platform/stream/frame-parser.js';
@@ -57,8 +57,8 @@ const payloads = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 20 });
 const cuts = fc.array(fc.nat(), { maxLength: 30 });
 
 describe('FrameParser', () => {
-  it('returns the same frames regardless of chunk boundaries', () => {
-    fc.assert(
+  it('returns the same frames regardless of chunk boundaries', async () => {
+    await fc.assert(
       fc.property(payloads, cuts, (sent, places) => {
         expect(parse(chunksOf(streamOf(sent), places))).toEqual(sent);
       }),
@@ -74,7 +74,7 @@ describe('FrameParser', () => {
     expect(second).toEqual(new Uint8Array(10).fill(8));
   });
 
-  it('returns frames or throws WireError for random and mutated input', () => {
+  it('returns frames or throws WireError for random and mutated input', async () => {
     let rejected = 0;
     const attempt = (chunks: Uint8Array[]) => {
       try {
@@ -84,7 +84,7 @@ describe('FrameParser', () => {
         rejected += 1;
       }
     };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 500 }), cuts, fc.boolean(), (noise, places, greet) => {
         const bytes = greet ? Uint8Array.of(...preamble('stream'), ...noise) : noise;
         attempt(chunksOf(bytes, places));
@@ -111,7 +111,7 @@ describe('FrameParser', () => {
       minLength: 1,
       maxLength: 4,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(mutations, cuts, (changes, places) => {
         const bytes = valid.slice();
         for (const [at, value] of changes) bytes[at] = value;

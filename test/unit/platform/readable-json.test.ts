@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatReadableJson } from '../../../platform/http/readable-json.js';
 
 describe('JSON for a terminal', () => {
@@ -26,9 +26,9 @@ describe('JSON for a terminal', () => {
     expect(formatReadableJson({})).toBe('{}\n');
   });
 
-  it('is equivalent to the output of JSON.stringify', () => {
+  it('is equivalent to the output of JSON.stringify', async () => {
     const withoutNull = (_name: string, value: unknown) => value ?? undefined;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(fc.string(), fc.jsonValue()), (value) => {
         expect(JSON.parse(formatReadableJson(value))).toEqual(JSON.parse(JSON.stringify(value)));
         expect(JSON.parse(formatReadableJson(value, withoutNull))).toEqual(

@@ -33,10 +33,11 @@ describe('tracing', () => {
   it('loads OpenTelemetry only if a trace endpoint is configured', () => {
     const module = path.resolve(import.meta.dirname, '../../../platform/traces/start-tracer.js');
     const program = `
-      import { createRequire } from 'node:module';
+      import { registerHooks } from 'node:module';
+      const urls = [];
+      registerHooks({ load: (url, context, next) => (urls.push(url), next(url, context)) });
       const { startTracer } = await import(${JSON.stringify(module)});
-      const loaded = () => Object.keys(createRequire(${JSON.stringify(module)}).cache)
-        .some((file) => file.includes('@opentelemetry'));
+      const loaded = () => urls.some((url) => url.includes('@opentelemetry'));
       const options = { ratio: 1, service: 's', instance: 'i' };
       await startTracer({ ...options, endpoint: null });
       const without = loaded();

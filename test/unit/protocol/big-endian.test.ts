@@ -1,6 +1,6 @@
 /** Checks the big-endian accessors against `DataView`. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   getFloat64,
   getUint16,
@@ -11,9 +11,9 @@ import {
 } from '../../../core/protocol/wire/big-endian.js';
 
 describe('big-endian numbers', () => {
-  it('are read and written exactly as by DataView', () => {
+  it('are read and written exactly as by DataView', async () => {
     const [u16, u32] = [fc.integer({ min: 0, max: 0xffff }), fc.integer({ min: 0, max: 0xffff_ffff })];
-    fc.assert(
+    await fc.assert(
       fc.property(u16, u32, fc.double(), (short, long, float) => {
         const [ours, theirs] = [new Uint8Array(17), new Uint8Array(17)];
         const view = new DataView(theirs.buffer);

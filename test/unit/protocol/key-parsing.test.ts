@@ -1,7 +1,7 @@
 /** Tests that the searches in keys, whose input clients choose, are correct and take linear time. */
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseJobKey } from '../../../core/protocol/model/queue.js';
 import { buildRangeQuery, groupLength } from '../../../core/protocol/model/range-query.js';
 
@@ -10,7 +10,7 @@ function textOf(parts: string[], maxLength: number) {
 }
 
 describe('parseJobKey', () => {
-  it('splits a key at the first position from which the rest is a job ID', () => {
+  it('splits a key at the first position from which the rest is a job ID', async () => {
     const jobId = /(?:0\d|10)\d{14}(?:[.~][\w~-]+)?$/;
     const parts = ['0000000000000001', '1000000000000000', '0', '1', '2', '.', '~', '-', 'a', '/', '\n'];
     const property = fc.property(textOf(parts, 7), (rest) => {
@@ -18,7 +18,7 @@ describe('parseJobKey', () => {
       const at = key.search(jobId);
       expect(parseJobKey(key)).toEqual(at < 0 ? null : { queue: key.slice(0, at), id: key.slice(at) });
     });
-    fc.assert(property, { numRuns: 10_000 });
+    await fc.assert(property, { numRuns: 10_000 });
   });
 
   it('parses a key with many numbers, for which a quadratic search would need hours', () => {
@@ -34,7 +34,7 @@ describe('groupLength', () => {
     return { ...flat, prefix: Buffer.from(prefix), delimiter: Buffer.from(delimiter) };
   }
 
-  it('finds the first delimiter after the prefix, and only within the key', () => {
+  it('finds the first delimiter after the prefix, and only within the key', async () => {
     const text = (maxLength: number) => textOf(['a', 'b'], maxLength);
     const property = fc.property(text(3), text(3), text(20), text(7), (padding, prefix, rest, delimiter) => {
       const key = prefix + rest;
@@ -44,7 +44,7 @@ describe('groupLength', () => {
         at < 0 ? 0 : at + delimiter.length,
       );
     });
-    fc.assert(property, { numRuns: 10_000 });
+    await fc.assert(property, { numRuns: 10_000 });
   });
 
   it('reads the key only once if the delimiter almost matches at every position', () => {

@@ -1,6 +1,6 @@
 /** Tests the encoding of the peer messages on the path of every read and write. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { notAppliedReasons } from '../../../core/protocol/model/operation.js';
 import {
   peerMessageCodec,
@@ -100,16 +100,16 @@ const messages: Record<string, fc.Arbitrary<PeerMessage>> = {
 };
 
 describe.each(Object.entries(messages))('%s', (_type, message) => {
-  it('is decoded unchanged', () => {
-    fc.assert(
+  it('is decoded unchanged', async () => {
+    await fc.assert(
       fc.property(message, (sent) => {
         expect(reading(encode(peerMessageCodec, sent))).toEqual(sent);
       }),
     );
   });
 
-  it('is rejected if truncated, and causes no other error if corrupt', () => {
-    fc.assert(
+  it('is rejected if truncated, and causes no other error if corrupt', async () => {
+    await fc.assert(
       fc.property(message, fc.nat(), fc.nat(255), (sent, at, byte) => {
         const written = encode(peerMessageCodec, sent);
         // Leave the type byte intact: changing it would produce a different message type.

@@ -3,7 +3,7 @@
  * distinguishes the two representations.
  */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { serialize } from 'node:v8';
 import { toV8SmallInteger } from '../../../core/protocol/wire/big-endian.js';
 import { encodeEntry, decodeEntryContent, parseEntry } from '../../../core/protocol/wire/log-entry.js';
@@ -39,9 +39,9 @@ describe('V8’s small integer representation', () => {
     expect(isSmall(toV8SmallInteger(float))).toBe(true);
   });
 
-  it('is requested with toV8SmallInteger, which returns a number equal to its input', () => {
+  it('is requested with toV8SmallInteger, which returns a number equal to its input', async () => {
     const any = fc.oneof(fc.integer(), fc.maxSafeNat(), fc.double({ noNaN: true }));
-    fc.assert(fc.property(any, (value) => expect(toV8SmallInteger(value) === value).toBe(true)));
+    await fc.assert(fc.property(any, (value) => expect(toV8SmallInteger(value) === value).toBe(true)));
     for (const value of [2 ** 31 - 1, 2 ** 31, -(2 ** 31), 2 ** 32, 2 ** 53 - 1, 0.5, -0.5, Infinity])
       expect(toV8SmallInteger(value)).toBe(value);
     expect(toV8SmallInteger(-0)).toBe(0);

@@ -1,7 +1,6 @@
 /** Tests when committed entries are applied to the table, and how they are then released from memory. */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import type { UnappliedEntry } from '../../../core/replication/state/leader.js';
 import { entry, ScriptedWorker } from './harness.js';
 
 const epoch = 2;
@@ -146,7 +145,7 @@ describe('freeing the memory of applied log entries', () => {
     expect(a.replica.log).toMatchObject({ appliedSeq: 30, lastSeq: 50 });
     const [latest = null] = a.replica.leader?.unapplied.values() ?? [];
     const left: number[] = [];
-    for (let item: UnappliedEntry | null = latest; item !== null; item = item.previous) left.push(item.seq);
+    for (let item = latest; item !== null; item = item.previous) left.push(item.seq);
     expect(left).toEqual(Array.from({ length: 20 }, (_, index) => 50 - index));
   });
 });

@@ -69,7 +69,7 @@ it.each([
 });
 
 it('rejects an unknown stage before it runs any', () => {
-  expect(run(['test', 'node-24'])).toMatchObject({ status: 2, stdout: '' });
+  expect(run(['test', 'source-archive'])).toMatchObject({ status: 2, stdout: '' });
 });
 
 it('fails the Kubernetes stage if the test bed is unusable', () => {

@@ -1,5 +1,5 @@
 /** Generators of clusters with 3 to 100 workers, and placement statistics, for property tests of the ring. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PartitionPlacement, PlacementMember } from '../../../core/ring/placement.js';
 import type { WorkerId } from '../../../core/ring/ring-record.js';
 

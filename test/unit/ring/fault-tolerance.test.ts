@@ -1,6 +1,6 @@
 /** Tests fault tolerance, and placement by zone and node, against an exhaustive search. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   bestFaultTolerance,
   faultToleranceLevels,
@@ -68,7 +68,7 @@ describe('placement by zone and node', () => {
       }),
     );
 
-  it('tolerates the loss of a node, and of a zone, whenever any placement could', () => {
+  it('tolerates the loss of a node, and of a zone, whenever any placement could', async () => {
     const property = fc.property(histories, ({ start, changes, factors }) => {
       const nodes = [...start];
       let current: string[][] | undefined;
@@ -86,7 +86,7 @@ describe('placement by zone and node', () => {
         expect(countMoved(placement, planPlacement({ ...request, current }))).toBe(0);
       }
     });
-    fc.assert(property, { numRuns: 200 });
+    await fc.assert(property, { numRuns: 200 });
   }, 120_000);
 
   it('separates the replicas again when a node returns after a repair', () => {

@@ -3,7 +3,7 @@
  * keys.
  */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { AssertionError } from '../../../core/assert.js';
 import { hashBytes, hashKey, isPartitionCount, partitionOf } from '../../../core/ring/hash.js';
 
@@ -33,8 +33,8 @@ describe('hashBytes', () => {
     expect(hex(Uint8Array.from({ length: 256 }, (_, index) => index))).toBe('2c56c88fdb4503df');
   });
 
-  it('gives the same hash for a byte range and a copy of it', () => {
-    fc.assert(
+  it('gives the same hash for a byte range and a copy of it', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), fc.nat(80), fc.nat(80), (bytes, a, b) => {
         const start = Math.min(a, bytes.length);
         const end = Math.min(start + b, bytes.length);
@@ -62,8 +62,8 @@ describe('the hash tag', () => {
     expect(hashKey(bytesOf(key))).toEqual(hashBytes(bytesOf(hashed)));
   });
 
-  it('maps all keys that share it to one partition', () => {
-    fc.assert(
+  it('maps all keys that share it to one partition', async () => {
+    await fc.assert(
       fc.property(
         fc.stringMatching(/^[^{}]+$/),
         fc.string(),
@@ -77,8 +77,8 @@ describe('the hash tag', () => {
 });
 
 describe('partitionOf', () => {
-  it('uses the top bits of the hash', () => {
-    fc.assert(
+  it('uses the top bits of the hash', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), fc.integer({ min: 0, max: 16 }), (key, bits) => {
         const binary = hashKey(key).high.toString(2).padStart(32, '0');
         expect(partitionOf(key, 2 ** bits)).toBe(bits === 0 ? 0 : Number.parseInt(binary.slice(0, bits), 2));

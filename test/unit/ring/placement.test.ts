@@ -3,7 +3,7 @@
  * movement and determinism.
  */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { AssertionError } from '../../../core/assert.js';
 import { planPlacement, type PartitionPlacement } from '../../../core/ring/placement.js';
 import {
@@ -109,16 +109,16 @@ function leave(cluster: Cluster, index: number): { rest: Cluster; id: string } {
 describe('a new replica placement', () => {
   it(
     'is valid and within the load limits with zones of equal size',
-    () => {
-      fc.assert(fc.property(evenClusters, (cluster) => expectValid(planPlacement(cluster), cluster)));
+    async () => {
+      await fc.assert(fc.property(evenClusters, (cluster) => expectValid(planPlacement(cluster), cluster)));
     },
     slow,
   );
 
   it(
     'is valid and within the load limits with zones of any size',
-    () => {
-      fc.assert(fc.property(unevenClusters, (cluster) => expectValid(planPlacement(cluster), cluster)));
+    async () => {
+      await fc.assert(fc.property(unevenClusters, (cluster) => expectValid(planPlacement(cluster), cluster)));
     },
     slow,
   );
@@ -145,8 +145,8 @@ describe('a new replica placement', () => {
 
   it(
     'gives every worker at least 70% of the mean number of replicas, as far as its zone allows',
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(evenClusters, (cluster) => {
           expectMinimumLoad(planPlacement(cluster), cluster);
         }),
@@ -157,7 +157,7 @@ describe('a new replica placement', () => {
 
   it(
     'does not depend on the order of the members',
-    () => {
+    async () => {
       const shuffled = fc
         .oneof(evenClusters, unevenClusters)
         .chain((cluster) =>
@@ -165,7 +165,7 @@ describe('a new replica placement', () => {
             .shuffledSubarray([...cluster.members], { minLength: cluster.members.length })
             .map((members) => [cluster, { ...cluster, members }] as const),
         );
-      fc.assert(
+      await fc.assert(
         fc.property(shuffled, ([cluster, other]) => {
           expect(planPlacement(other)).toEqual(planPlacement(cluster));
         }),
@@ -208,8 +208,8 @@ describe('a new replica placement', () => {
 describe('a replica placement derived from the current one', () => {
   it(
     'moves nothing when the input is unchanged',
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(fc.oneof(evenClusters, unevenClusters), (cluster) => {
           const placement = planPlacement(cluster);
           const again = planPlacement({ ...cluster, current: asCurrent(placement) });
@@ -223,8 +223,8 @@ describe('a replica placement derived from the current one', () => {
 
   it(
     'gives a new worker its share and moves at most 1.3 times that share',
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(evenClusters, (cluster) => {
           const before = planPlacement(cluster);
           const zones = new Set(cluster.members.map(({ zone }) => zone)).size;
@@ -243,8 +243,8 @@ describe('a replica placement derived from the current one', () => {
 
   it(
     'moves at most 1.3 times as many replicas as a departing worker had',
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(evenClusters, fc.nat(), (cluster, index) => {
           fc.pre(cluster.members.length > cluster.replicationFactor);
           const before = planPlacement(cluster);
@@ -261,10 +261,10 @@ describe('a replica placement derived from the current one', () => {
 
   it(
     'stays within the load limits through any sequence of joins, departures and zone changes',
-    () => {
+    async () => {
       const change = fc.record({ kind: fc.constantFrom('join', 'leave', 'zone'), pick: fc.nat(99) });
       const history = fc.array(change, { minLength: 1, maxLength: 8 });
-      fc.assert(
+      await fc.assert(
         fc.property(unevenClusters, history, (start, changes) => {
           let cluster = start;
           let placement = planPlacement(cluster);

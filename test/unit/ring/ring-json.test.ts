@@ -1,6 +1,6 @@
 /** Tests the JSON form of the ring: round-tripping, and rejection of invalid input. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeRing, encodeRing } from '../../../core/protocol/wire/ring-codec.js';
 import { oldestDataFormat, latestDataFormat } from '../../../core/ring/data-format.js';
 import {
@@ -121,14 +121,14 @@ describe('the ring configuration as JSON', () => {
     }
   });
 
-  it('throws only RingJsonError for arbitrary JSON', () => {
-    fc.assert(
+  it('throws only RingJsonError for arbitrary JSON', async () => {
+    await fc.assert(
       fc.property(fc.json(), (text) => {
         expect(() => parseRing(text)).toThrow(RingJsonError);
       }),
     );
     const paths = fc.constantFrom(...Object.keys(record), 'partitions.0', 'members.a', 'partitions.0.voters');
-    fc.assert(
+    await fc.assert(
       fc.property(paths, fc.jsonValue(), (path, value) => {
         const copy = structuredClone(toPersistedRing(record)) as unknown as Record<string, unknown>;
         const names = path.split('.');

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type {
   ClusterSnapshot,
   EventSnapshot,
@@ -63,8 +63,8 @@ const snapshots = fc
   });
 
 describe('a delta between two status snapshots', () => {
-  it('transforms the first snapshot into the second', () => {
-    fc.assert(
+  it('transforms the first snapshot into the second', async () => {
+    await fc.assert(
       fc.property(snapshots, ([before, after]) => {
         const change = diffSnapshots(before, after);
         if (change === null) expect({ ...before, at: 1 }).toEqual(after);
@@ -92,8 +92,8 @@ describe('the text form of a partition', () => {
     learners: fc.array(index, { maxLength: 2 }),
   });
 
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(partition, (snapshot) =>
         expect(decodePartitionSnapshot(encodePartitionSnapshot(snapshot))).toEqual(snapshot),
       ),

@@ -12,9 +12,10 @@ const dayMs = 86_400_000;
 const directory = new CertificateDirectory();
 const issued = (days: number) => issueCertificate(directory.authority, localNames, Date.now() + days * dayMs);
 const good = issued(0);
-const rsaKey = generateKeyPairSync('rsa', { modulusLength: 2_048 })
-  .privateKey.export({ type: 'pkcs8', format: 'pem' })
-  .toString();
+const rsaKey = generateKeyPairSync('rsa', { modulusLength: 2_048 }).privateKey.export({
+  type: 'pkcs8',
+  format: 'pem',
+});
 let now: number;
 let certificate: ServerCertificate;
 

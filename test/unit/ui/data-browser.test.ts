@@ -3,7 +3,7 @@
  * checks.
  */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatRoute, buildBreadcrumbs, parentPrefix, parseRoute } from '../../../ui/data-browser/route.js';
 import {
   canWrite,
@@ -25,8 +25,8 @@ import {
 const text = fc.string({ unit: 'grapheme', maxLength: 40 });
 
 describe('the URL fragment of the data browser', () => {
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(text, text, fc.option(text), (prefix, after, chosen) => {
         const key = chosen === '' ? null : chosen;
         expect(parseRoute(formatRoute({ prefix, after, key }))).toEqual({ prefix, after, key });
@@ -61,7 +61,7 @@ it('elideMiddle shortens a long name in the middle, without splitting characters
 });
 
 describe('a value in the data browser', () => {
-  it('is pretty-printed if it is JSON, with only its whitespace changed', () => {
+  it('is pretty-printed if it is JSON, with only its whitespace changed', async () => {
     const document = '{"id":12345678901234567890,"b":[1.0,{"a":"x,\\"{ y"}],"a":{ },"c":[ ]}';
     expect(prettyPrintJson(document)).toBe(
       [
@@ -83,7 +83,7 @@ describe('a value in the data browser', () => {
       null,
       null,
     ]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.json({ maxDepth: 4 }), (json) => {
         const broken = prettyPrintJson(json);
         if (broken !== null) expect(JSON.parse(broken)).toEqual(JSON.parse(json));
@@ -113,7 +113,7 @@ describe('a value in the data browser', () => {
   });
 });
 
-it('the data browser shows invisible characters in keys as code points', () => {
+it('the data browser shows invisible characters in keys as code points', async () => {
   const shown = (key: string) =>
     splitKeyForDisplay(key)
       .map(({ text: part, isCode }) => (isCode ? `<${part}>` : part))
@@ -121,7 +121,7 @@ it('the data browser shows invisible characters in keys as code points', () => {
   expect(shown(' a  b ')).toBe('<U+0020>a  b<U+0020>');
   expect(shown('a\u202eb\u200b\n')).toBe('a<U+202E>b<U+200B><U+000A>');
   expect(shown('naïve/ключ/🔑')).toBe('naïve/ключ/🔑');
-  fc.assert(
+  await fc.assert(
     fc.property(text, (key) => expect(splitKeyForDisplay(key).every((part) => part.text !== '')).toBe(true)),
   );
 });

@@ -1,6 +1,6 @@
 /** Tests the client-side logic of the status page: chart geometry, key lookup and formatting. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PartitionSnapshot } from '../../../core/status-snapshot/cluster-snapshot.js';
 import { partitionOf } from '../../../core/ring/hash.js';
 import { locateKey } from '../../../ui/status/key-location.js';
@@ -39,8 +39,8 @@ import {
 const powerOfTwo = fc.integer({ min: 0, max: 16 }).map((power) => 2 ** power);
 
 describe('the ring diagram', () => {
-  it('finds the segment that is drawn at a point', () => {
-    fc.assert(
+  it('finds the segment that is drawn at a point', async () => {
+    await fc.assert(
       fc.property(powerOfTwo, fc.double({ min: 0, max: 0.999, noNaN: true }), (partitionCount, share) => {
         const partitions = Array.from({ length: partitionCount }, (_, partition) => partition);
         const segments = groupIntoSegments(partitions);
@@ -76,8 +76,8 @@ describe('the ring diagram', () => {
 });
 
 describe('the key lookup', () => {
-  it('computes the same partition as the workers', () => {
-    fc.assert(
+  it('computes the same partition as the workers', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ unit: 'grapheme', minLength: 1, maxLength: 80 }),
         powerOfTwo,

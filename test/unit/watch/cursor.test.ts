@@ -1,6 +1,6 @@
 /** Tests watch cursors, the text form of the log positions from which clients resume. */
 import { describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatCursor, parseCursor } from '../../../node/cluster/watch/cursor.js';
 import '../../support/property-seed.js';
 
@@ -16,8 +16,8 @@ const positions = fc
   .map((pairs) => new Map(pairs));
 
 describe('a watch cursor', () => {
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(positions, (given) => {
         const text = formatCursor('here', partitionCount, given);
         expect(parseCursor(text, 'here', partitionCount)).toEqual(given);
@@ -43,8 +43,8 @@ describe('a watch cursor', () => {
     expect(parseCursor(`${text}AAAA`, 'here', partitionCount)).toBeNull();
   });
 
-  it('parses arbitrary input without throwing or yielding unsafe integers', () => {
-    fc.assert(
+  it('parses arbitrary input without throwing or yielding unsafe integers', async () => {
+    await fc.assert(
       fc.property(fc.stringMatching(/^1\.[\w-]{0,60}$/), (text) => {
         const parsed = parseCursor(text, 'here', partitionCount);
         if (parsed === 'elsewhere') return;

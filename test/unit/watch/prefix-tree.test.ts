@@ -1,10 +1,10 @@
 /** Tests the radix tree that finds the watched prefixes of a key. */
 import { expect, it, jest } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PrefixTree } from '../../../node/cluster/watch/prefix-tree.js';
 import { WatchIndex } from '../../../node/cluster/watch/watch-index.js';
 
-it('finds exactly the prefixes that were added and not deleted, and frees its nodes', () => {
+it('finds exactly the prefixes that were added and not deleted, and frees its nodes', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 5 });
   const steps = fc.array(fc.tuple(fc.boolean(), text, text), { maxLength: 60, size: 'max' });
   const property = fc.property(steps, (list) => {
@@ -19,7 +19,7 @@ it('finds exactly the prefixes that were added and not deleted, and frees its no
     for (const prefix of model) tree.delete(prefix, prefix);
     expect(tree).toEqual(new PrefixTree());
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 it('matching a key does not look it up once for each length of a watched prefix', () => {

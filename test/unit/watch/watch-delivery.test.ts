@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { toKeyString } from '../../../core/protocol/wire/log-entry.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import type { Watch, WatchSink } from '../../../node/ports.js';
@@ -143,9 +143,9 @@ describe('delivering a change to many watchers over several event loop iteration
     expect(Math.max(...wrongByIteration(disconnect))).toBeGreaterThan(0);
   });
 
-  it('delivers each change once and in order under backpressure, reconnects, timeouts and long polls', () => {
+  it('delivers each change once and in order under backpressure, reconnects, timeouts and long polls', async () => {
     const steps = fc.array(step, { maxLength: 30, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (generated) => expect(countWrongWatchers(generated)).toBe(0)),
       { numRuns: 60 },
     );

@@ -3,7 +3,7 @@ import { statfsSync } from 'node:fs';
 import { cpus, loadavg, release, tmpdir, totalmem } from 'node:os';
 
 /** The major version of Node.js in the container image. */
-const imageNodeVersion = 24;
+const imageNodeVersion = 26;
 const tmpfsMagic = 0x01021994;
 
 /** Returns one line with the time, hardware, software versions and load average. */

@@ -54,7 +54,7 @@ export async function buildRevision(revision: string, log: (line: string) => voi
     const files = readdirSync(directory, { recursive: true, encoding: 'utf8' });
     const entryPoints = files.filter((file) => serverSource.test(file));
     const { build } = await import('esbuild');
-    await build({ absWorkingDir: directory, entryPoints, outdir: 'dist', outbase: '.', target: 'es2023' });
+    await build({ absWorkingDir: directory, entryPoints, outdir: 'dist', outbase: '.', target: 'node26' });
     writeFileSync(stamp, '');
   }
   providePackages(directory, log);

@@ -55,7 +55,7 @@ async function transpile(root, entryPoints) {
     entryPoints,
     outdir: 'dist',
     outbase: '.',
-    target: 'es2023',
+    target: 'node26',
     sourcemap: true,
     sourcesContent: false,
     logLevel: 'silent',

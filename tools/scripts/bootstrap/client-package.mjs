@@ -2,7 +2,6 @@
 // each with type declarations.
 import { execFile } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
@@ -50,7 +49,7 @@ async function emitModules(workspace, format, outdir) {
 }
 
 async function emitDeclarations(workspace) {
-  const compiler = createRequire(import.meta.url).resolve('typescript/bin/tsc');
+  const compiler = path.join(import.meta.dirname, '../../../node_modules/@typescript/native/bin/tsc');
   const options = [
     '--project',
     workspace,

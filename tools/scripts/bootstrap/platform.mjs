@@ -8,7 +8,6 @@ export function requireSupportedPlatform() {
         'https://learn.microsoft.com/windows/wsl/install',
     );
   }
-  const [major, minor] = process.versions.node.split('.').map(Number);
-  if (major < 20 || (major === 20 && minor < 19))
-    throw new Error(`Node.js 20.19 or later is required, but this is ${process.versions.node}`);
+  if (Number.parseInt(process.versions.node, 10) < 26)
+    throw new Error(`Node.js 26 or later is required, but this is ${process.versions.node}`);
 }

@@ -25,7 +25,7 @@ exports.process = (source, file, { config }) => {
     sourcefile: file,
     loader: isTypeScript ? path.extname(file).slice(1) : 'js',
     format: 'cjs',
-    target: 'es2023',
+    target: 'node26',
     jsx: 'automatic',
     jsxImportSource: 'preact',
     sourcemap: true,

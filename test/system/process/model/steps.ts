@@ -4,7 +4,7 @@
  * Steps are plain data, which keeps counterexamples readable. `@` stands for the key prefix of the sequence,
  * and `<...>` for something that is known only when the step runs; see `resolvePlaceholders`.
  */
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
 import { routes, type OperationName, type Request } from './messages.js';
 import { malformedValue, operations } from './reference-model.js';
 import { shortSeconds } from './reference-store.js';
@@ -19,16 +19,16 @@ export interface Step {
   isAlternativeForm: boolean;
 }
 
-type Fields = Record<string, Arbitrary<unknown>>;
+type Fields = Record<string, fc.Arbitrary<unknown>>;
 
 const oneOf = <T>(...values: T[]) => fc.constantFrom(...values);
-const weighted = <T>(...choices: [number, Arbitrary<T>][]) =>
+const weighted = <T>(...choices: [number, fc.Arbitrary<T>][]) =>
   fc.oneof(...choices.map(([weight, arbitrary]) => ({ weight, arbitrary })));
 /** Generates one of `values` in `percent` of the cases, and otherwise undefined. */
 const maybe = (percent: number, ...values: unknown[]) =>
   weighted<unknown>([100 - percent, fc.constant(undefined)], [percent, oneOf(...values)]);
 const record = (fields: Fields) => fc.record(fields, { noNullPrototype: true });
-const merged = (...parts: Arbitrary<object>[]) =>
+const merged = (...parts: fc.Arbitrary<object>[]) =>
   fc.tuple(...parts).map((objects) => Object.assign({}, ...objects) as Record<string, unknown>);
 
 const queue = '@{t}q/';
@@ -75,12 +75,12 @@ const range = weighted<object>(
   [3, record({ start: oneOf('@', '@a/b', '@{t}p'), end: oneOf('@b', '@{t}q', '@ÿ') })],
 );
 
-function row(op: string, key: Arbitrary<string>, fields: Fields, ...more: Arbitrary<object>[]) {
+function row(op: string, key: fc.Arbitrary<string>, fields: Fields, ...more: fc.Arbitrary<object>[]) {
   const strayField = weighted<object>([49, oneOf({})], [1, oneOf({ ttls: 1 }, { ttl: 1_000 }, { max: 1 })]);
   return merged(record({ op: fc.constant(op), key, ...fields }), ...more, strayField);
 }
 
-const putRow = (key: Arbitrary<string>, ttls: number[]) =>
+const putRow = (key: fc.Arbitrary<string>, ttls: number[]) =>
   row('put', key, { ...rowConditions, ttl: maybe(30, ...ttls, 'keep') }, content);
 
 /** A batch uses few keys, so that several of its operations affect the same one. */
@@ -95,7 +95,7 @@ const batchRows = taggedKey.chain((tagged) => {
   return fc.array(operation, { maxLength: 5 });
 });
 
-function transactionOn(key: Arbitrary<string>) {
+function transactionOn(key: fc.Arbitrary<string>) {
   const condition = merged(
     record({ key: key, exists: maybe(3, true) }),
     oneOf<object>({ version: '<current>' }, { version: '<previous>' }, { absent: true }, { exists: true }),
@@ -149,7 +149,7 @@ const importRows = weighted<unknown>(
 );
 
 /** Adds an option that the operation does not support, or a malformed value for one that it does. */
-function invalidOption(operation: OperationName): Arbitrary<object> {
+function invalidOption(operation: OperationName): fc.Arbitrary<object> {
   const { parameters, isConditional } = operations[operation];
   const all = new Set(['unknown', ...Object.values(operations).flatMap((other) => other.parameters)]);
   const unsupported = [...all].filter((name) => !parameters.includes(name));
@@ -167,7 +167,7 @@ function request(
   operation: OperationName,
   query: Fields,
   fields: Fields = {},
-  scope: Arbitrary<object> = oneOf({}),
+  scope: fc.Arbitrary<object> = oneOf({}),
 ) {
   const invalid = weighted<{ query?: object }>([11, oneOf({})], [1, invalidOption(operation)]);
   return fc.tuple(merged(scope, record(query)), record(fields), invalid).map(([options, others, extra]) => {
@@ -313,7 +313,7 @@ const anyRequest = weighted(
   ],
 );
 
-const step: Arbitrary<Step> = fc.record(
+const step: fc.Arbitrary<Step> = fc.record(
   {
     request: weighted<Request | number>([8, anyRequest], [1, fc.nat(5)]),
     worker: fc.nat(2),
