@@ -12,7 +12,7 @@ ENV npm_config_update_notifier=false
 COPY package.json package-lock.json .npmrc ./
 COPY cli/package.json cli/
 COPY client/package.json client/
-RUN npm ci
+RUN npm ci --ignore-scripts
 # .dockerignore selects the sources.
 COPY . .
 ARG TARGETARCH

@@ -33,7 +33,9 @@ function readPackages(file) {
 }
 
 async function install(root) {
-  const { code, output } = await runQuietly('Installing packages', 'npm', ['ci'], { cwd: root });
+  // No package needs its scripts. npm would run node-gyp for the prebuilt SQLite binding, which requires Python and make.
+  const options = ['ci', '--ignore-scripts'];
+  const { code, output } = await runQuietly('Installing packages', 'npm', options, { cwd: root });
   if (code !== 0) throw new Error(`npm ci failed.\n${output}`);
 }
 
