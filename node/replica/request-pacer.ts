@@ -59,11 +59,13 @@ export class RequestPacer {
   /**
    * Queues `run` until `largeReads` is renewed, or calls `reject` if that takes too long. Its time is charged to the
    * same budget, because a request that needed two budgets at once might never find both available.
+   *
+   * @param queue - Writes that return no value, such as renewals, do not wait behind requests that return one.
    */
-  waitToLoad(run: () => void, reject: Reject): void {
+  waitToLoad(run: () => void, reject: Reject, queue: 'read' | 'write' = 'read'): void {
     const bytesPerMs = largeBytesPerIteration / slowRequestMsPerIteration;
     const load = () => this.largeReads.spend(this.measure(run) * bytesPerMs);
-    this.largeReads.wait(this.startWait(load, reject, tooManyValues));
+    this.largeReads.wait(this.startWait(load, reject, tooManyValues), queue);
   }
 
   /**

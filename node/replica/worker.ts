@@ -294,7 +294,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     arrivedAt?: number,
   ): void {
     if (this.effects.ended) return done(shuttingDown);
-    const { machine } = this;
+    const { machine, pacer } = this;
     const isDelayed =
       (machine.holdsWrites && machine.waitForWrites(() => this.write(partition, epoch, operation, done))) ||
       (machine.transactions.hasLocks &&
@@ -302,7 +302,7 @@ export class Worker implements WorkerNetworkHandlers, LocalReplicas {
     if (isDelayed) return;
     // Such a write may load a value that it does not return.
     if (operation.headOnly === true && this.mustWaitToLoad(partition, operation.key))
-      return this.pacer.waitToLoad(() => this.evaluateWrite(partition, epoch, operation, done), done);
+      return pacer.waitToLoad(() => this.evaluateWrite(partition, epoch, operation, done), done, 'write');
     const idempotency = this.lookup.idempotency(partition, operation);
     if (idempotency === 'corrupt') return done(corruptRow);
     if (operation.type === 'transaction')

@@ -195,6 +195,16 @@ it('a write that needs both budgets is evaluated while each has a backlog', () =
   expect(lookups).toHaveBeenCalledWith(0, large);
 });
 
+it('a renewal of a large value does not wait for a backlog of large reads', () => {
+  const { a, evaluated, write } = createPrimary(0);
+  storeLargeValue(a, 'k');
+  for (let left = 50; left > 0; left -= 1) a.startRead('k');
+  write({ ...renewal, key: keyedPut.key, headOnly: true });
+  a.endTick();
+  a.endTick();
+  expect(evaluated()).toBe(1);
+});
+
 it('slow writes that have waited to load a large value take several event loop iterations', () => {
   const { a, evaluated, write } = createPrimary(5);
   storeLargeValue(a, 'k');
