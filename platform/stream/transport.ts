@@ -19,8 +19,9 @@ export function dial(address: { host: string; port: number }, { identity, secret
     ...address,
     ...context,
     lookup: sharedLookup,
-    // Trust no certificate: only the key authenticates the server.
+    // Trust no certificate, even with NODE_TLS_REJECT_UNAUTHORIZED=0: only the key authenticates the server.
     ca: [],
+    rejectUnauthorized: true,
     checkServerIdentity: () => undefined,
     pskCallback: () => ({ identity, psk: secret }),
   });

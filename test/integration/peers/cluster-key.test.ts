@@ -2,9 +2,14 @@
  * Tests peer authentication over real sockets: a peer with the cluster key is accepted, any other learns
  * nothing, and connections keep working during key rotation.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { createServer } from 'node:tls';
+import { promisify } from 'node:util';
 import { afterAll, afterEach, describe, expect, it, jest } from '@jest/globals';
 import { helloCodec } from '../../../core/protocol/messages/peer-message.js';
 import { encode } from '../../../core/protocol/wire/wire.js';
@@ -14,6 +19,7 @@ import { FileBackedClusterKeys } from '../../../platform/stream/key-file.js';
 import { probeStream } from '../../../platform/stream/stream-probe.js';
 import type { ProbeOutcome } from '../../../core/control/control-event.js';
 import { closeAll, dial, dialPlaintext, framed, helloOf, host, join, startWorker } from './peer-fixture.js';
+import { CertificateDirectory } from '../../support/certificates.js';
 import { until } from '../../support/until.js';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-keys-'));
@@ -89,6 +95,31 @@ describe('a peer connection with a cluster key', () => {
 
   it('is rejected if the peer has a different key', async () => {
     expect(await meet(withKeys(one), withKeys(two))).toBe(false);
+  });
+
+  it('is rejected if the server has only a certificate, even with NODE_TLS_REJECT_UNAUTHORIZED=0', async () => {
+    const certificates = new CertificateDirectory();
+    const { tlsCert, tlsKey } = certificates.files;
+    const impostor = createServer({ cert: readFileSync(tlsCert), key: readFileSync(tlsKey) }, (socket) => {
+      socket.on('error', () => undefined).end();
+    });
+    await once(impostor.listen(0, host), 'listening');
+    const address = JSON.stringify({ host, port: (impostor.address() as AddressInfo).port });
+    // Jest gives tests a copy of the environment, so the variable takes effect only in a new process.
+    const script = `
+      import { dial } from './dist/platform/stream/transport.js';
+      dial(${address}, { identity: 'key', secret: Buffer.alloc(32) })
+        .on('secureConnect', () => console.log('accepted'))
+        .on('error', ({ code }) => console.log(code))
+        .resume();`;
+    try {
+      const env = { NODE_TLS_REJECT_UNAUTHORIZED: '0' };
+      const { stdout } = await promisify(execFile)(process.execPath, ['--eval', script], { env });
+      expect(stdout).toBe('UNABLE_TO_VERIFY_LEAF_SIGNATURE\n');
+    } finally {
+      impostor.close();
+      certificates.remove();
+    }
   });
 });
 
