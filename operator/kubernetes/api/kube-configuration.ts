@@ -4,35 +4,39 @@
  */
 import { KubeConfig, type RequestContext } from '@kubernetes/client-node';
 
+type Pool = NonNullable<ReturnType<RequestContext['getDispatcher']>>;
+
 const poolMs = 60_000;
+
+function http1Only(dispatch: Pool['dispatch']): Pool['dispatch'] {
+  return (options, handler) => dispatch(Object.assign(options, { allowH2: false }), handler);
+}
 
 /**
  * A `KubeConfig` that reuses connections. The library opens one per request, which would cost a TLS handshake
  * for every Lease renewal. The pool is replaced every `poolMs` to pick up rotated certificates.
+ *
+ * The pool uses only HTTP/1.1, so that a connection to a vanished API server fails one request. With HTTP/2, later
+ * requests would share that connection, or wait for its handshake to select the protocol.
  */
 export class PooledKubeConfig extends KubeConfig {
-  private pool: ReturnType<RequestContext['getDispatcher']>;
+  private pool: Pool | undefined;
   private openedAt = -Infinity;
 
   override async applySecurityAuthentication(context: RequestContext): Promise<void> {
     await super.applySecurityAuthentication(context);
     const now = performance.now();
     if (now - this.openedAt >= poolMs) {
-      this.pool = context.getDispatcher();
+      this.pool = context.getDispatcher()?.compose(http1Only);
       this.openedAt = now;
     }
     if (this.pool !== undefined) context.setDispatcher(this.pool);
   }
 
-  /**
-   * Disables HTTP/2. A timeout cancels only its own HTTP/2 stream, so later requests would use the same connection
-   * even if its API server has vanished. With HTTP/1.1, a timeout closes the connection.
-   */
+  /** Requests a pool even without TLS settings, where the library would use the global one. */
   override createDispatcherOptions(...args: Parameters<KubeConfig['createDispatcherOptions']>) {
-    const given = super.createDispatcherOptions(...args);
-    const options = given.type === 'none' ? { type: 'agent' as const, connect: {} } : given;
-    Object.assign(options.type === 'agent' ? options.connect : options.requestTls, { allowH2: false });
-    return options;
+    const options = super.createDispatcherOptions(...args);
+    return options.type === 'none' ? { type: 'agent' as const, connect: {} } : options;
   }
 }
 

@@ -1,7 +1,7 @@
 /** Tests how the Kubernetes client transport reports network failures to the operator. */
 import http from 'node:http';
 import { createSecureServer } from 'node:http2';
-import type { AddressInfo, Socket } from 'node:net';
+import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -62,19 +62,21 @@ describe('a request to the Kubernetes API', () => {
     expect(connections).toBeLessThan(5);
   });
 
-  it('does not reuse a connection that timed out, even if the server offers HTTP/2', async () => {
+  it.each(['during', 'after'])('avoids a connection that stalled %s its TLS handshake', async (stall) => {
     const certificates = new CertificateDirectory();
     const { tlsCert, tlsKey } = certificates.files;
     const options = { cert: readFileSync(tlsCert), key: readFileSync(tlsKey), allowHTTP1: true };
     const sockets: Socket[] = [];
-    // The first connection leads to a server that has vanished.
+    // The server offers HTTP/2. The first connection of the load balancer leads to a server that has vanished.
     const secure = createSecureServer(options, ({ socket }, response) => {
       if (socket.remotePort !== sockets[0]?.remotePort) response.end('{}');
     });
-    secure.on('connection', (socket: Socket) => sockets.push(socket));
-    await once(secure.listen(0, '127.0.0.1'), 'listening');
+    const balancer = createServer((socket) => {
+      if (sockets.push(socket) > 1 || stall === 'after') secure.emit('connection', socket);
+    });
+    await once(balancer.listen(0, '127.0.0.1'), 'listening');
     const config = new PooledKubeConfig();
-    const address = `https://127.0.0.1:${(secure.address() as AddressInfo).port}`;
+    const address = `https://127.0.0.1:${(balancer.address() as AddressInfo).port}`;
     config.loadFromClusterAndUser(
       { name: 'fake', server: address, caFile: certificates.caFile, skipTLSVerify: false },
       { name: 'operator' },
@@ -82,10 +84,11 @@ describe('a request to the Kubernetes API', () => {
     transport = new ClientTransport(config);
     try {
       expect((await get(1_000)).type).toBe('unanswered');
-      expect((await get(10_000)).type).toBe('done');
+      // This timeout ends before the library's 10-second limit for the first handshake.
+      expect((await get(8_000)).type).toBe('done');
     } finally {
       for (const socket of sockets) socket.destroy();
-      secure.close();
+      balancer.close();
       certificates.remove();
     }
   });
