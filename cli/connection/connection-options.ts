@@ -13,14 +13,15 @@ export interface ConnectionOptions {
   ca?: string;
   timeout: number;
   output: 'text' | 'json';
-  /** Connection details of a cluster in Kubernetes. Set by `--kube`. */
+  kube?: true;
+  /** Connection details of a cluster in Kubernetes. Set by `--kube`, if the command needs the workers. */
   kubeCluster?: ClusterConnection;
 }
 
 /** Default endpoints: the four workers of a local cluster. All are listed so that requests can fail over. */
 const localEndpoints = 'localhost:7401,localhost:7402,localhost:7403,localhost:7404';
 
-type EndpointOptions = Pick<ConnectionOptions, 'endpoint' | 'kubeCluster'>;
+type EndpointOptions = Pick<ConnectionOptions, 'endpoint' | 'kube' | 'kubeCluster'>;
 
 /**
  * Returns the URLs of the workers to connect to. They come from the first of these that is set: `--kube`,
@@ -34,8 +35,8 @@ export function resolveEndpoints({ endpoint, kubeCluster }: EndpointOptions): st
 }
 
 /** Returns whether no cluster was specified, so that the local default applies. */
-export function isDefaultCluster({ endpoint, kubeCluster }: EndpointOptions): boolean {
-  return kubeCluster === undefined && endpoint === undefined && readEnvironment('KVORUM_URL') === undefined;
+export function isDefaultCluster({ endpoint, kube }: EndpointOptions): boolean {
+  return kube === undefined && endpoint === undefined && readEnvironment('KVORUM_URL') === undefined;
 }
 
 /** Normalizes an address to a URL, defaulting to `http://`. Throws `UsageError` if it is invalid. */

@@ -10,9 +10,7 @@ import type { ClusterSelectionOptions, SelectedCluster } from './kubernetes/clus
 import { printNotice } from '../output.js';
 import type { ConnectionOptions } from './connection-options.js';
 
-export interface KubeOptions extends ClusterSelectionOptions, ConnectionOptions {
-  kube?: true;
-}
+export type KubeOptions = ClusterSelectionOptions & ConnectionOptions;
 
 const selectionOptions = ['context', 'namespace', 'cluster'] as const;
 /** Commands that do not connect to worker pods, so that they also work while there are none. */

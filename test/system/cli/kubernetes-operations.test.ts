@@ -183,7 +183,9 @@ describe('backup', () => {
   });
 
   it('exits with 5 if the backup is still running when --wait-timeout expires', async () => {
-    expect((await run('backup', '--wait', '--wait-timeout', '1ms')).code).toBe(5);
+    const { code, stderr } = await run('backup', '--wait', '--wait-timeout', '1ms');
+    expect(code).toBe(5);
+    expect(stderr).not.toContain('local cluster');
   });
 
   it('creates nothing if the cluster has no backup target', async () => {
