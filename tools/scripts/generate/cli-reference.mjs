@@ -8,11 +8,12 @@ import { code, table } from './schema-tables.mjs';
 export function cliReference(root) {
   const program = createProgram(() => Promise.resolve());
   const help = program.createHelp();
+  const commands = program.commands.filter((command) => help.visibleCommands(program).includes(command));
   const codes = Object.values(exitCodes).map((exit) => [String(exit.code), exit.meaning]);
   return pageWithSections(root, 'docs/reference/cli.md', {
     'exit codes': table(['Code', 'Meaning'], codes),
     'global options': table(['Option', 'Description'], optionRows(help, program)),
-    commands: program.commands.map((command) => commandSection(help, command)).join('\n\n'),
+    commands: commands.map((command) => commandSection(help, command)).join('\n\n'),
   });
 }
 
