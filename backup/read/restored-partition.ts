@@ -165,7 +165,7 @@ export class RestoredPartition {
   /**
    * Yields each key in the range once: by default all keys, including internal ones. @throws CorruptBackupError
    */
-  *rows({ start, end }: KeyRange = allKeys): Iterable<StoredRow> {
+  *rows({ start, end } = allKeys): Iterable<StoredRow> {
     const { partition, latestChanges } = this;
     const sql = `SELECT kind, ${metadataColumnsSql} FROM changes WHERE partition = ? AND key = ? AND seq >= ?`;
     const changesSince = latestChanges

@@ -27,7 +27,7 @@ export function withBackupEncryption(target: BackupTarget, keys: BackupEncryptio
  */
 export function loadEncryptionKeys(
   recipients: readonly string[],
-  environment: NodeJS.ProcessEnv = process.env,
+  environment = process.env,
 ): BackupEncryptionKeys {
   // Fail instead of ignoring an invalid key, which could produce an unencrypted backup.
   const invalid = recipients.find((text) => !isAgePublicKey(text));

@@ -30,7 +30,7 @@ const initialBackoffMs = 500;
  *
  * @throws {@link TargetError} if no key file is set.
  */
-export function loadClusterKeysFromEnv(environment: NodeJS.ProcessEnv = process.env): ClusterKeys {
+export function loadClusterKeysFromEnv(environment = process.env): ClusterKeys {
   const file = environment.KVORUM_CLUSTER_KEY_FILE ?? '';
   if (file !== '') return new FileBackedClusterKeys(file);
   throw new TargetError('refused', 'a backup volume requires the cluster key: set KVORUM_CLUSTER_KEY_FILE');

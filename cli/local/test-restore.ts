@@ -244,7 +244,7 @@ function printResult(result: TestResult): void {
 }
 
 async function end(code: number): Promise<never> {
-  if (child !== null && child.exitCode === null && child.signalCode === null) {
+  if (child?.exitCode === null && child.signalCode === null) {
     child.kill('SIGTERM');
     await once(child, 'close');
   }

@@ -28,6 +28,6 @@ async function send({ key, value, signal }: Job<string>): Promise<void> {
 }
 
 /** Placeholder for a request to the mail server. */
-function deliver(_mail: string, { signal }: { id: string; signal: AbortSignal }): Promise<void> {
-  return pause(100, undefined, { signal });
+function deliver(_mail: string, options: { id: string; signal: AbortSignal }): Promise<void> {
+  return pause(100, undefined, { signal: options.signal });
 }
