@@ -1,6 +1,7 @@
 /** Runs the CLI command and maps every outcome to an exit code. */
 import { CommanderError } from 'commander';
 import { KvorumError } from '../client/src/index.js';
+import { enforceTlsVerification } from '../platform/tls/enforce-verification.js';
 import { toCommandOutcome, exitCodes, type CommandOutcome } from './exit-codes.js';
 import { printNotice } from './output.js';
 import { createProgram } from './root-command.js';
@@ -13,6 +14,7 @@ export async function runCommandLine(): Promise<never> {
   process.on('uncaughtException', (error) => fail(error, true));
   // Ignore output errors such as a closed pipe or a full disk. The exit code still reports the result.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
+  for (const warning of enforceTlsVerification()) printNotice(`warning: ${warning}`);
   const program = createProgram(async (isWrite, work) => {
     try {
       exit(await work());

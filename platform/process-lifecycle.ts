@@ -13,6 +13,7 @@ import { configurationExitCode, readConfiguration } from './configuration/config
 import type { ProgramDescription } from './configuration/command-line.js';
 import type { Settings, SettingValues } from './configuration/setting.js';
 import type { Logger } from './logger.js';
+import { enforceTlsVerification } from './tls/enforce-verification.js';
 
 export const failureExitCode = 1;
 /**
@@ -32,7 +33,7 @@ export interface StartupSettings<S extends Settings> {
 
 /**
  * Reads this process's settings. Exits after printing --help, and exits with code 2 after printing all errors
- * if the settings are invalid.
+ * if the settings are invalid. Also calls {@link enforceTlsVerification}, and includes its warning.
  */
 export function readSettings<S extends Settings>(
   program: ProgramDescription,
@@ -52,7 +53,7 @@ export function readSettings<S extends Settings>(
   if (configuration.type === 'wrong') exitWithConfigErrors(program.name, configuration.problems);
   const problems = check(configuration.values);
   if (problems.length > 0) exitWithConfigErrors(program.name, problems);
-  return configuration;
+  return { ...configuration, warnings: [...configuration.warnings, ...enforceTlsVerification()] };
 }
 
 /** Prints the configuration errors and exits with code 2. */

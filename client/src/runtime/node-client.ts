@@ -66,7 +66,9 @@ function send(origin: Origin, ca: string, trust: Trust, request: HttpRequest, ha
   const { module, agent, host, port, isSecure } = origin;
   const { method, headers, body } = request;
   const path = origin.pathPrefix + request.target;
-  const sent = module.request({ agent, host, port, method, path, headers, ca: ca === '' ? undefined : ca });
+  const options = { agent, host, port, method, path, headers };
+  // A configured CA applies even with NODE_TLS_REJECT_UNAUTHORIZED=0.
+  const sent = module.request(ca === '' ? options : { ...options, ca, rejectUnauthorized: true });
   // On an established connection, a reset does not show whether the server has read the request. That
   // includes an idle connection that the server has just closed, so the outcome is then unknown.
   let isConnected = sent.reusedSocket;

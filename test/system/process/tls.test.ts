@@ -53,6 +53,26 @@ it('a cluster with TLS serves the CLI and clients that trust its CA, and rejects
   expect((await fetch(`${cluster.workerUrl(0)}/v1/kv/greeting`)).status).toBe(403);
 });
 
+it('NODE_TLS_REJECT_UNAUTHORIZED=0 does not disable verification in the CLI, the servers or a client with a CA', async () => {
+  const insecure = { NODE_TLS_REJECT_UNAUTHORIZED: '0' };
+  const cli = run([path.join(dist, 'cli/main.js'), 'get', 'absent'], insecure);
+  expect([cli.status, cli.stderr]).toEqual([3, expect.stringMatching(/is ignored[^]*not trusted/)]);
+
+  const moduleUrl = (file: string) => pathToFileURL(path.join(dist, file)).href;
+  // The worker and the operator read their settings before they open a connection.
+  const server = `
+    import { readSettings } from '${moduleUrl('platform/process-lifecycle.js')}';
+    console.log(readSettings({ name: 'server', description: '' }, {}, () => []).warnings);
+    await fetch('${url(0)}/livez').catch((error) => console.log(error.cause.code));`;
+  expect(run(['--eval', server], insecure).stdout).toMatch(/is ignored[^]*UNABLE_TO_VERIFY/);
+
+  const otherCa = path.join(cluster.directory, 'other-ca.crt');
+  writeFileSync(otherCa, createCa('Other', Date.now()).cert);
+  const client = `import { connect } from '${moduleUrl('client/src/index.js')}'; await connect().get('absent');`;
+  const rejected = run(['--eval', client], { ...insecure, KVORUM_CA: otherCa });
+  expect([rejected.status, rejected.stderr]).toEqual([1, expect.stringContaining('not trusted')]);
+});
+
 it('a cluster with TLS serves /v1/explain on every worker and reports HTTPS worker URLs', async () => {
   for (const worker of [0, 1, 2])
     await until('the view of the primary', async () => {
