@@ -86,7 +86,9 @@ function createLocalState(sources: StatusSources): LocalWorkerState {
  * Returns the health probes. Liveness requires only a responsive event loop, because losing the quorum must
  * not get a worker killed.
  */
-export function createWorkerProbes(sources: StatusSources): HealthProbes {
+export function createWorkerProbes(
+  sources: Pick<StatusSources, 'worker' | 'isLeaving' | 'isPolicyMissing' | 'tls'>,
+): HealthProbes {
   const { worker, isLeaving, isPolicyMissing, tls } = sources;
   return {
     live: () => null,

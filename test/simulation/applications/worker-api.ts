@@ -4,6 +4,7 @@ import { partitionOf } from '../../../core/ring/hash.js';
 import { LatencyHistory } from '../../../core/status-snapshot/latency-history.js';
 import { createApi, type Api } from '../../../node/rest/api.js';
 import type { KvBackend, WatchSink } from '../../../node/ports.js';
+import { createWorkerProbes } from '../../../node/telemetry/status/status-providers.js';
 import type { Logger } from '../../../platform/logger.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';
 import { formatVersion } from '../checkers/history.js';
@@ -38,7 +39,12 @@ export class WorkerApi {
         explain: notSimulated,
         activity: notSimulated,
       },
-      probes: { live: () => null, ready: () => null, started: () => null },
+      probes: createWorkerProbes({
+        worker,
+        isLeaving: () => false,
+        isPolicyMissing: () => false,
+        tls: { mode: 'none', isCertificateMissing: false },
+      }),
       isUnfit: () => worker.unfitReason() !== null,
       authorizer: world.access.authorizerOf(run),
       limits: world.profile.limits,
