@@ -31,7 +31,8 @@ const interruptedMessage = 'Restore interrupted. Run the same command to resume.
 /** How long a failure must persist before the restore is aborted. Read errors can be transient. */
 const failureTimeoutMs = 15_000;
 
-const { values, given } = readRestoreSettings();
+const { values, given, warnings } = readRestoreSettings();
+for (const warning of warnings) process.stderr.write(`kvorum: ${warning}\n`);
 setDecryptionKeyVariable(values.backupIdentity);
 const directory = path.resolve(values.dataDir);
 const data = await openDataDirectory();

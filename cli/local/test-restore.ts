@@ -76,9 +76,10 @@ const pollMs = 250;
 const requestTimeoutMs = 60_000;
 const maxOutputLength = 2_000;
 
-const { values } = readSettings(program, settings, ({ from }) =>
+const { values, warnings } = readSettings(program, settings, ({ from }) =>
   from === '' ? ['--from is required: specify the backup target'] : [],
 );
+for (const warning of warnings) process.stderr.write(`kvorum: ${warning}\n`);
 const scratchDirectory = createPrivateDirectory(values.scratch, 'kvorum-test-', []);
 const dataDir = path.join(scratchDirectory, 'store');
 let child: ChildProcess | null = null;

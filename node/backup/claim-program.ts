@@ -41,10 +41,11 @@ const program = {
 const shutdownDelayMs = 8_000;
 const rejectionLogIntervalMs = 10_000;
 
-const { values } = readSettings(program, settings, validateClusterKeySettings);
+const { values, warnings } = readSettings(program, settings, validateClusterKeySettings);
 const { folder, host, logLevel: level, logFormat: format } = values;
 const logger = createLogger({ level, format, fields: { name: 'volume' }, counts: createLogCounts() });
 exitOnUncaughtError(logger);
+for (const warning of warnings) logger.warn('setting ignored', { warning });
 // This process has no metrics endpoint, so it logs its counts.
 const rejections = new Map<string, number>();
 setInterval(() => {

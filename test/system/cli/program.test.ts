@@ -38,6 +38,15 @@ describe('the kvorum CLI', () => {
     expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining(message) });
   });
 
+  it('warns about a misspelled variable of restore-cluster', () => {
+    const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-restore-'));
+    const args = [program, 'restore-cluster', '--from', 'absent', '--data-dir', 'new'];
+    const env = { KVORUM_ATT: '2020-01-01T00:00:00Z' };
+    const { stderr } = spawnSync(process.execPath, args, { cwd: directory, env, encoding: 'utf8' });
+    rmSync(directory, { recursive: true });
+    expect(stderr).toContain('KVORUM_ATT is not a known setting');
+  });
+
   it('`help restore-cluster` lists the options of the command', async () => {
     expect((await kvorum(['help', 'restore-cluster'])).stdout.toString()).toContain('--data-dir <DIR>');
   });
