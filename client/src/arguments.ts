@@ -3,7 +3,7 @@ import { invalidRequestError } from './errors.js';
 
 /** Explains why an option or a row with `owner` is rejected, and names the alternatives. */
 export const ownerUnsupported =
-  'dependent keys ("owner") are not supported; give each key a TTL, or use lease() in the TypeScript client';
+  'dependent keys ("owner") are not supported; give each key a TTL, or use lease() in the client';
 
 const isString = (value: unknown) => typeof value === 'string';
 const isNumber = (value: unknown) => typeof value === 'number' && !Number.isNaN(value);

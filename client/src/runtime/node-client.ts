@@ -66,9 +66,7 @@ function send(origin: Origin, ca: string, trust: Trust, request: HttpRequest, ha
   const { module, agent, host, port, isSecure } = origin;
   const { method, headers, body } = request;
   const path = origin.pathPrefix + request.target;
-  const options = { agent, host, port, method, path, headers };
-  // A configured CA applies even with NODE_TLS_REJECT_UNAUTHORIZED=0.
-  const sent = module.request(ca === '' ? options : { ...options, ca, rejectUnauthorized: true });
+  const sent = module.request({ agent, host, port, method, path, headers, ca: ca === '' ? undefined : ca });
   // On an established connection, a reset does not show whether the server has read the request. That
   // includes an idle connection that the server has just closed, so the outcome is then unknown.
   let isConnected = sent.reusedSocket;
@@ -104,8 +102,9 @@ function parseOrigin(endpoint: string): Origin {
   const isSecure = protocol === 'https:';
   const module = nodeModule(isSecure ? 'node:https' : 'node:http');
   if (module === undefined) throw new Error('The runtime does not provide node:http');
-  const agent =
-    agents.get(module) ?? new module.Agent({ keepAlive: true, timeout: idleTimeoutMs, lookup: sharedLookup });
+  // Certificates are verified even with NODE_TLS_REJECT_UNAUTHORIZED=0.
+  const options = { keepAlive: true, timeout: idleTimeoutMs, lookup: sharedLookup, rejectUnauthorized: true };
+  const agent = agents.get(module) ?? new module.Agent(options);
   agents.set(module, agent);
   const host = hostname.replace(/^\[|\]$/g, '');
   return { module, agent, isSecure, host, port, pathPrefix: pathname.replace(/\/$/, '') };

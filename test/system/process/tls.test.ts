@@ -53,7 +53,7 @@ it('a cluster with TLS serves the CLI and clients that trust its CA, and rejects
   expect((await fetch(`${cluster.workerUrl(0)}/v1/kv/greeting`)).status).toBe(403);
 });
 
-it('NODE_TLS_REJECT_UNAUTHORIZED=0 does not disable verification in the CLI, the servers or a client with a CA', () => {
+it('NODE_TLS_REJECT_UNAUTHORIZED=0 does not disable verification in the CLI, the servers or the client', () => {
   const insecure = { NODE_TLS_REJECT_UNAUTHORIZED: '0' };
   const cli = run([path.join(dist, 'cli/main.js'), 'get', 'absent'], insecure);
   expect([cli.status, cli.stderr]).toEqual([3, expect.stringMatching(/is ignored[^]*not trusted/)]);
