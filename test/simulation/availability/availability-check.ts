@@ -52,10 +52,6 @@ export class AvailabilityCheck {
     earlier?.begin();
     await this.pass(warmUpMs);
     if (chosen.ending === 'rebuild') await this.waitFor('rebuild', () => earlier?.difference());
-    if (chosen.controlPlane === 'outage')
-      await this.waitFor('reservation', () =>
-        (this.controller.status().ringStore?.reservedEpochs ?? 0) > 0 ? undefined : 'no epochs are reserved',
-      );
     const healthy = this.partitions().flatMap((record, index) => (fault.sparesQuorum(record) ? [index] : []));
     const options = this.probeOptions(healthy);
     const tasks = [world.applications.spawn('probe', ({ fetch }) => this.probe(present(fetch), options))];
@@ -64,6 +60,7 @@ export class AvailabilityCheck {
     let unfinished: string | undefined = 'a probe has not returned';
     void Promise.all(tasks).then(() => (unfinished = undefined));
     await this.pass(this.random.between(500, 500 + backupEveryMs));
+    if (chosen.controlPlane === 'outage') await this.awaitReservation();
     world.ringStore.setUnreachable(chosen.controlPlane === 'outage');
     await this.hold(healthy);
     world.ringStore.setUnreachable(false);
@@ -192,6 +189,17 @@ export class AvailabilityCheck {
       const { state, suspect = state } = present(workers.find(({ id }) => id === node.id));
       if (suspect !== this.reportOf(node)) this.fail('diagnosis', `the status of ${node.id} is ${suspect}`);
     }
+  }
+
+  /** Waits until every partition can fail over without the ring store, which is guaranteed only from then on. */
+  private async awaitReservation(): Promise<void> {
+    await this.waitFor('reservation', () => {
+      // The status does not count the partitions that have a pending attempt.
+      if (this.partitions().some(({ attempt, epoch }) => attempt > epoch)) return 'an attempt is pending';
+      return (this.controller.status().ringStore?.reservedEpochs ?? 0) > 0
+        ? undefined
+        : 'no epochs are reserved';
+    });
   }
 
   private async awaitRebuild(): Promise<void> {
