@@ -24,7 +24,7 @@ it('a test restore copies a backup from a PVC to a local directory', async () =>
   const { source } = logged;
   const keyFile = path.join(source.directory, 'cluster.key');
   writeFileSync(keyFile, generateClusterKey());
-  const env = { ...process.env, KVORUM_CLUSTER_KEY_FILE: keyFile };
+  const env = { KVORUM_CLUSTER_KEY_FILE: keyFile };
   const listening = ['--host', '127.0.0.1', '--port', '0', '--log-format', 'json'];
   const volume = spawn(process.execPath, [server, '--folder', source.target.description, ...listening], {
     stdio: ['ignore', 'pipe', 'inherit'],
