@@ -11,10 +11,7 @@ import { createBudget } from '../../support/memory-budget.js';
 let api: RunningApi;
 
 beforeEach(async () => {
-  api = await new RunningApi(
-    {},
-    { httpLimits: { lingerMs: 100 }, memory: createBudget({ requests: 300_000 }) },
-  ).start();
+  api = await new RunningApi({}, { httpLimits: { lingerMs: 100 } }).start();
 });
 afterEach(() => api.stop());
 
@@ -152,6 +149,13 @@ describe('a single HTTP connection', () => {
 });
 
 describe('concurrent HTTP connections', () => {
+  beforeEach(async () => {
+    // With a stopped clock, no input waits for a time slice. It would count toward this very small pool.
+    await api.stop();
+    const memory = createBudget({ requests: 300_000 });
+    api = await new RunningApi({}, { clock: new ManualTimers(), memory }).start();
+  });
+
   it('get 429 for a new upload while unfinished uploads use all the memory reserved for request bodies', async () => {
     const slow = api.connect();
     slow.send(put('/v1/kv/slow', 'x'.repeat(150_000)).slice(0, -10));
@@ -177,10 +181,6 @@ describe('concurrent HTTP connections', () => {
   });
 
   it('can upload a body as large as the memory for request bodies next to a small upload', async () => {
-    // With a stopped clock, no input waits for a time slice. It would count toward this very small pool.
-    await api.stop();
-    const memory = createBudget({ requests: 300_000 });
-    api = await new RunningApi({}, { clock: new ManualTimers(), memory }).start();
     const { connection, serverSocket } = await api.accept();
     const partial = put('/v1/kv/slow', 'x'.repeat(1_000)).slice(0, -10);
     connection.send(partial);
