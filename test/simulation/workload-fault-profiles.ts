@@ -76,8 +76,9 @@ export const workloadFaultProfiles: Partial<Record<MutationName, FaultProfile>> 
     run(profile, { watcher: 8, register: 3 }, busy);
     Object.assign(profile, { workers: 3, chaosMs: 4_000 });
   },
+  // The readiness probe would also move the watchers away, but only from a worker without any quorum.
   'watch-needs-quorum': (profile) => {
-    run(profile, { watcher: 10, register: 1 }, { pauseMs: 500 });
+    run(profile, { watcher: 10, register: 1 }, { pauseMs: 500, isAlwaysReady: true });
     profile.lasting = 'cutOff';
   },
   'retry-budget-refills': (profile) =>

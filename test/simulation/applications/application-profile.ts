@@ -14,6 +14,8 @@ export interface ApplicationProfile extends Mix {
   proxyOutageMs: number;
   /** Whether all workers restart while a TTL runs in an idle partition. */
   restartsWhenIdle: boolean;
+  /** Whether workers pass their readiness probe regardless of faults, so that clients do not avoid them. */
+  isAlwaysReady?: boolean;
   /** The longest event loop iteration of a busy worker; 0 if deferred work runs without interruption. */
   iterationMsMax: number;
   /** Upper bounds for each page of a listing, export or range delete. */

@@ -29,6 +29,12 @@ export class WorkerApi {
     const notSimulated = () => {
       throw new Error('the status endpoints are not simulated');
     };
+    const probes = createWorkerProbes({
+      worker,
+      isLeaving: () => false,
+      isPolicyMissing: () => false,
+      tls: { mode: 'none', isCertificateMissing: false },
+    });
     this.api = createApi({
       workerId: name,
       store: this.store(),
@@ -39,12 +45,7 @@ export class WorkerApi {
         explain: notSimulated,
         activity: notSimulated,
       },
-      probes: createWorkerProbes({
-        worker,
-        isLeaving: () => false,
-        isPolicyMissing: () => false,
-        tls: { mode: 'none', isCertificateMissing: false },
-      }),
+      probes: world.profile.applications.isAlwaysReady === true ? { ...probes, ready: () => null } : probes,
       isUnfit: () => worker.unfitReason() !== null,
       authorizer: world.access.authorizerOf(run),
       limits: world.profile.limits,
