@@ -42,4 +42,4 @@ export function storedValueToJson(row: Pick<Row, 'value' | 'contentType'>, versi
 
 /** Explains why a parameter or a field named `owner` is rejected, and names the alternatives. */
 export const ownerUnsupported =
-  'dependent keys ("owner") are not supported; give each key a TTL, or use lease() in the client';
+  'dependent keys ("owner") are not supported; give each key a TTL, or use lease() in the TypeScript client';
