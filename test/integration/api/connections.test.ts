@@ -306,7 +306,9 @@ describe('HTTP clients that are slow or idle', () => {
 
   it('receive a response that exceeds the response buffer if the buffer is empty', async () => {
     await api.stop();
-    api = await new RunningApi({}, { memory: createBudget({ requests: 16_000 }) }).start();
+    // The clock is stopped, because input that waits for a time slice would count toward this very small pool.
+    const memory = createBudget({ requests: 16_000 });
+    api = await new RunningApi({}, { clock: new ManualTimers(), memory }).start();
     await api.put('large', 'v'.repeat(20_000));
     expect(await (await api.fetch('/v1/kv/large')).text()).toHaveLength(20_000);
   });

@@ -69,8 +69,10 @@ it('NODE_TLS_REJECT_UNAUTHORIZED=0 does not disable verification in the CLI, the
   const otherCa = path.join(cluster.directory, 'other-ca.crt');
   writeFileSync(otherCa, createCa('Other', Date.now()).cert);
   const client = `import { connect } from '${moduleUrl('client/src/index.js')}'; await connect().get('absent');`;
-  const rejected = run(['--eval', client], { ...insecure, KVORUM_CA: otherCa });
-  expect([rejected.status, rejected.stderr]).toEqual([1, expect.stringContaining('not trusted')]);
+  for (const environment of [insecure, { ...insecure, KVORUM_CA: otherCa }]) {
+    const rejected = run(['--eval', client], environment);
+    expect([rejected.status, rejected.stderr]).toEqual([1, expect.stringContaining('not trusted')]);
+  }
 });
 
 it('a cluster with TLS serves /v1/explain on every worker and reports HTTPS worker URLs', async () => {
