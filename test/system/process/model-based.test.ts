@@ -2,7 +2,7 @@
  * Model-based test of the HTTP API: random sequences of requests must have the same outcomes on a real cluster
  * as in the reference model. Several sequences run concurrently, on disjoint keys in shared partitions.
  *
- * `KVORUM_MODEL_RUNS` sets the number of sequences, and `KVORUM_TEST_SEED` the seed.
+ * `KVORUM_MODEL_RUNS` sets the number of sequences per round, and `KVORUM_TEST_SEED` the seed.
  */
 import { beforeAll, expect, it } from '@jest/globals';
 import * as fc from 'fast-check';
@@ -14,7 +14,11 @@ import { sequences } from './model/steps.js';
 const runs = Number(process.env.KVORUM_MODEL_RUNS ?? 64);
 const seed = Number(process.env.KVORUM_TEST_SEED ?? 1);
 const lanes = 8;
-const timeoutMs = 180_000 + runs * 4_000;
+/** One round can miss a rare outcome by chance, so further rounds run until every required one has occurred. */
+const maxRounds = 10;
+const roundTimeoutMs = 120_000 + runs * 4_000;
+/** Guards against generators that produce only invalid requests, or only valid ones. */
+const requiredOutcomes = Object.keys(routes).flatMap((name) => [`${name} succeeded`, `${name} 400`]);
 
 let cluster: SharedCluster;
 
@@ -25,9 +29,9 @@ beforeAll(async () => {
 it(
   'random HTTP requests have the same outcomes on a real cluster as in the reference model',
   async () => {
-    const seen = new Set<string>();
+    const missing = new Set(requiredOutcomes);
     const observe = ({ operation }: Request, { status }: Outcome) =>
-      void seen.add(`${operation} ${status < 300 ? 'succeeded' : status}`);
+      void missing.delete(`${operation} ${status < 300 ? 'succeeded' : status}`);
     let started = 0;
     const property = fc.property(sequences, (steps) =>
       runSequence(cluster.urls, `${cluster.prefix}s${(started += 1)}:`, steps, observe),
@@ -38,18 +42,18 @@ it(
         fc.unbiased(),
         fc.defaultReporter({ includeErrorInReport: true }),
         // Report the smallest counterexample so far before Jest times out.
-        fc.interruptAfterTimeLimit(timeoutMs - 60_000, { failOnInterrupt: true }),
+        fc.interruptAfterTimeLimit(roundTimeoutMs, { failOnInterrupt: true }),
       ],
     };
-    const results = await Promise.allSettled(
-      Array.from({ length: lanes }, (_, lane) =>
-        fc.assert(property, { ...options, seed: seed * lanes + lane }),
-      ),
-    );
-    for (const result of results) if (result.status === 'rejected') throw result.reason;
-    // Guards against generators that produce only invalid requests, or only valid ones.
-    const required = Object.keys(routes).flatMap((name) => [`${name} succeeded`, `${name} 400`]);
-    expect(required.filter((outcome) => !seen.has(outcome))).toEqual([]);
+    for (let round = 0; round < maxRounds && missing.size > 0; round += 1) {
+      const results = await Promise.allSettled(
+        Array.from({ length: lanes }, (_, lane) =>
+          fc.assert(property, { ...options, seed: (seed + round) * lanes + lane }),
+        ),
+      );
+      for (const result of results) if (result.status === 'rejected') throw result.reason;
+    }
+    expect([...missing]).toEqual([]);
   },
-  timeoutMs,
+  maxRounds * roundTimeoutMs + 60_000,
 );
