@@ -5,7 +5,12 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { VerifiedBackup } from '../../backup/index.js';
-import { AccessError, InvalidRequestError, UnavailableError } from '../../client/src/index.js';
+import {
+  AccessError,
+  InvalidRequestError,
+  UnavailableError,
+  UnknownOutcomeError,
+} from '../../client/src/index.js';
 import { createWriteAccessProof } from '../../platform/access/write-access-challenge.js';
 import {
   checkNoInlinePrivateKey,
@@ -145,6 +150,11 @@ function credentialsFor(controller: string, options: ConnectionOptions): Record<
   return { Authorization: `Bearer ${token}` };
 }
 
+/**
+ * Polls the controller until the backup has ended, and returns its final progress.
+ *
+ * @throws UnknownOutcomeError if the controller stays unreachable, or has restarted and does not know the backup.
+ */
 async function waitForBackup(controller: string, started: BackupProgress): Promise<BackupProgress> {
   let progress = started;
   let lastResponseAt = performance.now();
@@ -154,9 +164,11 @@ async function waitForBackup(controller: string, started: BackupProgress): Promi
       progress = await requestController<BackupProgress>(`${controller}${backupsPath}/${started.id}`);
       lastResponseAt = performance.now();
       printProgress(progress);
-    } catch (error) {
-      if (!(error instanceof UnavailableError) || performance.now() - lastResponseAt > unreachableTimeoutMs)
-        throw error;
+    } catch (cause) {
+      if (cause instanceof UnavailableError && performance.now() - lastResponseAt <= unreachableTimeoutMs)
+        continue;
+      const message = `backup ${started.id} may not have completed; run the command again. ${(cause as Error).message}`;
+      throw new UnknownOutcomeError(message, { code: 'no-backup-result', applied: 'unknown', cause });
     }
   }
   return progress;
