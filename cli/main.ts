@@ -2,6 +2,7 @@
 /**
  * Entry point of the `kvorum` CLI. Dispatches to the client commands, or to the launcher for local clusters.
  */
+import { clearConnectionVariables } from './connection/connection-variables.js';
 
 /**
  * Commands handled by the launcher. They have their own options and exit codes, and no connection options.
@@ -16,10 +17,7 @@ const launch = launchers.get(process.argv[2] ?? '');
 
 if (launch !== undefined) {
   process.argv.splice(2, 1);
-  delete process.env.KVORUM_URL;
-  delete process.env.KVORUM_TOKEN;
-  delete process.env.KVORUM_TOKEN_FILE;
-  delete process.env.KVORUM_CA;
+  clearConnectionVariables();
   await launch();
 } else {
   const { runCommandLine } = await import('./command-line.js');

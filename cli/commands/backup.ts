@@ -27,6 +27,7 @@ import {
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeData, writeJson, writeResult } from '../output.js';
 import { resolveEndpoints, readToken, type ConnectionOptions } from '../connection/connection-options.js';
+import { clearConnectionVariables } from '../connection/connection-variables.js';
 import { selectKubeCluster, type KubeOptions } from '../connection/kube-options.js';
 import {
   createWaitTimeoutOption,
@@ -284,6 +285,7 @@ async function runTestRestore(location: string, options: VerifyBackupOptions): P
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `--${name}=${value}`);
   const command = [process.execPath, testProgram, ...selection, ...(output === 'json' ? ['--json'] : [])];
+  clearConnectionVariables();
   return (await runSubprocess(command, { environment: {} })).code;
 }
 

@@ -11,10 +11,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, copyFileSync, existsSync, openSync, renameSync, statSync, truncateSync } from 'node:fs';
 import path from 'node:path';
-import {
-  backupCredentialsVariable,
-  decryptionKeyVariable,
-} from '../../platform/configuration/backup-decryption-key-setting.js';
+import { backupSecretVariables } from '../../platform/configuration/backup-decryption-key-setting.js';
 import { configurationExitCode } from '../../platform/configuration/configuration.js';
 import { restartExitCode } from '../../platform/process-lifecycle.js';
 import { environmentPrefix } from '../../platform/configuration/setting-name.js';
@@ -30,7 +27,6 @@ export interface ManagedProcessOptions {
 
 /** A log file is rotated when it exceeds this size. One previous file is kept. */
 const maxLogBytes = 16 * 1024 * 1024;
-const secrets: ReadonlySet<string> = new Set([backupCredentialsVariable, decryptionKeyVariable]);
 const logCheckMs = 60_000;
 const root = path.resolve(import.meta.dirname, '../..');
 
@@ -180,7 +176,7 @@ function isTooLarge(file: string): boolean {
  * which must not be passed as arguments because all users of the host can see those.
  */
 export function childEnvironment(role: PlannedProcess['role']): NodeJS.ProcessEnv {
-  const isSecret = (name: string) => role === 'worker' && secrets.has(name);
+  const isSecret = (name: string) => role === 'worker' && backupSecretVariables.includes(name);
   const isInherited = (name: string) => isSecret(name) || !name.startsWith(environmentPrefix);
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => isInherited(name)));
 }

@@ -11,6 +11,9 @@ export const decryptionKeyVariable = 'KVORUM_BACKUP_IDENTITY';
 /** Environment variable with the directory of the bucket credentials. See `backup/targets/s3-target.ts`. */
 export const backupCredentialsVariable = 'KVORUM_BACKUP_CREDENTIALS';
 
+/** The variables that the backup code reads directly, in any program that opens a backup target. */
+export const backupSecretVariables: readonly string[] = [backupCredentialsVariable, decryptionKeyVariable];
+
 export const backupDecryptionKeySetting = {
   backupIdentity: stringSetting({
     description: 'file with the age private key that decrypts backups',

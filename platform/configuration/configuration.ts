@@ -6,6 +6,7 @@
  * All errors are reported together, each with the source of the invalid value.
  */
 import { parse as parseYaml } from 'yaml';
+import { backupSecretVariables } from './backup-decryption-key-setting.js';
 import { parseCommandLine, type ProgramDescription } from './command-line.js';
 import { environmentVariableName, environmentPrefix, configFileKeys, flagName } from './setting-name.js';
 import { SettingError, type Settings, type SettingValues } from './setting.js';
@@ -165,7 +166,7 @@ function readEnvironmentInto(
 ): void {
   merge(sources, settings, (name) => environment[environmentVariableName(name)], environmentVariableName);
   const knownNames = ['config', ...Object.keys(settings).flatMap(configFileKeys)];
-  const known = new Set(knownNames.map(environmentVariableName));
+  const known = new Set([...knownNames.map(environmentVariableName), ...backupSecretVariables]);
   // Most unknown variables cause only a warning: they may belong to another Kvorum process, and Kubernetes
   // injects variables for Services.
   for (const name of Object.keys(environment)) {

@@ -38,13 +38,18 @@ describe('the kvorum CLI', () => {
     expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining(message) });
   });
 
-  it('warns about a misspelled variable of restore-cluster', () => {
-    const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-restore-'));
-    const args = [program, 'restore-cluster', '--from', 'absent', '--data-dir', 'new'];
-    const env = { KVORUM_ATT: '2020-01-01T00:00:00Z' };
-    const { stderr } = spawnSync(process.execPath, args, { cwd: directory, env, encoding: 'utf8' });
+  it.each([
+    'restore-cluster --from absent --data-dir new',
+    'verify . --restore',
+    'start --data-dir /dev/null/data',
+  ])('`%s` warns only about the variables that no command reads', (words) => {
+    const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-variables-'));
+    const names = ['URL', 'TOKEN', 'TOKEN_FILE', 'CA', 'BACKUP_IDENTITY', 'BACKUP_CREDENTIALS', 'ATT'];
+    const env = Object.fromEntries(names.map((name) => [`KVORUM_${name}`, 'absent']));
+    const options = { cwd: directory, env, encoding: 'utf8', timeout: 60_000 } as const;
+    const { stderr } = spawnSync(process.execPath, [program, ...words.split(' ')], options);
     rmSync(directory, { recursive: true });
-    expect(stderr).toContain('KVORUM_ATT is not a known setting');
+    expect(stderr.match(/\w+(?= is not a known setting)/g)).toEqual(['KVORUM_ATT']);
   });
 
   it('`help restore-cluster` lists the options of the command', async () => {
