@@ -69,8 +69,10 @@ const testProgram = path.resolve(import.meta.dirname, '../local/test-restore.js'
 async function backup(options: BackupCommandOptions): Promise<CommandOutcome> {
   if (options.kube === true) return backupOnKubernetes(options);
   const controller = await findController(options);
-  if (controller === null)
-    throw new UsageError('cannot determine the controller URL from the workers; specify --controller');
+  if (controller === null) {
+    printNotice('cannot reach the controller through the workers; retry, or specify --controller');
+    return 'notApplied';
+  }
   const started = await startBackup(controller, options);
   const completed = await waitForBackup(controller, started);
   const { id, phase, reason, recoveryPointMs, bytes } = completed;
@@ -100,9 +102,9 @@ async function backupOnKubernetes(options: BackupCommandOptions): Promise<Comman
   return createBackup(cluster, options);
 }
 
-/** Returns the backup target configured with `start --backup-target`, or null if there is none. */
-export async function defaultBackupTarget(controller: string): Promise<string | null> {
-  return (await requestController<{ target: string | null }>(controller + backupsPath)).target;
+/** Returns the backup target configured with `start --backup-target`, or a null `target` if there is none. */
+export function fetchBackupSettings(controller: string): Promise<{ target: string | null }> {
+  return requestController(controller + backupsPath);
 }
 
 /** Returns the ID of the running cluster, or '' if its controller is unknown or does not respond. */

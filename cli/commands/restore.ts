@@ -6,10 +6,10 @@
 import { tmpdir } from 'node:os';
 import { Option, type Command } from 'commander';
 import type { KeyRestoreTotals } from '../../backup/index.js';
-import { importKeys, KvorumError, UnknownOutcomeError } from '../../client/src/index.js';
+import { importKeys, KvorumError, UnavailableError, UnknownOutcomeError } from '../../client/src/index.js';
 import { createPrivateDirectory } from '../../platform/private-directory.js';
 import { formatRestoreSummary } from '../../platform/restore-summary.js';
-import { runningClusterId, defaultBackupTarget, configureDecryptionKey } from './backup.js';
+import { runningClusterId, fetchBackupSettings, configureDecryptionKey } from './backup.js';
 import { findController, isLoopbackUrl } from '../connection/controller-discovery.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { printNotice, writeJson } from '../output.js';
@@ -110,12 +110,17 @@ async function restoreKeys(prefix: string, options: RestoreKeysOptions): Promise
  *
  * @throws UsageError if no location is found, or if it is a directory and the controller runs on another
  *   host.
+ * @throws UnavailableError if the controller does not respond.
  */
 async function findBackupTarget(options: RestoreKeysOptions): Promise<string> {
   const controller = await findController(options);
-  const target = controller === null ? null : await defaultBackupTarget(controller).catch(() => null);
-  const isLocal = controller !== null && isLoopbackUrl(new URL(controller));
-  if (target !== null && (isLocal || target.startsWith('s3://'))) return target;
+  const settings = controller === null ? null : await fetchBackupSettings(controller).catch(() => null);
+  if (controller === null || settings === null) {
+    const message = 'cannot reach the controller to find the backup target; retry, or specify --from';
+    throw new UnavailableError(message, { code: 'no-response', applied: 'nothing' });
+  }
+  const { target } = settings;
+  if (target !== null && (isLoopbackUrl(new URL(controller)) || target.startsWith('s3://'))) return target;
   throw new UsageError('specify the backup target with --from DIR or --from s3://BUCKET/PREFIX');
 }
 

@@ -1,4 +1,4 @@
-/** `kvorum backup` when the controller has started a backup but cannot report its result. */
+/** The exit codes of the backup commands when the controller restarts or is down. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -19,5 +19,21 @@ it('reports an unknown outcome if a restarted controller does not know the backu
   expect({ code, stderr }).toEqual({
     code: 5,
     stderr: expect.stringContaining(`backup ${running.id} may not have completed`),
+  });
+});
+
+it.each(['backup', 'restore prefix/'])('`%s` exits with 3 while the controller is down', async (words) => {
+  // The only server is a worker that reports a controller on a closed port.
+  const worker = createServer((_request, response) => {
+    response.end(JSON.stringify({ livePage: 'http://127.0.0.1:2' }));
+  });
+  await once(worker.listen(0, '127.0.0.1'), 'listening');
+  const environment = { KVORUM_URL: `http://127.0.0.1:${(worker.address() as AddressInfo).port}` };
+
+  const { code, stderr } = await kvorum(words.split(' '), { environment }).finally(() => worker.close());
+
+  expect({ code, stderr }).toEqual({
+    code: 3,
+    stderr: expect.stringContaining('cannot reach the controller'),
   });
 });
