@@ -125,6 +125,11 @@ export class LogStore implements ReplicationLogStore {
     this.scheduleShrink(options.vacuumDelayMs);
   }
 
+  /** Waits until both threads have started. See {@link StorageThread.started}. */
+  async waitForThreads(): Promise<void> {
+    await Promise.all([this.writer.started, this.reader.started]);
+  }
+
   /**
    * Opens and recovers the store, and returns its contents. This is synchronous and blocks the event loop
    * until it is done.

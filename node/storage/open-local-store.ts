@@ -147,6 +147,7 @@ async function openOnce(
     const opened = LogStore.open({ ...options, ...shared, paths, afterTurn, walBytes });
     log = opened.log;
     const table = await TableStore.open({ ...options, ...shared, path: paths.table, endOfTurn });
+    await log.waitForThreads();
     let closing: Promise<void> | null = null;
     const close = () => (closing ??= closeStore(storeDirectory, opened.log, table));
     const space = () => ({ ...fileUsage(opened.log, table), isWalOversized: isWalOversized(paths.table) });

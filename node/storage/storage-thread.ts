@@ -35,6 +35,9 @@ export interface ThreadFailure {
   message: string;
 }
 
+/** The first message of a thread that uses {@link serveThreadRequests}. */
+const startedMessage = { type: 'started' } as const;
+
 export function toThreadFailure(error: unknown): ThreadFailure {
   const name = error instanceof Error ? error.name : 'Error';
   const detail =
@@ -44,6 +47,7 @@ export function toThreadFailure(error: unknown): ThreadFailure {
 
 /** Handles the requests of the calling storage thread. After an error, the thread reports it and exits. */
 export function serveThreadRequests(handle: (request: never) => void): void {
+  parentPort?.postMessage(startedMessage);
   parentPort?.on('message', (request) => {
     try {
       handle(request as never);
@@ -62,6 +66,11 @@ function failureError({ name, message }: ThreadFailure): Error {
 }
 
 export class StorageThread<Request, Reply extends { type: string }> {
+  /**
+   * Resolves when the thread has sent its first message or has exited. Until then, neither the thread nor the
+   * process may be stopped: better-sqlite3 aborts the process if a thread is stopped while it loads the addon.
+   */
+  readonly started: Promise<unknown>;
   private readonly thread: Worker;
   private ended = false;
 
@@ -81,13 +90,14 @@ export class StorageThread<Request, Reply extends { type: string }> {
     // `resourceLimits`. Changing the flag does not affect a heap that already exists.
     setFlagsFromString(`--max-semi-space-size=${semiSpaceMebibytes}`);
     this.thread = new Worker(new URL(file, import.meta.url), data);
+    this.started = new Promise((resolve) => this.thread.once('message', resolve).once('exit', resolve));
     const fail = (error: Error) => {
       if (this.ended) return;
       this.ended = true;
       onFailure(error);
     };
     this.thread.on('message', (message: Reply | ThreadFailure) => {
-      if (this.ended) return;
+      if (this.ended || message.type === startedMessage.type) return;
       if (message.type === 'failure') fail(failureError(message as ThreadFailure));
       else onReply(message as Reply);
     });
@@ -104,6 +114,7 @@ export class StorageThread<Request, Reply extends { type: string }> {
   /** Terminates the thread. Call it after the last response has arrived. */
   async end(): Promise<void> {
     this.ended = true;
+    await this.started;
     await this.thread.terminate();
   }
 }
