@@ -146,8 +146,9 @@ async function openOnce(
     };
     const opened = LogStore.open({ ...options, ...shared, paths, afterTurn, walBytes });
     log = opened.log;
-    const table = await TableStore.open({ ...options, ...shared, path: paths.table, endOfTurn });
+    // Open the table last: it can report corruption at once, and the caller must have the store by then.
     await log.waitForThreads();
+    const table = await TableStore.open({ ...options, ...shared, path: paths.table, endOfTurn });
     let closing: Promise<void> | null = null;
     const close = () => (closing ??= closeStore(storeDirectory, opened.log, table));
     const space = () => ({ ...fileUsage(opened.log, table), isWalOversized: isWalOversized(paths.table) });
