@@ -181,6 +181,12 @@ async function runLocally(configuration: ControllerConfiguration, logger: Logger
     connections.close();
   });
   shutDownOnSignals(shutdown, listener);
+  process.on('message', (message) => {
+    // A shutdown that a signal has begun may precede the last writes, so it is not confirmed to the launcher.
+    if (message !== 'stop-all' || shutdown.isStopping) return;
+    process.send?.('stopping', () => undefined);
+    void shutdown.stop('the cluster is stopping', 0);
+  });
 }
 
 function localStatusSource(controller: Controller, connections: TcpWorkerConnections): StatusSource {

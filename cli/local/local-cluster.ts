@@ -16,7 +16,8 @@ const steadyPollMs = 2_000;
  */
 const syncWaitMs = 3_000;
 const stopTimeoutMs = 30_000;
-const closeApiTimeoutMs = 5_000;
+/** Exceeds the ten seconds that a worker gives its requests to finish. */
+const closeApiTimeoutMs = 15_000;
 
 export class LocalCluster {
   private readonly processes: ManagedProcess[];
@@ -64,7 +65,8 @@ export class LocalCluster {
    * Stops the cluster gracefully. The workers finish their requests in progress. The controller exits before
    * the workers, because it would treat their exit as a failure.
    *
-   * @returns Whether the controller completed its shutdown, which includes any final restore point.
+   * @returns Whether the controller began its shutdown after the last acknowledged write, and completed it. The
+   *   shutdown includes any final restore point.
    */
   async stop(): Promise<boolean> {
     this.stopping = true;
@@ -74,9 +76,9 @@ export class LocalCluster {
     // Stop clients first, so that the controller's final restore point includes every acknowledged write.
     await Promise.all(withRole('worker').map((worker) => worker.closeApi(closeApiTimeoutMs)));
     const [isComplete = false] = await Promise.all(
-      withRole('controller').map((controller) => controller.stop(stopTimeoutMs, false)),
+      withRole('controller').map((controller) => controller.stop(stopTimeoutMs)),
     );
-    await Promise.all(withRole('worker').map((worker) => worker.stop(stopTimeoutMs, true)));
+    await Promise.all(withRole('worker').map((worker) => worker.stop(stopTimeoutMs)));
     this.display.end();
     return isComplete;
   }

@@ -7,6 +7,7 @@ import path from 'node:path';
 import { validateLauncherSettings, readLauncherConfiguration, type LauncherSettingValues } from './config.js';
 import { DataDirectory } from './data-directory.js';
 import { createStatusDisplay } from './status-display.js';
+import { stopOnInterrupt } from './interrupts.js';
 import { LocalCluster } from './local-cluster.js';
 import { ensureLocalCertificate } from './local-certificate.js';
 import { checkPortsFree } from './port-check.js';
@@ -15,7 +16,7 @@ import { formatFullyReplicatedNotice, formatWelcomeMessage } from './welcome-mes
 import { setDecryptionKeyVariable } from '../../platform/configuration/backup-decryption-key-setting.js';
 import { configurationExitCode } from '../../platform/configuration/configuration.js';
 import { effectiveTlsMode } from '../../platform/configuration/tls-settings.js';
-import { failureExitCode, stopOnSighup } from '../../platform/process-lifecycle.js';
+import { failureExitCode } from '../../platform/process-lifecycle.js';
 import type { CertificateFiles } from '../../platform/tls/server-certificate.js';
 import { StartupError } from '../../platform/startup-error.js';
 
@@ -56,8 +57,7 @@ const cluster = new LocalCluster(planned, { restart, restartDelayMs }, createSta
 });
 // If this process exits in any other way, its children exit too, because their IPC channel closes.
 let stoppingSince: number | null = null;
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => stop(signal));
-stopOnSighup(() => stop('SIGHUP'));
+stopOnInterrupt(stop);
 cluster.start();
 
 function openDataDirectory({ workers, partitions, replicationFactor }: LauncherSettingValues): DataDirectory {
@@ -97,7 +97,7 @@ function stop(signal: string): void {
       process.stdout.write('stopped\n');
       if (isComplete || values.backupTarget === '' || values.logArchiveRetentionMs === 0) process.exit(0);
       process.stderr.write(
-        'kvorum: no final restore point was written, so the backup may lack the latest writes. ' +
+        'kvorum: the final restore point is missing or premature, so the backup may lack the latest writes. ' +
           `They remain in ${directory}. See ${data.logFile('controller')}.\n`,
       );
       process.exit(failureExitCode);

@@ -34,6 +34,8 @@ export class ManagedProcess {
   state: ProcessState = 'stopped';
   /** Description of how the process last exited; '' if it has never exited. */
   exitDescription = '';
+  /** Number of times that the process has exited. */
+  exitCount = 0;
   private child: ChildProcess | null = null;
   private timer: NodeJS.Timeout | undefined;
   private logTimer: NodeJS.Timeout | undefined;
@@ -70,52 +72,58 @@ export class ManagedProcess {
     this.setState('running');
   }
 
-  /** Resolves when a worker has finished its requests and accepts no new ones, or after `timeoutMs`. */
+  /**
+   * Resolves when a worker can acknowledge no further write: it has finished its requests, has exited, or has
+   * been killed after `timeoutMs`. The worker is not restarted.
+   */
   async closeApi(timeoutMs: number): Promise<void> {
-    const { child } = this;
-    if (child?.connected !== true) return;
-    await new Promise<void>((resolve) => {
-      setTimeout(resolve, timeoutMs).unref();
-      child.once('exit', () => resolve());
-      child.on('message', (message) => message === 'api-closed' && resolve());
-      child.send('close-api', () => undefined);
-    });
+    const child = this.beginStop();
+    if (child === null) return;
+    const { promise: closed, resolve } = Promise.withResolvers<boolean>();
+    setTimeout(resolve, timeoutMs, false).unref();
+    this.exitWaiters.push(() => resolve(true));
+    child.on('message', (message) => message === 'api-closed' && resolve(true));
+    child.send('close-api', () => undefined);
+    if (!(await closed)) child.kill('SIGKILL');
   }
 
   /**
-   * Stops the process and resolves when it has exited. Sends SIGKILL after `timeoutMs`.
+   * Tells the process that the whole cluster is stopping, and resolves when it has exited. Sends SIGKILL after
+   * `timeoutMs`.
    *
-   * @param all - Whether the whole cluster is stopping, in which case a worker skips the primary handover.
-   * @returns Whether the process was running and has exited with code 0.
+   * @returns Whether the process confirmed that this call began its shutdown, and exited with code 0. Only the
+   *   controller sends that confirmation.
    */
-  async stop(timeoutMs: number, all: boolean): Promise<boolean> {
-    clearTimeout(this.timer);
-    const { child } = this;
-    if (child === null) {
-      this.setState('stopped');
-      return false;
-    }
-    this.setState('stopping');
+  async stop(timeoutMs: number): Promise<boolean> {
+    const child = this.beginStop();
+    if (child === null) return false;
+    let isConfirmed = false;
+    child.on('message', (message) => (isConfirmed ||= message === 'stopping'));
     const exited = new Promise<void>((resolve) => this.exitWaiters.push(resolve));
     const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
     // The callback ignores the send error that occurs if the process has just exited.
-    if (all && child.connected) child.send('stop-all', () => undefined);
-    else child.kill('SIGTERM');
+    child.send('stop-all', () => undefined);
     await exited;
     clearTimeout(timer);
-    return child.exitCode === 0;
+    return child.exitCode === 0 && isConfirmed;
   }
 
   kill(): void {
+    this.beginStop()?.kill('SIGKILL');
+  }
+
+  /** Prevents any further restart. Returns the process, or null if it is not running. */
+  private beginStop(): ChildProcess | null {
     clearTimeout(this.timer);
-    if (this.child !== null) this.setState('stopping');
-    this.child?.kill('SIGKILL');
+    this.setState(this.child === null ? 'stopped' : 'stopping');
+    return this.child;
   }
 
   private handleExit(child: ChildProcess, description: string, isRestartable: boolean, delayMs = 0): void {
     if (this.child !== child) return;
     this.child = null;
     this.exitDescription = description;
+    this.exitCount += 1;
     for (const resolve of this.exitWaiters.splice(0)) resolve();
     if (this.state === 'stopping') {
       this.setState('stopped');

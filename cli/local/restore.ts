@@ -11,8 +11,9 @@ import { formatRestoreSpec } from '../../core/backup/restore-spec.js';
 import { setDecryptionKeyVariable } from '../../platform/configuration/backup-decryption-key-setting.js';
 import { configurationExitCode } from '../../platform/configuration/configuration.js';
 import { defaultValues } from '../../platform/configuration/setting.js';
-import { failureExitCode, stopOnSighup } from '../../platform/process-lifecycle.js';
+import { failureExitCode } from '../../platform/process-lifecycle.js';
 import { StartupError } from '../../platform/startup-error.js';
+import { exitCodes } from '../exit-codes.js';
 import { launcherSettings } from './config.js';
 import {
   checkRestoreAllowed,
@@ -21,15 +22,20 @@ import {
   recordRestoreSource,
 } from './data-directory.js';
 import type { StatusDisplay } from './status-display.js';
+import { stopOnInterrupt } from './interrupts.js';
 import { LocalCluster } from './local-cluster.js';
 import { formatSharedFlags, planProcesses, type PlannedProcess } from './process-plan.js';
 import { readRestoreSettings } from './restore-settings.js';
 import { findFreeBasePort } from './port-check.js';
 
-const interruptedExitCode = 130;
-const interruptedMessage = 'Restore interrupted. Run the same command to resume.';
+const resumeHint = 'Run the same command to resume.';
 /** How long a failure must persist before the restore is aborted. Read errors can be transient. */
 const failureTimeoutMs = 15_000;
+/**
+ * Number of exits of one process after which the restore is aborted. A worker exits once to install the restored
+ * files, and repeatedly while a process of an interrupted restore still locks its directory.
+ */
+const exitsMax = 20;
 
 const { values, given, warnings } = readRestoreSettings();
 for (const warning of warnings) process.stderr.write(`kvorum: ${warning}\n`);
@@ -40,9 +46,7 @@ const restartOptions = { restart: true, restartDelayMs: 500 };
 const noMessages = { welcome: () => '', fullyReplicated: () => '' };
 const cluster = new LocalCluster(await planFreePorts(), restartOptions, createProgressDisplay(), noMessages);
 let isStopping = false;
-for (const signal of ['SIGINT', 'SIGTERM'] as const)
-  process.on(signal, () => void end(interruptedExitCode, interruptedMessage));
-stopOnSighup(() => void end(interruptedExitCode, ''));
+stopOnInterrupt(() => void end(exitCodes.interrupted.code, `Restore interrupted. ${resumeHint}`));
 cluster.start();
 
 async function openDataDirectory(): Promise<DataDirectory> {
@@ -104,7 +108,11 @@ function createProgressDisplay(): StatusDisplay {
   return {
     print: () => undefined,
     end: () => undefined,
-    show: (_processes, view) => {
+    show: (processes, view) => {
+      for (const { plan, state, exitCount, exitDescription } of processes) {
+        if (state !== 'ended' && exitCount < exitsMax) continue;
+        void end(failureExitCode, `${plan.name} ${exitDescription}. See ${plan.logFile}. ${resumeHint}`);
+      }
       if (view === null || isStopping) return;
       if (view.isAvailable) return void end(0, formatSuccess());
       const { waitingFor, restoreFailure: failure } = view;

@@ -3,7 +3,8 @@
  * restore into a temporary single-worker cluster, compares the keys with the backup, checks a write and a
  * read, and deletes the cluster.
  *
- * Exits with 0 if the backup can be restored, 1 if it cannot, and 3 if the test could not be run.
+ * Exits with 0 if the backup can be restored, 1 if it cannot, 3 if the test could not be run, and 130 if it was
+ * interrupted.
  *
  * Do not move or rename this file. The operator writes its path into the Job, whose image may be from a
  * different release than the operator.
@@ -30,15 +31,16 @@ import { maxSizeLimitFlags } from '../../platform/configuration/limit-settings.j
 import { booleanSetting, stringSetting } from '../../platform/configuration/setting.js';
 import { formatReadableJson } from '../../platform/http/readable-json.js';
 import { createPrivateDirectory } from '../../platform/private-directory.js';
-import { readSettings, stopOnSighup } from '../../platform/process-lifecycle.js';
+import { readSettings } from '../../platform/process-lifecycle.js';
 import { fetchClusterStatus } from './status-client.js';
 import { peerPortOffset } from './config.js';
+import { stopOnInterrupt } from './interrupts.js';
 import { parseStartupError, childEnvironment } from './managed-process.js';
 import { restoreSettings } from './restore-settings.js';
 import { findFreeBasePort } from './port-check.js';
 import type { ImportResult } from '../../client/src/index.js';
 
-const exitCodes = { good: 0, bad: 1, untried: 3 } as const;
+const exitCodes = { good: 0, bad: 1, untried: 3, interrupted: 130 } as const;
 
 /** The backup is invalid, or this release cannot restore it. */
 class RestoreTestError extends Error {
@@ -83,8 +85,8 @@ for (const warning of warnings) process.stderr.write(`kvorum: ${warning}\n`);
 const scratchDirectory = createPrivateDirectory(values.scratch, 'kvorum-test-', []);
 const dataDir = path.join(scratchDirectory, 'store');
 let child: ChildProcess | null = null;
-for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void end(exitCodes.untried));
-stopOnSighup(() => void end(exitCodes.untried));
+let ending: Promise<never> | undefined;
+stopOnInterrupt(() => void end(exitCodes.interrupted));
 
 let { backup } = values;
 try {
@@ -113,6 +115,8 @@ try {
   printResult({ backup: found.id, instant, keys, seconds, reason: '' });
   await end(exitCodes.good);
 } catch (error) {
+  // An error that follows an interrupt says nothing about the backup.
+  await ending;
   printResult({ backup, instant: null, keys: 0, seconds: 0, reason: (error as Error).message });
   await end(isBackupAtFault(error) ? exitCodes.bad : exitCodes.untried);
 }
@@ -151,8 +155,10 @@ async function tryRestore(from: string, source: BackupKeyBatchReader): Promise<n
   const at = hasLog ? ['--at', new Date(instantMs ?? 0).toISOString()] : [];
   const chosen = ['--from', from, '--backup', backup, ...at];
   const restoring = run('restore.js', [...chosen, '--data-dir', dataDir, '--workers', '1']);
-  const { code, reason } = await restoring.ended;
-  if (code !== 0) throw new RestoreTestError(reason === '' ? `the restore exited with code ${code}` : reason);
+  const { exit, reason, stderr } = await restoring.ended;
+  if (exit !== 0 && reason !== '') throw new RestoreTestError(reason);
+  // A restore that crashes or is killed reports no reason.
+  if (exit !== 0) throw new Error(`the restore ended with ${exit}. ${stderr}`.trim());
   const port = await findFreeBasePort(host, (first) =>
     [first, first + 1, first + 1 + peerPortOffset].map((one) => ({ port: one, purpose: 'the test' })),
   );
@@ -210,17 +216,14 @@ function run(name: string, options: readonly string[]) {
     env: environment,
   });
   child = started;
-  let reported = '';
+  let reason = '';
   let stderr = '';
-  started.on('message', (message) => (reported = parseStartupError(message)));
+  started.on('message', (message) => (reason = parseStartupError(message)));
   started.stderr?.on('data', (chunk: Buffer) => {
     stderr = (stderr + chunk.toString()).slice(-maxOutputLength);
   });
-  const ended = new Promise<{ code: number; reason: string }>((resolve) => {
-    // A process that crashes reports no reason.
-    started.once('close', (code) =>
-      resolve({ code: code ?? exitCodes.untried, reason: reported === '' ? stderr.trim() : reported }),
-    );
+  const ended = new Promise<{ exit: number | string; reason: string; stderr: string }>((resolve) => {
+    started.once('close', (code, signal) => resolve({ exit: code ?? String(signal), reason, stderr }));
   });
   return { ended, hasExited: () => started.exitCode !== null || started.signalCode !== null };
 }
@@ -244,7 +247,12 @@ function printResult(result: TestResult): void {
     );
 }
 
-async function end(code: number): Promise<never> {
+/** Stops the temporary cluster and exits. The first call determines the exit code. */
+function end(code: number): Promise<never> {
+  return (ending ??= stopAndExit(code));
+}
+
+async function stopAndExit(code: number): Promise<never> {
   if (child?.exitCode === null && child.signalCode === null) {
     child.kill('SIGTERM');
     await once(child, 'close');

@@ -1,5 +1,7 @@
 /** Tests the restore points of a real cluster after a graceful shutdown, target loss and key rotation. */
+import { once } from 'node:events';
 import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { request, type IncomingMessage } from 'node:http';
 import { getPriority, tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
@@ -7,7 +9,7 @@ import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
 import { withBackupEncryption } from '../../../backup/targets/encrypted-target.js';
 import { openPointInTime } from '../../support/backup-listing.js';
 import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
-import { ProcessCluster } from './cluster.js';
+import { isAlive, longTimeouts, ProcessCluster, sleep } from './cluster.js';
 import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
@@ -112,6 +114,75 @@ it('on Ctrl-C, a cluster writes a final restore point that includes every acknow
   while (await write());
   expect(await stopped).toBe(0);
   expect(await restoredKeys()).toEqual(expect.arrayContaining(acknowledged));
+});
+
+it('the final restore point includes a slow upload that completes during the shutdown', async () => {
+  await cluster.launch(optionsFor('1h'));
+  await hasBase();
+  const headers = { 'Content-Length': 1, Expect: '100-continue' };
+  const upload = request(`${cluster.workerUrl(0)}/v1/kv/slow`, { method: 'PUT', headers });
+  await once(upload, 'continue');
+  const stopped = cluster.interrupt();
+  await sleep(6_500);
+  const [reply] = (await once(upload.end('v'), 'response')) as [IncomingMessage];
+  expect(reply.resume().statusCode).toBe(201);
+  expect(await stopped).toBe(0);
+  expect(await restoredKeys()).toContain('slow');
+});
+
+it('on Ctrl-C, a cluster writes a final restore point although its output is closed', async () => {
+  await cluster.launch(optionsFor('1h'));
+  await hasBase();
+  expect(await put('piped')).toBe(true);
+  cluster.processes.leader.stdout.destroy();
+  expect(await cluster.interrupt()).toBe(0);
+  expect(await restoredKeys()).toContain('piped');
+});
+
+it('a worker that is down on Ctrl-C is not restarted while the controller stops', async () => {
+  await cluster.launch(optionsFor('1h', '--restart-delay', '4s'));
+  const [controller, worker] = [await cluster.controllerPid(), await cluster.pidOf('worker-1')];
+  process.kill(controller, 'SIGSTOP');
+  cluster.output = '';
+  process.kill(worker, 'SIGKILL');
+  await until('the worker to exit', () => cluster.output.includes('restarting'));
+  cluster.output = '';
+  const stopped = cluster.interrupt();
+  await sleep(5_000);
+  process.kill(controller, 'SIGCONT');
+  expect(await stopped).toBe(1);
+  expect(cluster.output).not.toMatch(/worker-1 .* pid \d/);
+});
+
+it('on Ctrl-C, a worker that does not close its API is killed before the controller stops', async () => {
+  await cluster.launch(optionsFor('1h'));
+  const [controller, worker] = [await cluster.controllerPid(), await cluster.pidOf('worker-1')];
+  for (const pid of [controller, worker]) process.kill(pid, 'SIGSTOP');
+  const stopped = cluster.interrupt();
+  await until('the worker to be killed', () => !isAlive(worker), withinMs);
+  expect(isAlive(controller)).toBe(true);
+  process.kill(controller, 'SIGCONT');
+  expect(await stopped).toBe(1);
+});
+
+it('the launcher does not trust a restore point that the controller began before the last writes', async () => {
+  await cluster.launch(optionsFor('1h', ...longTimeouts));
+  await hasBase();
+  const [controller, worker] = [await cluster.controllerPid(), await cluster.pidOf('worker-1')];
+  const stopCount = async () =>
+    (await readFile(path.join(cluster.directory, 'logs/controller.log'), 'utf8')).split('SIGTERM').length;
+  const before = await stopCount();
+  // The paused worker keeps the controller's shutdown pending.
+  process.kill(worker, 'SIGSTOP');
+  process.kill(controller, 'SIGTERM');
+  await until('the controller to begin its shutdown', async () => (await stopCount()) > before);
+  process.kill(controller, 'SIGSTOP');
+  process.kill(worker, 'SIGCONT');
+  cluster.output = '';
+  const stopped = cluster.interrupt();
+  await until('the launcher to stop the controller', () => /controller .* stopping/.test(cluster.output));
+  process.kill(controller, 'SIGCONT');
+  expect(await stopped).toBe(1);
 });
 
 it.each<[string, () => unknown]>([

@@ -221,3 +221,34 @@ describe('restore after total cluster loss', () => {
     expect(missing).toMatchObject({ code: 1, output: expect.stringContaining('Nothing was restored') });
   });
 });
+
+describe('a test restore that cannot finish', () => {
+  /** Runs a test restore in which each process of `program` first runs the JavaScript `fault`. */
+  async function testRestoreWith(program: string, fault: string) {
+    const hook = `if (process.argv[1].endsWith(${JSON.stringify(program)})) { ${fault} }`;
+    const { env } = process;
+    const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(hook)}`;
+    const restoreEnvironment = jest.replaceProperty(process, 'env', { ...env, NODE_OPTIONS });
+    const test = ['verify', path.join(directory, 'backups'), '--restore'];
+    return run('cli/main.js', ...test, '--backup-identity', path.join(directory, 'key.txt')).finally(() =>
+      restoreEnvironment.restore(),
+    );
+  }
+
+  it('does not report the backup as bad', async () => {
+    const lost = await start();
+    expect(await backup(lost)).toMatchObject({ code: 0 });
+    await lost.stop();
+    // The test restore has its own process group, which process ID 0 addresses.
+    const interrupted = await testRestoreWith('node/main.js', 'process.kill(0, "SIGINT")');
+    expect(interrupted).toEqual({ code: 130, output: expect.not.stringContaining('failed') as unknown });
+    for (const [program, fault, text] of [
+      ['local/restore.js', 'process.kill(process.pid, "SIGKILL")', 'SIGKILL'],
+      ['node/main.js', 'process.exit(2)', 'worker-1 exited with code 2'],
+      ['node/main.js', 'process.exit(1)', 'worker-1 exited with code 1'],
+    ] as const) {
+      const { code, output } = await testRestoreWith(program, fault);
+      expect([code, output]).toEqual([3, expect.stringContaining(text)]);
+    }
+  });
+});
