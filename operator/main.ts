@@ -180,13 +180,7 @@ async function runLocally(configuration: ControllerConfiguration, logger: Logger
     controller.stop();
     connections.close();
   });
-  shutDownOnSignals(shutdown, listener);
-  process.on('message', (message) => {
-    // A shutdown that a signal has begun may precede the last writes, so it is not confirmed to the launcher.
-    if (message !== 'stop-all' || shutdown.isStopping) return;
-    process.send?.('stopping', () => undefined);
-    void shutdown.stop('the cluster is stopping', 0);
-  });
+  shutDownOnRequest(shutdown, listener);
 }
 
 function localStatusSource(controller: Controller, connections: TcpWorkerConnections): StatusSource {
@@ -228,12 +222,18 @@ function notReadyLocally(controller: Controller): string | null {
 }
 
 /**
- * Starts the graceful `shutdown` when the process receives a termination signal. Also adds closing the HTTP
- * server as the last shutdown step.
+ * Starts the graceful `shutdown` when the process receives a termination signal or the launcher's request.
+ * Also adds closing the HTTP server as the last shutdown step.
  */
-function shutDownOnSignals(shutdown: Shutdown, listener: Listener): void {
+function shutDownOnRequest(shutdown: Shutdown, listener: Listener): void {
   shutdown.addStep('close the HTTP server', stepTimeoutMs, () => listener.close());
   stopOnSignals((reason) => void shutdown.stop(reason, 0));
+  process.on('message', (message) => {
+    // A shutdown that a signal has begun may precede the last writes, so it is not confirmed to the launcher.
+    if (message !== 'stop-all' || shutdown.isStopping) return;
+    process.send?.('stopping', () => undefined);
+    void shutdown.stop('the cluster is stopping', 0);
+  });
 }
 
 const operatorSettings = { ...processSettings, ...kubernetesSettings };
@@ -331,7 +331,7 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
   const stopTimeoutMs = finalRestorePointTimeoutMs + 2 * stepTimeoutMs;
   shutdown.addStep('release the Lease', stopTimeoutMs, () => operator.stop());
-  shutDownOnSignals(shutdown, listener);
+  shutDownOnRequest(shutdown, listener);
 }
 
 function operatorStatusSource(operator: KubernetesOperator): StatusSource {

@@ -235,9 +235,13 @@ export class ProcessCluster {
     await rm(this.directory, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  /** Sends a signal to the launcher only, and returns its exit code. */
+  /**
+   * Signals the launcher and returns its exit code. SIGINT goes to all processes, as Ctrl-C does, and any other
+   * signal to the launcher only.
+   */
   interrupt(signal: NodeJS.Signals = 'SIGINT'): Promise<number | null> {
-    this.processes.leader.kill(signal);
+    if (signal === 'SIGINT') this.processes.signal(signal);
+    else this.processes.leader.kill(signal);
     return this.processes.exited;
   }
 }

@@ -10,6 +10,7 @@ import { withBackupEncryption } from '../../../backup/targets/encrypted-target.j
 import { openPointInTime } from '../../support/backup-listing.js';
 import { generateAgeKeyPair } from '../../../platform/age-encryption.js';
 import { isAlive, longTimeouts, ProcessCluster, sleep } from './cluster.js';
+import { ProcessGroup } from './process-group.js';
 import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);
@@ -114,6 +115,29 @@ it('on Ctrl-C, a cluster writes a final restore point that includes every acknow
   while (await write());
   expect(await stopped).toBe(0);
   expect(await restoredKeys()).toEqual(expect.arrayContaining(acknowledged));
+});
+
+it('Ctrl-C does not kill the log archiver', async () => {
+  const log = path.join(cluster.directory, 'logs/controller.log');
+  await cluster.launch(optionsFor('1s'));
+  expect(await put('archived')).toBe(true);
+  await becomesRestorable('archived');
+  expect(await cluster.interrupt()).toBe(0);
+  expect(await readFile(log, 'utf8')).not.toContain('exited: SIGINT');
+});
+
+it('npm passes SIGTERM to the launcher, and returns its exit code', async () => {
+  const place = ['--port', String(cluster.port), '--data-dir', cluster.directory];
+  const npm = new ProcessGroup(['npm', 'start', '--', ...place, ...optionsFor('1h')], process.env);
+  try {
+    await hasBase();
+    await until('a write', () => put('through-npm'), withinMs);
+    npm.leader.kill('SIGTERM');
+    expect(await once(npm.leader, 'exit')).toEqual([0, null]);
+    expect(await restoredKeys()).toContain('through-npm');
+  } finally {
+    await npm.kill();
+  }
 });
 
 it('the final restore point includes a slow upload that completes during the shutdown', async () => {
