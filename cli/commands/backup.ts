@@ -239,11 +239,11 @@ export async function verifyBackups(
 ): Promise<CommandOutcome | number> {
   const backupModule = await import('../../backup/index.js');
   configureDecryptionKey(options.backupIdentity);
-  if (options.restore === true && options.all !== true) return runTestRestore(location, options);
   const target = await backupModule.openTargetAtLocation(location).catch((error: unknown) => {
     if (!(error instanceof backupModule.InvalidTargetError)) throw error;
     throw new UsageError(error.message, { cause: error });
   });
+  if (options.restore === true && options.all !== true) return runTestRestore(location, options);
   const { sourceCluster: store = '', backup = '', at, all = false, output } = options;
   const onVerified = (verified: VerifiedBackup) =>
     process.stdout.write(

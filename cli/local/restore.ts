@@ -5,7 +5,7 @@
  */
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { preflightRestore } from '../../backup/index.js';
+import { BackupSelectionError, CorruptBackupError, preflightRestore } from '../../backup/index.js';
 import { parseTarget } from '../../core/backup/target-spec.js';
 import { formatRestoreSpec } from '../../core/backup/restore-spec.js';
 import { setDecryptionKeyVariable } from '../../platform/configuration/backup-decryption-key-setting.js';
@@ -65,7 +65,6 @@ async function openDataDirectory(): Promise<DataDirectory> {
     return DataDirectory.open(directory, topology, workers);
   } catch (error) {
     if (!(error instanceof StartupError)) throw error;
-    notifyParent(error.message);
     process.stderr.write(`kvorum restore-cluster: ${error.message}\n`);
     return process.exit(configurationExitCode);
   }
@@ -78,7 +77,8 @@ async function checkBackupExists(spec: string): Promise<void> {
     const description = await preflightRestore(spec, (warning) => report(`warning: ${warning}`));
     process.stdout.write(`restoring ${description}\n`);
   } catch (error) {
-    notifyParent((error as Error).message);
+    if (error instanceof CorruptBackupError || error instanceof BackupSelectionError)
+      notifyParent(error.message);
     report((error as Error).message);
     process.stderr.write('Nothing was restored, and no directory was created.\n');
     process.exit(failureExitCode);
@@ -127,7 +127,7 @@ function createProgressDisplay(): StatusDisplay {
       }
       failingSince = Math.min(failingSince, performance.now());
       if (failure.permanent || performance.now() - failingSince >= failureTimeoutMs) {
-        notifyParent(failure.message);
+        if (failure.permanent) notifyParent(failure.message);
         void end(failureExitCode, `Nothing was restored: ${failure.message}`);
       }
     },
@@ -135,8 +135,8 @@ function createProgressDisplay(): StatusDisplay {
 }
 
 /**
- * Sends the reason for a failed restore to the parent process over IPC. Does nothing if there is no IPC
- * channel. `test-restore.ts` uses the reason in its report.
+ * Tells the parent process over IPC why the backup can never be restored. Does nothing if there is no IPC
+ * channel. `test-restore.ts` blames the backup only for these failures.
  */
 function notifyParent(reason: string): void {
   process.send?.({ type: 'refused', reason }, () => undefined);

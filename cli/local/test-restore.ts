@@ -42,7 +42,10 @@ import type { ImportResult } from '../../client/src/index.js';
 
 const exitCodes = { good: 0, bad: 1, untried: 3, interrupted: 130 } as const;
 
-/** The backup is invalid, or this release cannot restore it. */
+/**
+ * The backup is invalid, or this release cannot restore it. Thrown only on evidence about the data: a failure of
+ * a process or of a request means that the test could not be run.
+ */
 class RestoreTestError extends Error {
   override readonly name = 'RestoreTestError';
 }
@@ -75,6 +78,7 @@ const program = {
 const environment = childEnvironment('worker');
 const host = '127.0.0.1';
 const pollMs = 250;
+const startTimeoutMs = 300_000;
 const requestTimeoutMs = 60_000;
 const maxOutputLength = 2_000;
 
@@ -157,16 +161,17 @@ async function tryRestore(from: string, source: BackupKeyBatchReader): Promise<n
   const restoring = run('restore.js', [...chosen, '--data-dir', dataDir, '--workers', '1']);
   const { exit, reason, stderr } = await restoring.ended;
   if (exit !== 0 && reason !== '') throw new RestoreTestError(reason);
-  // A restore that crashes or is killed reports no reason.
-  if (exit !== 0) throw new Error(`the restore ended with ${exit}. ${stderr}`.trim());
+  if (exit !== 0) throw new Error(stderr.trim() || `the restore ended with ${exit}`);
   const port = await findFreeBasePort(host, (first) =>
     [first, first + 1, first + 1 + peerPortOffset].map((one) => ({ port: one, purpose: 'the test' })),
   );
   const shape = ['--data-dir', dataDir, '--workers', '1', '--port', String(port)];
   // The comparison sends every value, and a backup does not record the limits of its cluster.
   const started = run('main.js', [...shape, ...maxSizeLimitFlags]);
+  const deadline = performance.now() + startTimeoutMs;
   while ((await fetchClusterStatus(`http://${host}:${port}`))?.isAvailable !== true) {
-    if (started.hasExited()) throw new RestoreTestError('The restored cluster failed to start.');
+    if (started.hasExited() || performance.now() > deadline)
+      throw new Error('The restored cluster failed to start.');
     await pause(pollMs);
   }
   const url = `http://${host}:${port + 1}`;
@@ -206,7 +211,7 @@ async function sendRequest(url: string, method: string, body?: string): Promise<
   const text = await response.text();
   const { ok, status } = response;
   if (ok) return text;
-  throw new RestoreTestError(`A ${method} request to the restored cluster failed with status ${status}.`);
+  throw new Error(`A ${method} request to the restored cluster failed with status ${status}.`);
 }
 
 /** Spawns a script, resolved relative to this module, and captures the reason if it fails. */

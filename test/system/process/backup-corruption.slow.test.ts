@@ -322,6 +322,10 @@ describe('command line', () => {
     output: expect.stringContaining(text) as unknown,
   });
 
+  it('rejects a test restore of a malformed target as a usage error', async () => {
+    expect(await kvorum('verify', 's3://a/b', '--restore')).toMatchObject({ code: 2 });
+  });
+
   it('refuses to restore from a corrupt log archive, and suggests a recovery point that is still intact', async () => {
     const directory = await corruptedCopy(archives.encrypted, 'log segment', corruptions.truncated);
     const dataDir = path.join(work, 'restored');

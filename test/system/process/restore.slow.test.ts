@@ -121,7 +121,7 @@ describe('restore after total cluster loss', () => {
     const tried = await run('cli/main.js', ...test, '--backup-identity', path.join(directory, 'key.txt'));
     expect([tried.code, tried.output]).toEqual([0, expect.stringContaining('can be restored')]);
     const locked = await run('cli/main.js', ...test);
-    expect([locked.code, locked.output]).toEqual([1, expect.stringContaining('test restore failed')]);
+    expect([locked.code, locked.output]).toEqual([3, expect.stringContaining('test restore failed')]);
 
     const cluster = await restored();
     const found = new Map<string, string | null>();
@@ -223,15 +223,15 @@ describe('restore after total cluster loss', () => {
 });
 
 describe('a test restore that cannot finish', () => {
-  /** Runs a test restore in which each process of `program` first runs the JavaScript `fault`. */
+  /** Runs a test restore in which each process whose path ends with `program` first runs the JavaScript `fault`. */
   async function testRestoreWith(program: string, fault: string) {
     const hook = `if (process.argv[1].endsWith(${JSON.stringify(program)})) { ${fault} }`;
     const { env } = process;
     const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(hook)}`;
-    const restoreEnvironment = jest.replaceProperty(process, 'env', { ...env, NODE_OPTIONS });
+    const replaced = jest.replaceProperty(process, 'env', { ...env, NODE_OPTIONS });
     const test = ['verify', path.join(directory, 'backups'), '--restore'];
     return run('cli/main.js', ...test, '--backup-identity', path.join(directory, 'key.txt')).finally(() =>
-      restoreEnvironment.restore(),
+      replaced.restore(),
     );
   }
 
@@ -246,9 +246,18 @@ describe('a test restore that cannot finish', () => {
       ['local/restore.js', 'process.kill(process.pid, "SIGKILL")', 'SIGKILL'],
       ['node/main.js', 'process.exit(2)', 'worker-1 exited with code 2'],
       ['node/main.js', 'process.exit(1)', 'worker-1 exited with code 1'],
+      ['backup/child.js', 'process.kill(process.pid, "SIGKILL")', 'The backup loader process exited'],
+      ['local/main.js', 'process.exit(1)', 'The restored cluster failed to start'],
     ] as const) {
       const { code, output } = await testRestoreWith(program, fault);
       expect([code, output]).toEqual([3, expect.stringContaining(text)]);
     }
+    const hung = await testRestoreWith(
+      '.js',
+      `if (process.argv[1].endsWith("local/main.js")) await new Promise(() => setInterval(() => {}, 1000));
+      const now = performance.now.bind(performance);
+      if (process.argv[1].endsWith("test-restore.js")) performance.now = () => now() * 1000;`,
+    );
+    expect([hung.code, hung.output]).toEqual([3, expect.stringContaining('failed to start')]);
   });
 });
