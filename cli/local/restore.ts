@@ -28,7 +28,7 @@ import { formatSharedFlags, planProcesses, type PlannedProcess } from './process
 import { readRestoreSettings } from './restore-settings.js';
 import { findFreeBasePort } from './port-check.js';
 
-const resumeHint = 'Run the same command to resume.';
+const interruptedMessage = 'Restore interrupted. Run the same command to resume.';
 /** How long a failure must persist before the restore is aborted. Read errors can be transient. */
 const failureTimeoutMs = 15_000;
 /**
@@ -46,7 +46,7 @@ const restartOptions = { restart: true, restartDelayMs: 500 };
 const noMessages = { welcome: () => '', fullyReplicated: () => '' };
 const cluster = new LocalCluster(await planFreePorts(), restartOptions, createProgressDisplay(), noMessages);
 let isStopping = false;
-stopOnInterrupt(() => void end(exitCodes.interrupted.code, `Restore interrupted. ${resumeHint}`));
+stopOnInterrupt(() => void end(exitCodes.interrupted.code, interruptedMessage));
 cluster.start();
 
 async function openDataDirectory(): Promise<DataDirectory> {
@@ -111,7 +111,7 @@ function createProgressDisplay(): StatusDisplay {
     show: (processes, view) => {
       for (const { plan, state, exitCount, exitDescription } of processes) {
         if (state !== 'ended' && exitCount < exitsMax) continue;
-        void end(failureExitCode, `${plan.name} ${exitDescription}. See ${plan.logFile}. ${resumeHint}`);
+        void end(failureExitCode, `${plan.name} ${exitDescription}. See ${plan.logFile}.`);
       }
       if (view === null || isStopping) return;
       if (view.isAvailable) return void end(0, formatSuccess());

@@ -2,6 +2,7 @@
  * Starts and monitors the worker's child processes. They access the backup target, so that its client library,
  * its credentials and the memory for backup files stay out of the worker. `child.ts` is their entry point.
  */
+import { writeFileSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
 import { fork, type ChildProcess } from 'node:child_process';
 import path from 'node:path';
@@ -81,6 +82,8 @@ export function createChildProcessStarter<FromChild>(
       child = fork(path.join(import.meta.dirname, 'child.js'), [`--role=${role}`], {
         execArgv,
         serialization: 'advanced',
+        // A terminal signals its whole process group, but the shutdown that follows needs these processes.
+        detached: true,
         // Inheriting a descriptor would make it blocking for the worker too.
         stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       });
@@ -124,13 +127,17 @@ function killWhenUnresponsive(child: ChildProcess, onKilled: (reason: string) =>
 }
 
 /**
- * Sets a process to below-normal priority. Call it right after spawning the process, so that all of its
+ * Sets a detached process to below-normal priority. Call it right after spawning the process, so that all of its
  * threads inherit the priority when they start.
  */
 function lowerProcessPriority(pid: number | undefined): void {
+  if (pid === undefined) return;
+  const { PRIORITY_BELOW_NORMAL } = constants.priority;
   try {
-    if (pid !== undefined) setPriority(pid, constants.priority.PRIORITY_BELOW_NORMAL);
+    setPriority(pid, PRIORITY_BELOW_NORMAL);
+    // A detached process has its own session, which Linux may schedule as a separate group: see sched(7).
+    writeFileSync(`/proc/${pid}/autogroup`, String(PRIORITY_BELOW_NORMAL));
   } catch {
-    // The process has already exited, or the change is not permitted. The lower priority is optional.
+    // The process has already exited, or the change is not possible. The lower priority is optional.
   }
 }

@@ -27,7 +27,5 @@ process.on('message', (message) => {
     .then((handle) => handle(message as never))
     .catch((error: unknown) => send({ type: 'failed', reason: (error as Error).message }));
 });
-// A terminal signals the whole process group, but the shutdown that follows needs a final restore point.
-for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => undefined);
 // The worker has exited.
 process.on('disconnect', () => process.exit(0));

@@ -85,16 +85,21 @@ async function hasBase(): Promise<void> {
   await until('a base backup', check, withinMs);
 }
 
-it('log archiving runs at the same CPU priority as the worker', async () => {
-  await hasBase();
-  const pid = (await cluster.status()).workers[0]?.pid ?? 0;
+/** Returns the process IDs of a worker's log archivers. */
+async function archiversOf(pid: number): Promise<number[]> {
   const children = (await readFile(`/proc/${pid}/task/${pid}/children`, 'utf8')).trim().split(' ');
-  const priorities: number[] = [];
+  const archivers: number[] = [];
   for (const child of children) {
     const command = await readFile(`/proc/${child}/cmdline`, 'utf8').catch(() => '');
-    if (command.includes('--role=log-archive')) priorities.push(getPriority(Number(child)));
+    if (command.includes('--role=log-archive')) archivers.push(Number(child));
   }
-  expect(priorities).toEqual([getPriority(pid)]);
+  return archivers;
+}
+
+it('log archiving runs at the same CPU priority as the worker', async () => {
+  await hasBase();
+  const pid = await cluster.pidOf('worker-1');
+  expect((await archiversOf(pid)).map((archiver) => getPriority(archiver))).toEqual([getPriority(pid)]);
 });
 
 it('on Ctrl-C, a cluster writes a final restore point that includes every acknowledged write', async () => {
@@ -117,11 +122,15 @@ it('on Ctrl-C, a cluster writes a final restore point that includes every acknow
   expect(await restoredKeys()).toEqual(expect.arrayContaining(acknowledged));
 });
 
-it('Ctrl-C does not kill the log archiver', async () => {
+it('Ctrl-C does not reach the log archiver, even while it starts', async () => {
   const log = path.join(cluster.directory, 'logs/controller.log');
   await cluster.launch(optionsFor('1s'));
   expect(await put('archived')).toBe(true);
   await becomesRestorable('archived');
+  const [archiver = 0] = await archiversOf(await cluster.pidOf('worker-1'));
+  const stat = await readFile(`/proc/${archiver}/stat`, 'utf8');
+  const [, , processGroup] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  expect(Number(processGroup)).toBe(archiver);
   expect(await cluster.interrupt()).toBe(0);
   expect(await readFile(log, 'utf8')).not.toContain('exited: SIGINT');
 });
