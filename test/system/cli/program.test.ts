@@ -1,11 +1,12 @@
 import { spawn, spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from '@jest/globals';
 import { kvorum, program } from './command.js';
+import { testKeyPair } from '../../support/age-key-pair.js';
 
 const launcher = path.resolve(import.meta.dirname, '../../../cli/local/main.js');
 
@@ -45,7 +46,8 @@ describe('the kvorum CLI', () => {
   ])('`%s` warns only about the variables that no command reads', (words) => {
     const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-variables-'));
     const names = ['URL', 'TOKEN', 'TOKEN_FILE', 'CA', 'BACKUP_IDENTITY', 'BACKUP_CREDENTIALS', 'ATT'];
-    const env = Object.fromEntries(names.map((name) => [`KVORUM_${name}`, 'absent']));
+    const env = Object.fromEntries(names.map((name) => [`KVORUM_${name}`, 'key.txt']));
+    writeFileSync(path.join(directory, 'key.txt'), testKeyPair.identity);
     const options = { cwd: directory, env, encoding: 'utf8', timeout: 60_000 } as const;
     const { stderr } = spawnSync(process.execPath, [program, ...words.split(' ')], options);
     rmSync(directory, { recursive: true });
