@@ -119,7 +119,7 @@ try {
   printResult({ backup: found.id, instant, keys, seconds, reason: '' });
   await end(exitCodes.good);
 } catch (error) {
-  // An error that follows an interrupt says nothing about the backup.
+  // After an interrupt, the process exits here without reporting the errors that the interrupt has caused.
   await ending;
   printResult({ backup, instant: null, keys: 0, seconds: 0, reason: (error as Error).message });
   await end(isBackupAtFault(error) ? exitCodes.bad : exitCodes.untried);
