@@ -5,7 +5,7 @@
  * not reported yet, or a follower is a few messages behind. There is no grace period if the partition has
  * lost a replica.
  */
-import type { ReplicaIdentity } from '../../ring/ring-record.js';
+import { commitQuorumSize, type ReplicaIdentity } from '../../ring/ring-record.js';
 import {
   isFollowerCaughtUp,
   isReplicaCorrupt,
@@ -76,16 +76,21 @@ export function isFullyReplicated(view: PlannerInput, partition: number): boolea
 /**
  * Returns the voters that are up, not degraded, stalled or corrupt, and in sync with the primary. Right after a
  * reconfiguration, when the primary has not reported yet, they are assumed to be in sync.
+ *
+ * A voter with a full disk would fall behind at the next write, so it is omitted. If the partition already rejects
+ * new values, it is included, because reads and deletes still use it.
  */
 export function inSyncVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
   const record = view.record.partitions[partition];
   if (record === undefined) return [];
   const report = view.isSettling(partition) ? null : servingPrimaryReport(view, partition);
-  return liveVoters(view, record).filter(
+  const inSync = liveVoters(view, record).filter(
     (voter) =>
       view.workers.get(voter.id)?.degraded === null &&
       !hasStalledDisk(view, voter.id) &&
       !isReplicaCorrupt(view, partition, voter.id) &&
       (report === null || voter.id === record.primary.id || isFollowerCaughtUp(report, voter)),
   );
+  const withSpace = inSync.filter(({ id }) => view.workers.get(id)?.diskFull === false);
+  return withSpace.length >= commitQuorumSize(record.voters.length) ? withSpace : inSync;
 }

@@ -14,21 +14,31 @@ export interface RestartSafety extends RestartSafetySnapshot {
   id: WorkerId;
 }
 
-type Known = Pick<WorkerStatus, 'id' | 'state'>;
+type Known = Pick<WorkerStatus, 'id' | 'state' | 'diskFull'>;
 
 /** States in which a worker is not known to be serving, or is about to stop. */
 const downStates: ReadonlySet<WorkerStatus['state']> = new Set(['starting', 'unreachable', 'leaving']);
 
 /**
  * Returns a description of what must happen before a worker can be restarted safely, or '' if it can be
- * restarted now. `others` lists all other workers.
+ * restarted now.
+ *
+ * @param others - All other workers.
+ * @param hasSpace - Whether the worker has free disk space. If so, writes depend on it while another disk is
+ *   full. Workers with full disks do not wait for each other, because a restart may be the remedy.
  */
-export function describeRestartBlocker(others: readonly Known[], isFullyReplicated: boolean): string {
+export function describeRestartBlocker(
+  others: readonly Known[],
+  isFullyReplicated: boolean,
+  hasSpace: boolean,
+): string {
   for (const { id, state } of others) {
     if (state === 'starting') return `the first heartbeat of ${id}`;
     if (state === 'suspected' || state === 'degraded' || downStates.has(state))
       return `${id}, which is ${state}`;
   }
+  const full = others.find(({ diskFull }) => diskFull);
+  if (hasSpace && full !== undefined) return `free disk space on ${full.id}`;
   return isFullyReplicated ? '' : 'all partitions to be fully replicated';
 }
 
@@ -42,13 +52,15 @@ export function assessRestartSafety(
   const isFullyReplicated = partitions.total > 0 && partitions.fullyReplicated === partitions.total;
   // A worker without replicas that has never reported may be waiting for a node indefinitely.
   const joined = workers.filter(({ storeId, replicas }) => view === null || storeId !== '' || replicas > 0);
-  return workers.map(({ id, state }) => {
+  return workers.map(({ id, state, diskFull }) => {
     const withoutQuorum = needed.get(id) ?? 0;
     const others = joined.filter((other) => other.id !== id);
     // The partitions of a degraded worker cannot be fully replicated, and the restart may be the remedy.
     const hasEnoughReplicas = state === 'degraded' ? view !== null && withoutQuorum === 0 : isFullyReplicated;
-    const waitingFor = downStates.has(state) ? '' : describeRestartBlocker(others, hasEnoughReplicas);
-    const reason = reasonOf({ id, state }, waitingFor, withoutQuorum);
+    const waitingFor = downStates.has(state)
+      ? ''
+      : describeRestartBlocker(others, hasEnoughReplicas, !diskFull);
+    const reason = reasonOf({ id, state, diskFull }, waitingFor, withoutQuorum);
     return { id, safe: reason === '', withoutQuorum, reason };
   });
 }

@@ -191,8 +191,10 @@ function chooseNext(scope: RolloutScope, leaving: readonly WorkerId[], plan: Rol
   plan.steps.push({ type: 'select', target: { pod: next.id, uid: next.uid } });
 }
 
+/** Workers with full disks come first, because the others cannot be restarted until those have space. */
 function compareRestartOrder(a: ObservedWorker, b: ObservedWorker): number {
-  return (a.worker?.primaries ?? 0) - (b.worker?.primaries ?? 0) || b.ordinal - a.ordinal;
+  const rank = ({ worker }: ObservedWorker) => (worker?.diskFull === true ? -1 : (worker?.primaries ?? 0));
+  return rank(a) - rank(b) || b.ordinal - a.ordinal;
 }
 
 function deletePodStep(worker: ObservedWorker): RolloutStep {
@@ -236,6 +238,8 @@ function findHealthBlocker(scope: RolloutScope, except?: ObservedWorker): string
     if (terminating) return `${id} to terminate`;
     if (!podReady) return `${id} to become ready`;
   }
-  const known = workers.map(({ id, worker }) => ({ id, state: worker?.state ?? ('starting' as const) }));
-  return describeRestartBlocker(known, scope.fullyReplicated);
+  const known = workers.map(
+    ({ id, worker }) => worker ?? { id, state: 'starting' as const, diskFull: false },
+  );
+  return describeRestartBlocker(known, scope.fullyReplicated, except?.worker?.diskFull === false);
 }

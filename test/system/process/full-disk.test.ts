@@ -3,6 +3,7 @@
  * writes resume automatically when space is freed.
  */
 import { afterEach, expect, it, jest } from '@jest/globals';
+import type { RestartSafety } from '../../../core/control/status/restart-safety.js';
 import { defaultLimits } from '../../../core/limits.js';
 import { defaultVacuumDelayMs } from '../../../node/storage/open-local-store.js';
 import { checkVersions } from '../../simulation/checkers/version-witness.js';
@@ -112,6 +113,24 @@ describeWith('small disks')('workers with full disks', () => {
     await running.settled();
     await readEverything(fixture);
     expect(await running.pids()).toEqual(before);
+  });
+
+  it('an idle cluster reports that it needs the other workers while one disk is full', async () => {
+    const { running, disks } = await start();
+    await until('the worker gives its primaries away', async () => {
+      disks.fill('worker-3', diskBytes / 21);
+      return (await running.status()).workers.some(({ diskFull, primaries }) => diskFull && primaries === 0);
+    });
+    const safeWorkers = async () => {
+      const response = await fetch(`${running.controller}/v1/restart-safety`);
+      const body = (await response.json()) as { workers: RestartSafety[] };
+      return body.workers.filter(({ safe }) => safe).map(({ id }) => id);
+    };
+    await until('the full worker can be restarted', async () => (await safeWorkers()).includes('worker-3'));
+    expect(await safeWorkers()).toEqual(['worker-3']);
+    expect((await running.status()).faultTolerance.current).toBe('none');
+    disks.freeSpace('worker-3');
+    await until('any worker can be restarted', async () => (await safeWorkers()).length === workers.length);
   });
 
   it('a cluster rejects writes with 507 but serves reads while all disks are full, and recovers when space is freed', async () => {

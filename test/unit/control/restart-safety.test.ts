@@ -108,6 +108,18 @@ describe('the check of which workers are safe to restart', () => {
     expect(idsOf(found, ({ withoutQuorum }) => withoutQuorum === 1)).toEqual(needed);
   });
 
+  it.each([
+    { full: ['c'], safe: ['c'], needed: ['a', 'b'] },
+    { full: ['b', 'c'], safe: ['b', 'c'], needed: [] },
+    { full: ['a', 'b', 'c', 'd'], safe: ['a', 'b', 'c', 'd'], needed: [] },
+  ])('allows $safe to restart while the disks of $full are full', ({ full, safe, needed }) => {
+    const found = safetyOf((fixture) => {
+      for (const id of full) fixture.worker(id).diskFull = true;
+    });
+    expect(idsOf(found, (worker) => worker.safe)).toEqual(safe);
+    expect(idsOf(found, ({ withoutQuorum }) => withoutQuorum === 1)).toEqual(needed);
+  });
+
   it('never allows a restart with a replication factor of two', () => {
     const cluster = settledCluster({ workers: 2, replicationFactor: 2 });
     const view = cluster.controllers.get('c1')?.controllerView();

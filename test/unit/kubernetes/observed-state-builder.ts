@@ -24,6 +24,7 @@ export const wallMs = Date.parse('2026-01-01T01:00:00Z');
 export interface WorkerDescription {
   state?: WorkerStatus['state'];
   primaries?: number;
+  diskFull?: boolean;
   /** Whether the ring assigns replicas to this worker. */
   holds?: boolean;
   pod?: 'ready' | 'unready' | 'withdrawn' | 'onSilentNode' | 'terminating' | 'none' | 'broken';
@@ -183,7 +184,8 @@ function readiness(pod: WorkerDescription['pod']): Condition {
   return { type: 'Ready', status: pod === 'ready' ? 'True' : 'False' };
 }
 
-function statusOf({ state = 'ready', primaries = 1 }: WorkerDescription, ordinal: number): WorkerStatus {
+function statusOf(description: WorkerDescription, ordinal: number): WorkerStatus {
+  const { state = 'ready', primaries = 1, diskFull = false } = description;
   return {
     id: `kv-worker-${ordinal}`,
     url: '',
@@ -196,7 +198,7 @@ function statusOf({ state = 'ready', primaries = 1 }: WorkerDescription, ordinal
     primaries,
     replicas: 3,
     learners: 0,
-    diskFull: false,
+    diskFull,
     quarantine: { count: 0, bytes: 0, retainedCount: 0, retainedBytes: 0 },
     needsReview: false,
   };

@@ -4,6 +4,7 @@ import { planCluster } from '../../../operator/kubernetes/plans/plan-cluster.js'
 import { buildObservedState, type StateDescription } from './observed-state-builder.js';
 
 const old = { outdated: true };
+const full = { outdated: true, diskFull: true };
 const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?: RegExp; stuck?: boolean }[] =
   [
     { name: 'does nothing when all pods are up to date', sketch: { workers: [{}, {}, {}, {}] }, steps: [] },
@@ -102,6 +103,25 @@ const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?:
         workers: [{ ...old, primaries: 0, state: 'leaving' }, old, old, old],
         mark: 'kv-worker-0/pod-0',
       },
+      steps: ['delete kv-worker-0 pod-0 100'],
+    },
+    {
+      name: 'starts with a worker whose disk is full, because the new template may be the remedy',
+      sketch: { workers: [{ ...full, primaries: 2 }, old, old, old] },
+      steps: ['select kv-worker-0'],
+    },
+    {
+      name: 'keeps the marked pod while the disk of another worker is full',
+      sketch: {
+        workers: [{ ...old, primaries: 0 }, { diskFull: true }, old, old],
+        mark: 'kv-worker-0/pod-0',
+      },
+      steps: [],
+      awaited: /free disk space on kv-worker-1/,
+    },
+    {
+      name: 'deletes the marked pod if its own disk is full too',
+      sketch: { workers: [{ ...full, primaries: 0 }, full, full, full], mark: 'kv-worker-0/pod-0' },
       steps: ['delete kv-worker-0 pod-0 100'],
     },
     {
@@ -229,5 +249,12 @@ describe('a rolling update', () => {
       buildObservedState({ workers: [old, old, old, old], mark: 'kv-worker-2/pod-2' }),
     );
     expect(expected.map(({ desiredState }) => desiredState)).toEqual(['stay', 'stay', 'restart', 'stay']);
+  });
+
+  it('does not start a handover while the restart waits for free disk space', () => {
+    const { expected } = planCluster(
+      buildObservedState({ workers: [old, { diskFull: true }, old], mark: 'kv-worker-2/pod-2' }),
+    );
+    expect(expected.map(({ desiredState }) => desiredState)).toEqual(['stay', 'stay', 'stay']);
   });
 });
