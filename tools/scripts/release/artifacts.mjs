@@ -127,9 +127,11 @@ async function buildImage(root, architecture, version, buildArguments) {
     ...buildArguments,
     root,
   ]);
-  const runs = tryCapture(engine, ['run', '--rm', ...platform, tag, 'kvorum', '--version']) !== undefined;
-  if (isNative && !runs) throw new Error(`${tag} does not run`);
-  return runs ? 'built, and runs' : 'built, but not tested: this host cannot run the architecture';
+  const run = ['run', '--rm', ...platform, tag, 'kvorum', '--version'];
+  if (isNative) await step(`Running ${tag}`, engine, run);
+  else if (tryCapture(engine, run) === undefined)
+    return 'built, but not tested: this host cannot run the architecture';
+  return 'built, and runs';
 }
 
 function helm() {
