@@ -109,6 +109,11 @@ export default defineConfig(
     ],
     rules: { 'no-console': 'off' },
   },
+  {
+    // Backup keys are X25519 keys, because versions of the `age` tool before 1.3 cannot use post-quantum keys.
+    files: ['platform/age-encryption.ts'],
+    rules: { '@typescript-eslint/no-deprecated': ['error', { allow: ['generateX25519Identity'] }] },
+  },
   // Public functions validate `arguments`. A rest parameter would let surplus arguments pass the type check.
   { files: ['client/src/**/*.ts'], rules: { 'prefer-rest-params': 'off' } },
   // Examples must be short enough to read at a glance and copy.
