@@ -16,7 +16,9 @@ export function assessFaultTolerance(view: PlannerInput, isAvailable: boolean): 
   const { members, partitions, replicationFactor } = view.record;
   const replicaSets = partitions.map(({ voters }, partition) => ({
     voterCount: voters.length,
-    inSync: inSyncVoters(view, partition).flatMap(({ id }) => members[id] ?? []),
+    inSync: inSyncVoters(view, partition)
+      .filter(({ id }) => view.workers.get(id)?.diskFull === false)
+      .flatMap(({ id }) => members[id] ?? []),
   }));
   // Draining workers count too, because the operator also drains a worker whose node has failed.
   const workers = Object.values(members).filter(({ node }) => node !== '');

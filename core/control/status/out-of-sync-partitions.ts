@@ -76,21 +76,27 @@ export function isFullyReplicated(view: PlannerInput, partition: number): boolea
 /**
  * Returns the voters that are up, not degraded, stalled or corrupt, and in sync with the primary. Right after a
  * reconfiguration, when the primary has not reported yet, they are assumed to be in sync.
- *
- * A voter with a full disk would fall behind at the next write, so it is omitted. If the partition already rejects
- * new values, it is included, because reads and deletes still use it.
  */
 export function inSyncVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
   const record = view.record.partitions[partition];
   if (record === undefined) return [];
   const report = view.isSettling(partition) ? null : servingPrimaryReport(view, partition);
-  const inSync = liveVoters(view, record).filter(
+  return liveVoters(view, record).filter(
     (voter) =>
       view.workers.get(voter.id)?.degraded === null &&
       !hasStalledDisk(view, voter.id) &&
       !isReplicaCorrupt(view, partition, voter.id) &&
       (report === null || voter.id === record.primary.id || isFollowerCaughtUp(report, voter)),
   );
-  const withSpace = inSync.filter(({ id }) => view.workers.get(id)?.diskFull === false);
-  return withSpace.length >= commitQuorumSize(record.voters.length) ? withSpace : inSync;
+}
+
+/**
+ * Returns the in-sync voters that count toward the quorum that a restart or an eviction must leave. Voters with full
+ * disks count only if there are so many that the partition rejects new values even with all of its voters running.
+ */
+export function dependableVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
+  const voters = view.record.partitions[partition]?.voters ?? [];
+  const hasSpace = ({ id }: ReplicaIdentity) => view.workers.get(id)?.diskFull !== true;
+  const inSync = inSyncVoters(view, partition);
+  return voters.filter(hasSpace).length < commitQuorumSize(voters.length) ? inSync : inSync.filter(hasSpace);
 }

@@ -11,7 +11,7 @@
  * the rollout stalls. Once a corrected template makes that pod outdated, it is replaced immediately, because
  * a pod that is down need not wait for the others.
  */
-import { describeRestartBlocker } from '../../../core/control/status/restart-safety.js';
+import { describeRestartBlocker, describeSpaceBlocker } from '../../../core/control/status/restart-safety.js';
 import type { RingRecord, WorkerId } from '../../../core/ring/ring-record.js';
 import { findPodCondition } from '../api/api-objects.js';
 import {
@@ -153,7 +153,8 @@ function planPodDeletion(worker: ObservedWorker, scope: RolloutScope, plan: Roll
     plan.waitingFor = `${worker.id} to terminate`;
     return;
   }
-  if (worker.outdated === false) {
+  // A restart that waits for disk space gives up its turn, because restarting the full worker may be the remedy.
+  if (worker.outdated === false || (!isDown(worker) && findSpaceBlocker(worker, scope) !== '')) {
     plan.steps.push({ type: 'deselect', target: { pod: worker.id, uid: worker.uid } });
     plan.restarting = null;
     return;
@@ -171,9 +172,10 @@ function planPodDeletion(worker: ObservedWorker, scope: RolloutScope, plan: Roll
 }
 
 function chooseNext(scope: RolloutScope, leaving: readonly WorkerId[], plan: RolloutPlan): void {
-  const candidates = scope.members.filter(
+  const pending = scope.members.filter(
     (worker) => worker.outdated === true && !worker.terminating && !leaving.includes(worker.id),
   );
+  const candidates = pending.filter((worker) => findSpaceBlocker(worker, scope) === '');
   const unready = candidates.find(
     (worker) => !worker.podReady && !isDown(worker) && findHealthBlocker(scope, worker) === '',
   );
@@ -185,16 +187,22 @@ function chooseNext(scope: RolloutScope, leaving: readonly WorkerId[], plan: Rol
   // Restart the worker with the fewest primaries first, so that the others can hand theirs to an updated
   // worker.
   const [next] = unready === undefined ? [...candidates].sort(compareRestartOrder) : [unready];
-  if (next === undefined) return;
+  if (next === undefined) {
+    if (pending[0] !== undefined) plan.waitingFor = findSpaceBlocker(pending[0], scope);
+    return;
+  }
   plan.restarting = next.id;
   plan.waitingFor = `${next.id} to hand over its primaries`;
   plan.steps.push({ type: 'select', target: { pod: next.id, uid: next.uid } });
 }
 
-/** Workers with full disks come first, because the others cannot be restarted until those have space. */
+function findSpaceBlocker({ id }: ObservedWorker, { ring, members }: RolloutScope): string {
+  const statuses = members.flatMap(({ worker }) => worker ?? []);
+  return describeSpaceBlocker(id, ring, statuses);
+}
+
 function compareRestartOrder(a: ObservedWorker, b: ObservedWorker): number {
-  const rank = ({ worker }: ObservedWorker) => (worker?.diskFull === true ? -1 : (worker?.primaries ?? 0));
-  return rank(a) - rank(b) || b.ordinal - a.ordinal;
+  return (a.worker?.primaries ?? 0) - (b.worker?.primaries ?? 0) || b.ordinal - a.ordinal;
 }
 
 function deletePodStep(worker: ObservedWorker): RolloutStep {
@@ -238,8 +246,6 @@ function findHealthBlocker(scope: RolloutScope, except?: ObservedWorker): string
     if (terminating) return `${id} to terminate`;
     if (!podReady) return `${id} to become ready`;
   }
-  const known = workers.map(
-    ({ id, worker }) => worker ?? { id, state: 'starting' as const, diskFull: false },
-  );
-  return describeRestartBlocker(known, scope.fullyReplicated, except?.worker?.diskFull === false);
+  const known = workers.map(({ id, worker }) => ({ id, state: worker?.state ?? ('starting' as const) }));
+  return describeRestartBlocker(known, scope.fullyReplicated);
 }

@@ -156,6 +156,7 @@ describeWith('small disks')('workers with full disks', () => {
         );
         expect(await read()).toMatchObject(expected);
       }
+      expect((await running.status()).faultTolerance.current).toBe('none');
       for (const worker of workers) disks.fill(worker);
       for (let round = 0; round < 3; round += 1) await readEverything(fixture);
       expect(await putStatuses(fixture)).toEqual(keys.map(() => 507));

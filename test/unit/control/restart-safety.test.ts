@@ -109,8 +109,9 @@ describe('the check of which workers are safe to restart', () => {
   });
 
   it.each([
-    { full: ['c'], safe: ['c'], needed: ['a', 'b'] },
-    { full: ['b', 'c'], safe: ['b', 'c'], needed: [] },
+    { full: ['c'], safe: ['c', 'd'], needed: ['a', 'b'] },
+    { full: ['d'], safe: ['a', 'b', 'c', 'd'], needed: [] },
+    { full: ['b', 'c'], safe: ['a', 'b', 'c', 'd'], needed: [] },
     { full: ['a', 'b', 'c', 'd'], safe: ['a', 'b', 'c', 'd'], needed: [] },
   ])('allows $safe to restart while the disks of $full are full', ({ full, safe, needed }) => {
     const found = safetyOf((fixture) => {
@@ -118,6 +119,22 @@ describe('the check of which workers are safe to restart', () => {
     });
     expect(idsOf(found, (worker) => worker.safe)).toEqual(safe);
     expect(idsOf(found, ({ withoutQuorum }) => withoutQuorum === 1)).toEqual(needed);
+  });
+
+  it('does not assume that an unreachable worker has stopped if it is needed in place of a full disk', () => {
+    const found = safetyOf((fixture) => {
+      fixture.worker('c').diskFull = true;
+      fixture.dead('b', 1_000);
+    });
+    expect(found[1]?.reason).toBe('if b is still running, 1 partition would lose quorum');
+  });
+
+  it('allows a degraded worker to restart if it shares no partition with a full disk', () => {
+    const found = safetyOf((fixture) => {
+      fixture.worker('c').degraded = { suspect: 'disk', severity: 4 };
+      fixture.worker('d').diskFull = true;
+    });
+    expect(idsOf(found, ({ safe }) => safe)).toEqual(['c']);
   });
 
   it('never allows a restart with a replication factor of two', () => {

@@ -111,13 +111,20 @@ const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?:
       steps: ['select kv-worker-0'],
     },
     {
-      name: 'keeps the marked pod while the disk of another worker is full',
-      sketch: {
-        workers: [{ ...old, primaries: 0 }, { diskFull: true }, old, old],
-        mark: 'kv-worker-0/pod-0',
-      },
+      name: 'selects no worker that writes depend on while a disk is full',
+      sketch: { workers: [{ diskFull: true }, old, old] },
       steps: [],
-      awaited: /free disk space on kv-worker-1/,
+      awaited: /free disk space on kv-worker-0/,
+    },
+    {
+      name: 'deselects the marked pod once writes depend on it, so that the full worker can be restarted',
+      sketch: { workers: [{ ...old, primaries: 0 }, full, old], mark: 'kv-worker-0/pod-0' },
+      steps: ['deselect kv-worker-0'],
+    },
+    {
+      name: 'does not wait for a full disk that stores no replicas',
+      sketch: { workers: [old, old, old, { diskFull: true, holds: false }] },
+      steps: ['select kv-worker-2'],
     },
     {
       name: 'deletes the marked pod if its own disk is full too',
@@ -249,12 +256,5 @@ describe('a rolling update', () => {
       buildObservedState({ workers: [old, old, old, old], mark: 'kv-worker-2/pod-2' }),
     );
     expect(expected.map(({ desiredState }) => desiredState)).toEqual(['stay', 'stay', 'restart', 'stay']);
-  });
-
-  it('does not start a handover while the restart waits for free disk space', () => {
-    const { expected } = planCluster(
-      buildObservedState({ workers: [old, { diskFull: true }, old], mark: 'kv-worker-2/pod-2' }),
-    );
-    expect(expected.map(({ desiredState }) => desiredState)).toEqual(['stay', 'stay', 'stay']);
   });
 });
