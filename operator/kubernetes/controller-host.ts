@@ -5,7 +5,7 @@
  */
 import { servingPrimaryReport } from '../../core/control/planning/planner-input.js';
 import { countUnreachablePartitions } from '../../core/control/ring/membership.js';
-import { dependableVoters, isFullyReplicated } from '../../core/control/status/out-of-sync-partitions.js';
+import { inSyncVoters, isFullyReplicated } from '../../core/control/status/out-of-sync-partitions.js';
 import { assessRestartSafety } from '../../core/control/status/restart-safety.js';
 import type { Limits } from '../../core/limits.js';
 import type { SerializedPolicy } from '../../core/protocol/messages/access-policy-message.js';
@@ -176,7 +176,7 @@ export class ControllerHost {
     // During a failover, no primary reports which followers are in sync.
     const confirmedVoters = (partition: number) =>
       view !== null && (view.isSettling(partition) || servingPrimaryReport(view, partition) !== null)
-        ? dependableVoters(view, partition).map(({ id }) => id)
+        ? inSyncVoters(view, partition).map(({ id }) => id)
         : [];
     return {
       status,

@@ -121,7 +121,7 @@ groups:
           severity: warning
         annotations:
           summary: The fault tolerance of {{ $labels.namespace }}/{{ $labels.cluster }} is reduced
-          description: The loss of one worker, node or zone can make partitions unavailable, because their replicas are out of sync or share a node or zone.
+          description: The loss of one worker, node or zone can make partitions unavailable, because their replicas are out of sync, are on a full disk or share a node or zone.
           runbook_url: docs/runbooks/KvorumFaultToleranceReduced.md
       - alert: KvorumRepairStalled
         expr: |-

@@ -5,7 +5,7 @@
  * not reported yet, or a follower is a few messages behind. There is no grace period if the partition has
  * lost a replica.
  */
-import { commitQuorumSize, type ReplicaIdentity } from '../../ring/ring-record.js';
+import type { ReplicaIdentity } from '../../ring/ring-record.js';
 import {
   isFollowerCaughtUp,
   isReplicaCorrupt,
@@ -88,15 +88,4 @@ export function inSyncVoters(view: PlannerInput, partition: number): ReplicaIden
       !isReplicaCorrupt(view, partition, voter.id) &&
       (report === null || voter.id === record.primary.id || isFollowerCaughtUp(report, voter)),
   );
-}
-
-/**
- * Returns the in-sync voters that count toward the quorum that a restart or an eviction must leave. Voters with full
- * disks count only if there are so many that the partition rejects new values even with all of its voters running.
- */
-export function dependableVoters(view: PlannerInput, partition: number): ReplicaIdentity[] {
-  const voters = view.record.partitions[partition]?.voters ?? [];
-  const hasSpace = ({ id }: ReplicaIdentity) => view.workers.get(id)?.diskFull !== true;
-  const inSync = inSyncVoters(view, partition);
-  return voters.filter(hasSpace).length < commitQuorumSize(voters.length) ? inSync : inSync.filter(hasSpace);
 }

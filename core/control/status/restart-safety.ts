@@ -8,7 +8,7 @@ import { commitQuorumSize, type RingRecord, type WorkerId } from '../../ring/rin
 import type { PlannerInput } from '../planning/planner-input.js';
 import { formatPartitionCount, buildClusterStatus, type WorkerStatus } from './cluster-status.js';
 import type { ControllerStatusInput } from './controller-status-input.js';
-import { dependableVoters } from './out-of-sync-partitions.js';
+import { inSyncVoters } from './out-of-sync-partitions.js';
 
 export interface RestartSafety extends RestartSafetySnapshot {
   id: WorkerId;
@@ -33,21 +33,23 @@ export function describeRestartBlocker(others: readonly Known[], isFullyReplicat
 }
 
 /**
- * Returns the free disk space that the restart of a worker must wait for, or '' if no partition would start to
- * reject new values without it. A worker with a full disk never waits, because the restart may be the remedy.
+ * Returns the free disk space that must be available before the workers in `stopping` stop, or '' if they need not
+ * wait. A replica on a full disk can be in sync, but it cannot take over new values from a replica that has space.
+ * Workers with full disks never wait, because a restart may be the remedy.
  */
 export function describeSpaceBlocker(
-  id: WorkerId,
+  stopping: readonly WorkerId[],
   ring: RingRecord | null,
   workers: readonly Pick<WorkerStatus, 'id' | 'diskFull'>[],
 ): string {
-  const full = new Set(workers.filter(({ diskFull }) => diskFull).map((worker) => worker.id));
+  const full = new Set(workers.filter(({ diskFull }) => diskFull).map(({ id }) => id));
   for (const { voters } of ring?.partitions ?? []) {
-    const withSpace = voters.filter((voter) => !full.has(voter.id));
-    const isNeeded =
-      withSpace.length === commitQuorumSize(voters.length) && withSpace.some((voter) => voter.id === id);
-    const cause = voters.find((voter) => full.has(voter.id));
-    if (isNeeded && cause !== undefined) return `free disk space on ${cause.id}`;
+    const cause = voters.find(({ id }) => full.has(id));
+    if (cause === undefined) continue;
+    const withSpace = voters.filter(({ id }) => !full.has(id));
+    const remaining = withSpace.filter(({ id }) => !stopping.includes(id)).length;
+    if (remaining < withSpace.length && remaining < commitQuorumSize(voters.length))
+      return `free disk space on ${cause.id}`;
   }
   return '';
 }
@@ -67,19 +69,19 @@ export function assessRestartSafety(
     const others = joined.filter((other) => other.id !== id);
     // The partitions of a degraded worker cannot be fully replicated, and the restart may be the remedy.
     const hasEnoughReplicas = state === 'degraded' ? view !== null && withoutQuorum === 0 : isFullyReplicated;
-    const waitingFor = downStates.has(state)
-      ? ''
-      : describeSpaceBlocker(id, view?.record ?? null, workers) ||
-        describeRestartBlocker(others, hasEnoughReplicas);
+    const space = state === 'degraded' ? '' : describeSpaceBlocker([id], view?.record ?? null, workers);
+    const waitingFor =
+      space || (downStates.has(state) ? '' : describeRestartBlocker(others, hasEnoughReplicas));
     const reason = reasonOf({ id, state }, waitingFor, withoutQuorum);
     return { id, safe: reason === '', withoutQuorum, reason };
   });
 }
 
 function reasonOf({ id, state }: Known, waitingFor: string, withoutQuorum: number): string {
-  if (withoutQuorum === 0) return waitingFor === '' ? '' : `wait for ${waitingFor}`;
+  const condition = downStates.has(state) ? `if ${id} is still running, ` : '';
+  if (withoutQuorum === 0) return waitingFor === '' ? '' : `${condition}wait for ${waitingFor}`;
   const lost = `${formatPartitionCount(withoutQuorum)} would lose quorum`;
-  if (downStates.has(state)) return `if ${id} is still running, ${lost}`;
+  if (condition !== '') return condition + lost;
   return waitingFor === '' ? `${lost}: the replication factor is too low` : `wait for ${waitingFor}; ${lost}`;
 }
 
@@ -90,7 +92,7 @@ function reasonOf({ id, state }: Known, waitingFor: string, withoutQuorum: numbe
 function countDependentPartitions(view: PlannerInput): Map<WorkerId, number> {
   const needed = new Map<WorkerId, number>();
   view.record.partitions.forEach(({ voters }, partition) => {
-    const inSync = dependableVoters(view, partition);
+    const inSync = inSyncVoters(view, partition);
     for (const { id } of voters) {
       const others = inSync.filter((voter) => voter.id !== id);
       if (others.length < commitQuorumSize(voters.length)) needed.set(id, (needed.get(id) ?? 0) + 1);

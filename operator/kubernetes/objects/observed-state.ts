@@ -57,7 +57,7 @@ export interface ObservedController {
   isSafeToRestart: (id: WorkerId) => boolean;
   /** Whether no voter is missing, down, degraded or corrupt. Followers may still be catching up. */
   hasAllReplicas: boolean;
-  /** Returns the voters of a partition that are known to be healthy, in sync and able to form its write quorum. */
+  /** Returns the voters of a partition that are known to be healthy and in sync. */
   inSyncVoters: (partition: number) => WorkerId[];
 }
 

@@ -1,6 +1,7 @@
 /**
  * Plans the workers' PodDisruptionBudget. A worker may stop if each of its partitions keeps a quorum of in-sync
- * voters on running workers. A budget can only count pods, so it takes one of two forms:
+ * voters on running workers, and if it is not needed in place of a full disk. A budget can only count pods, so it
+ * takes one of two forms:
  *
  * - If any one worker may stop, the budget allows one eviction. The API server grants it to only one drain.
  * - Otherwise it allows none, and its selector omits a set of workers that may all stop together. These
@@ -14,6 +15,7 @@
  */
 import { commitQuorumSize, type WorkerId } from '../../../core/ring/ring-record.js';
 import { formatPartitionCount } from '../../../core/control/status/cluster-status.js';
+import { describeSpaceBlocker } from '../../../core/control/status/restart-safety.js';
 import { desiredPodDisruptionBudget, type DesiredObject } from '../objects/desired-objects.js';
 import { isEligible } from '../objects/nodes.js';
 import { withDigest } from '../objects/object-digest.js';
@@ -63,11 +65,11 @@ export function planDisruptions(
     blocked: '',
   };
   if (controller?.settled !== true || workers.length === 0) return idle;
-  const countEndangered = createQuorumCheck(controller, down);
+  const findBlocker = createEvictionCheck(controller, down);
   const mayStop = (group: ObservedWorker[]) =>
     controller.ring === null
       ? controller.isRingAbsent && group.every((worker) => down.includes(worker))
-      : countEndangered(group) === 0;
+      : findBlocker(group) === '';
 
   let released = down.filter((worker) => mayStop([worker]));
   let allowsOne = moving === null && workers.every((worker) => mayStop([worker]));
@@ -79,9 +81,11 @@ export function planDisruptions(
     (worker) =>
       nodes?.get(worker.pod?.spec?.nodeName ?? '')?.spec?.unschedulable === true &&
       !worker.terminating &&
-      countEndangered([...released, worker]) > 0,
+      findBlocker([...released, worker]) !== '',
   );
-  const blocked = waiting ? describeBlocked(waiting, countEndangered([...released, waiting])) : '';
+  const blocked = waiting
+    ? `The drain of ${waiting.location.node} is blocked: without ${waiting.id}, ${findBlocker([...released, waiting])}`
+    : '';
   const retained = released.filter((worker) => previous.includes(worker));
   // The eviction of a released pod leaves no trace in the budget, so one update never both revokes and grants.
   if (retained.length < previous.length) [released, allowsOne] = [retained, false];
@@ -101,6 +105,19 @@ export function planDisruptions(
 
 function idsOf(workers: readonly ObservedWorker[]): WorkerId[] {
   return [...new Set(workers.map(({ id }) => id))];
+}
+
+/** Returns a function that describes what the eviction of `group` would break, or returns '' if it is safe. */
+function createEvictionCheck(controller: ObservedController, down: readonly ObservedWorker[]) {
+  const countEndangered = createQuorumCheck(controller, down);
+  return (group: readonly ObservedWorker[]): string => {
+    const endangered = countEndangered(group);
+    if (endangered > 0)
+      return `${formatPartitionCount(endangered)} would have too few in-sync replicas for a quorum`;
+    const running = idsOf(group.filter((worker) => !down.includes(worker)));
+    const space = describeSpaceBlocker(running, controller.ring, controller.status.workers);
+    return space === '' ? '' : `writes would need ${space}`;
+  };
 }
 
 /** Returns a function that counts the partitions of `group` that have no quorum without `group` and `down`. */
@@ -142,9 +159,4 @@ function listCandidates(
   };
   const rank = (worker: ObservedWorker) => (hasStarted(worker) ? 0 : worker.id === moving ? 1 : 2);
   return workers.filter((one) => !down.includes(one) && isWaiting(one)).sort((a, b) => rank(a) - rank(b));
-}
-
-function describeBlocked({ id, location }: ObservedWorker, partitions: number): string {
-  const effect = `${formatPartitionCount(partitions)} would have too few in-sync replicas for a quorum`;
-  return `The drain of ${location.node} is blocked: without ${id}, ${effect}`;
 }

@@ -198,7 +198,7 @@ function chooseNext(scope: RolloutScope, leaving: readonly WorkerId[], plan: Rol
 
 function findSpaceBlocker({ id }: ObservedWorker, { ring, members }: RolloutScope): string {
   const statuses = members.flatMap(({ worker }) => worker ?? []);
-  return describeSpaceBlocker(id, ring, statuses);
+  return describeSpaceBlocker([id], ring, statuses);
 }
 
 function compareRestartOrder(a: ObservedWorker, b: ObservedWorker): number {

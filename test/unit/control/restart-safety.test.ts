@@ -109,16 +109,15 @@ describe('the check of which workers are safe to restart', () => {
   });
 
   it.each([
-    { full: ['c'], safe: ['c', 'd'], needed: ['a', 'b'] },
-    { full: ['d'], safe: ['a', 'b', 'c', 'd'], needed: [] },
-    { full: ['b', 'c'], safe: ['a', 'b', 'c', 'd'], needed: [] },
-    { full: ['a', 'b', 'c', 'd'], safe: ['a', 'b', 'c', 'd'], needed: [] },
-  ])('allows $safe to restart while the disks of $full are full', ({ full, safe, needed }) => {
+    { full: ['c'], safe: ['c', 'd'] },
+    { full: ['d'], safe: ['a', 'b', 'c', 'd'] },
+    { full: ['b', 'c'], safe: ['b', 'c', 'd'] },
+    { full: ['a', 'b', 'c', 'd'], safe: ['a', 'b', 'c', 'd'] },
+  ])('allows $safe to restart while the disks of $full are full', ({ full, safe }) => {
     const found = safetyOf((fixture) => {
       for (const id of full) fixture.worker(id).diskFull = true;
     });
     expect(idsOf(found, (worker) => worker.safe)).toEqual(safe);
-    expect(idsOf(found, ({ withoutQuorum }) => withoutQuorum === 1)).toEqual(needed);
   });
 
   it('does not assume that an unreachable worker has stopped if it is needed in place of a full disk', () => {
@@ -126,13 +125,13 @@ describe('the check of which workers are safe to restart', () => {
       fixture.worker('c').diskFull = true;
       fixture.dead('b', 1_000);
     });
-    expect(found[1]?.reason).toBe('if b is still running, 1 partition would lose quorum');
+    expect(found[1]?.reason).toBe('if b is still running, wait for free disk space on c');
   });
 
-  it('allows a degraded worker to restart if it shares no partition with a full disk', () => {
+  it('allows a degraded worker to restart while another disk is full', () => {
     const found = safetyOf((fixture) => {
       fixture.worker('c').degraded = { suspect: 'disk', severity: 4 };
-      fixture.worker('d').diskFull = true;
+      fixture.worker('b').diskFull = true;
     });
     expect(idsOf(found, ({ safe }) => safe)).toEqual(['c']);
   });

@@ -38,6 +38,7 @@ function plan({ changes = {}, cordoned = '', current, learner, ...rest }: Situat
 const degraded = { state: 'degraded', pod: 'withdrawn' } as const;
 const lost = { state: 'unreachable', pod: 'unready' } as const;
 const evicted = { pod: 'terminating' } as const;
+const full = { diskFull: true };
 
 it.each<[string, Situation, string]>([
   ['any worker of a healthy cluster, even if other nodes are cordoned', { cordoned: 'ab' }, '0123'],
@@ -76,11 +77,23 @@ it.each<[string, Situation, string]>([
     { changes: { 3: { ...lost, holds: false } }, mark: 'kv-worker-0/old' },
     '0123',
   ],
+  ['no worker that is needed in place of a full disk', { changes: { 0: full }, cordoned: 'b' }, ''],
+  ['no worker that has the only disk with space', { changes: { 0: full, 1: full }, cordoned: 'c' }, ''],
+  ['a worker whose disk is full', { changes: { 0: full }, cordoned: 'a' }, '0'],
+  ['a lost worker while another disk is full', { changes: { 0: full, 1: lost }, cordoned: 'b' }, '1'],
+  ['any worker if all disks are full', { changes: { 0: full, 1: full, 2: full, 3: full } }, '0123'],
   ['no worker that has the only replica', { copies: 1, cordoned: 'a' }, ''],
   ['only a lost worker while the cluster is paused', { changes: { 0: lost }, spec: { paused: true } }, '0'],
   ['only workers that are not ready while there is no ring', { changes: { 0: lost }, noRing: true }, '0'],
 ])('allows the eviction of %s', (_name, situation, expected) => {
   expect(plan(situation).evictable).toBe(expected);
+});
+
+it('names the full disk that blocks a drain', () => {
+  const { state } = plan({ changes: { 0: full }, cordoned: 'b' });
+  expect(planCluster(state).disruptions.blocked).toBe(
+    'The drain of b is blocked: without kv-worker-1, writes would need free disk space on kv-worker-0',
+  );
 });
 
 it('revokes a release before it allows other evictions', () => {

@@ -122,6 +122,11 @@ const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?:
       steps: ['deselect kv-worker-0'],
     },
     {
+      name: 'does not select the only worker that has disk space',
+      sketch: { workers: [full, full, { ...old, primaries: 0 }] },
+      steps: ['select kv-worker-1'],
+    },
+    {
       name: 'does not wait for a full disk that stores no replicas',
       sketch: { workers: [old, old, old, { diskFull: true, holds: false }] },
       steps: ['select kv-worker-2'],

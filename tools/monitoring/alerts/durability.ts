@@ -44,7 +44,7 @@ export const durabilityAlerts: AlertGroup = {
       summary: `The fault tolerance of ${clusterTemplate} is reduced`,
       description:
         'The loss of one worker, node or zone can make partitions unavailable, because their replicas are ' +
-        'out of sync or share a node or zone.',
+        'out of sync, are on a full disk or share a node or zone.',
     },
     {
       name: 'KvorumRepairStalled',

@@ -47,7 +47,7 @@ export const durabilityCases: Record<string, AlertCases> = {
       summary: 'The fault tolerance of shop/kv is reduced',
       description:
         'The loss of one worker, node or zone can make partitions unavailable, because their replicas are ' +
-        'out of sync or share a node or zone.',
+        'out of sync, are on a full disk or share a node or zone.',
     },
     // All workers run on one node.
     silent: { series: { [tolerance('current')]: steady(1), [tolerance('expected')]: steady(1) }, at: '31m' },
