@@ -33,22 +33,25 @@ export function describeRestartBlocker(others: readonly Known[], isFullyReplicat
 }
 
 /**
- * Returns the free disk space that must be available before the workers in `stopping` stop, or '' if they need not
- * wait. A replica on a full disk can be in sync, but it cannot take over new values from a replica that has space.
- * Workers with full disks never wait, because a restart may be the remedy.
+ * Returns the free disk space that must be available before the workers in `stopping` stop, or '' if none of their
+ * quorums would depend on a full disk. A replica on a full disk can be in sync, but it rejects new values and may be
+ * unable to record a failover.
+ *
+ * @param down - The workers that have stopped already.
  */
 export function describeSpaceBlocker(
   stopping: readonly WorkerId[],
   ring: RingRecord | null,
   workers: readonly Pick<WorkerStatus, 'id' | 'diskFull'>[],
+  down: readonly WorkerId[] = [],
 ): string {
   const full = new Set(workers.filter(({ diskFull }) => diskFull).map(({ id }) => id));
   for (const { voters } of ring?.partitions ?? []) {
-    const cause = voters.find(({ id }) => full.has(id));
-    if (cause === undefined) continue;
-    const withSpace = voters.filter(({ id }) => !full.has(id));
-    const remaining = withSpace.filter(({ id }) => !stopping.includes(id)).length;
-    if (remaining < withSpace.length && remaining < commitQuorumSize(voters.length))
+    if (!voters.some(({ id }) => stopping.includes(id))) continue;
+    const remaining = voters.filter(({ id }) => !stopping.includes(id) && !down.includes(id));
+    const cause = remaining.find(({ id }) => full.has(id));
+    const withSpace = remaining.filter(({ id }) => !full.has(id));
+    if (cause !== undefined && withSpace.length < commitQuorumSize(voters.length))
       return `free disk space on ${cause.id}`;
   }
   return '';

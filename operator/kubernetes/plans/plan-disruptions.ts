@@ -115,7 +115,7 @@ function createEvictionCheck(controller: ObservedController, down: readonly Obse
     if (endangered > 0)
       return `${formatPartitionCount(endangered)} would have too few in-sync replicas for a quorum`;
     const running = idsOf(group.filter((worker) => !down.includes(worker)));
-    const space = describeSpaceBlocker(running, controller.ring, controller.status.workers);
+    const space = describeSpaceBlocker(running, controller.ring, controller.status.workers, idsOf(down));
     return space === '' ? '' : `writes would need ${space}`;
   };
 }

@@ -176,19 +176,20 @@ function chooseNext(scope: RolloutScope, leaving: readonly WorkerId[], plan: Rol
     (worker) => worker.outdated === true && !worker.terminating && !leaving.includes(worker.id),
   );
   const candidates = pending.filter((worker) => findSpaceBlocker(worker, scope) === '');
+  const space = pending.map((worker) => findSpaceBlocker(worker, scope)).find((text) => text !== '') ?? '';
   const unready = candidates.find(
     (worker) => !worker.podReady && !isDown(worker) && findHealthBlocker(scope, worker) === '',
   );
   const blocker = unready === undefined ? findHealthBlocker(scope) : '';
   if (blocker !== '' || leaving.length > 0) {
-    plan.waitingFor = blocker === '' ? `${leaving.join(', ')} to be drained` : blocker;
+    plan.waitingFor = blocker === '' ? `${leaving.join(', ')} to be drained` : space || blocker;
     return;
   }
   // Restart the worker with the fewest primaries first, so that the others can hand theirs to an updated
   // worker.
   const [next] = unready === undefined ? [...candidates].sort(compareRestartOrder) : [unready];
   if (next === undefined) {
-    if (pending[0] !== undefined) plan.waitingFor = findSpaceBlocker(pending[0], scope);
+    plan.waitingFor = space;
     return;
   }
   plan.restarting = next.id;

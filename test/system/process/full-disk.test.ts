@@ -115,7 +115,7 @@ describeWith('small disks')('workers with full disks', () => {
     expect(await running.pids()).toEqual(before);
   });
 
-  it('an idle cluster reports that it needs the other workers while one disk is full', async () => {
+  it('an idle cluster allows no restart after which a quorum would depend on a full disk', async () => {
     const { running, disks } = await start();
     await until('the worker gives its primaries away', async () => {
       disks.fill('worker-3', diskBytes / 21);
@@ -129,7 +129,13 @@ describeWith('small disks')('workers with full disks', () => {
     await until('the full worker can be restarted', async () => (await safeWorkers()).includes('worker-3'));
     expect(await safeWorkers()).toEqual(['worker-3']);
     expect((await running.status()).faultTolerance.current).toBe('none');
-    disks.freeSpace('worker-3');
+    disks.fill('worker-2', diskBytes / 21);
+    await until('the second disk is full', async () => {
+      const full = (await running.status()).workers.filter(({ diskFull }) => diskFull);
+      return full.length === 2;
+    });
+    expect(await safeWorkers()).toEqual([]);
+    for (const worker of ['worker-2', 'worker-3']) disks.freeSpace(worker);
     await until('any worker can be restarted', async () => (await safeWorkers()).length === workers.length);
   });
 

@@ -111,8 +111,8 @@ describe('the check of which workers are safe to restart', () => {
   it.each([
     { full: ['c'], safe: ['c', 'd'] },
     { full: ['d'], safe: ['a', 'b', 'c', 'd'] },
-    { full: ['b', 'c'], safe: ['b', 'c', 'd'] },
-    { full: ['a', 'b', 'c', 'd'], safe: ['a', 'b', 'c', 'd'] },
+    { full: ['b', 'c'], safe: ['d'] },
+    { full: ['a', 'b', 'c', 'd'], safe: ['d'] },
   ])('allows $safe to restart while the disks of $full are full', ({ full, safe }) => {
     const found = safetyOf((fixture) => {
       for (const id of full) fixture.worker(id).diskFull = true;

@@ -81,12 +81,17 @@ it.each<[string, Situation, string]>([
   ['no worker that has the only disk with space', { changes: { 0: full, 1: full }, cordoned: 'c' }, ''],
   ['a worker whose disk is full', { changes: { 0: full }, cordoned: 'a' }, '0'],
   ['a lost worker while another disk is full', { changes: { 0: full, 1: lost }, cordoned: 'b' }, '1'],
-  ['any worker if all disks are full', { changes: { 0: full, 1: full, 2: full, 3: full } }, '0123'],
+  ['no full worker that is needed in place of another', { changes: { 0: full, 1: full }, cordoned: 'a' }, ''],
   ['no worker that has the only replica', { copies: 1, cordoned: 'a' }, ''],
   ['only a lost worker while the cluster is paused', { changes: { 0: lost }, spec: { paused: true } }, '0'],
   ['only workers that are not ready while there is no ring', { changes: { 0: lost }, noRing: true }, '0'],
 ])('allows the eviction of %s', (_name, situation, expected) => {
   expect(plan(situation).evictable).toBe(expected);
+});
+
+it('does not count a lost worker as a replica with disk space', () => {
+  const workers = [full, lost, {}, {}, {}].map((worker, ordinal) => ({ ...worker, node: 'abccc'[ordinal] }));
+  expect(plan({ workers, copies: 5, cordoned: 'c' }).evictable).toBe('1');
 });
 
 it('names the full disk that blocks a drain', () => {

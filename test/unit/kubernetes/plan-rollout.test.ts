@@ -122,9 +122,16 @@ const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?:
       steps: ['deselect kv-worker-0'],
     },
     {
-      name: 'does not select the only worker that has disk space',
+      name: 'restarts no worker while two disks of a partition are full',
       sketch: { workers: [full, full, { ...old, primaries: 0 }] },
-      steps: ['select kv-worker-1'],
+      steps: [],
+      awaited: /free disk space/,
+    },
+    {
+      name: 'names the full disk if it keeps a pod that is not ready from being restarted',
+      sketch: { workers: [full, { ...old, pod: 'unready' }, old] },
+      steps: [],
+      awaited: /free disk space on kv-worker-0/,
     },
     {
       name: 'does not wait for a full disk that stores no replicas',
@@ -132,8 +139,8 @@ const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?:
       steps: ['select kv-worker-2'],
     },
     {
-      name: 'deletes the marked pod if its own disk is full too',
-      sketch: { workers: [{ ...full, primaries: 0 }, full, full, full], mark: 'kv-worker-0/pod-0' },
+      name: 'deletes the marked pod if only its own disk is full',
+      sketch: { workers: [{ ...full, primaries: 0 }, old, old, old], mark: 'kv-worker-0/pod-0' },
       steps: ['delete kv-worker-0 pod-0 100'],
     },
     {
