@@ -64,6 +64,8 @@ export class Connection {
   private readonly socket: Socket;
   private readonly request: CurrentRequest;
   private keepAlive = true;
+  /** Whether to close the connection when the current streamed response ends. */
+  private closesAfterStream = false;
   private isVersion11 = true;
   private stream: ResponseStream | null = null;
   private readonly body = new BodyReader();
@@ -105,12 +107,13 @@ export class Connection {
   }
 
   /**
-   * Disables keep-alive, so that the connection closes after the current response. A watch stream in progress
-   * is ended.
-   * @param closeIdle - Whether to close the connection immediately if it has no request in progress.
+   * Disables keep-alive, so that the connection closes after the next response that can announce it. A watch
+   * stream in progress is ended.
+   * @param closeIdle - Whether to close the connection as soon as it has no request in progress.
    */
   finish({ closeIdle }: { closeIdle: boolean }): void {
     this.keepAlive = false;
+    this.closesAfterStream ||= closeIdle;
     if (this.isIdle && closeIdle) this.close();
     else if (this.stream?.isEndless === true) this.stream.stop();
   }
@@ -435,7 +438,10 @@ export class Connection {
 
   private beginStream(response: HttpResponse, source: ResponseBodySource): void {
     const { socket, isVersion11: isChunked } = this;
-    this.keepAlive &&= isChunked && !this.context.isLeaving();
+    // The client may reuse the connection unless the head says otherwise. An endless stream usually ends because
+    // the client should reconnect.
+    this.keepAlive &&= isChunked && !source.isEndless && !this.context.isLeaving();
+    this.closesAfterStream = !this.keepAlive;
     this.state = 'streaming';
     this.admission.release();
     socket.write(this.context.writer.streamHead(response, isChunked, !this.keepAlive), 'latin1');
@@ -443,7 +449,7 @@ export class Connection {
     this.stream = new ResponseStream(socket, source, request, this.context, () => {
       this.stream = null;
       this.admission.markAuthenticated();
-      this.afterResponse(!this.keepAlive, !socket.writableNeedDrain);
+      this.afterResponse(this.closesAfterStream || this.isHalfClosed, !socket.writableNeedDrain);
     });
     source.begin(this.stream);
   }

@@ -20,7 +20,7 @@ const echo: Endpoint = {
 
 /** Streaming response source that the test writes to. */
 class Watched implements ResponseBodySource {
-  readonly isEndless = true;
+  isEndless = false;
   output: ResponseBodySink | null = null;
   drains = 0;
   stops = 0;
@@ -124,7 +124,31 @@ it('the HTTP server notifies the producer of a streamed response when a slow cli
   expect([watched.stops, watched.output?.write(part)]).toEqual([1, false]);
 });
 
+it('the HTTP server tells the client of an endless stream not to reuse the connection', async () => {
+  watched.isEndless = true;
+  const connection = api.connect();
+  connection.send(get('1.1'));
+  expect(await connection.untilReceived('first')).toContain('Connection: close\r\n');
+  connection.socket.destroy();
+});
+
+it('the HTTP server answers one more request if it dismisses a client whose stream promised keep-alive', async () => {
+  const isUnfit = () => {
+    if (watched.output === null) return false;
+    // Ends the stream right after the dismissal.
+    queueMicrotask(() => watched.output?.end());
+    return true;
+  };
+  const unfit = await new RunningApi({}, { routes, isUnfit }).start();
+  const connection = unfit.connect();
+  connection.send(get('1.1') + 'GET /v1/kv/none HTTP/1.1\r\nHost: x\r\n\r\n');
+  const whole = await connection.untilClosed();
+  await unfit.stop();
+  expect(whole).toMatch(/\r\n0\r\n\r\nHTTP\/1.1 404 .*Connection: close\r\n/s);
+});
+
 it('the HTTP server terminates a stream cleanly when the worker stops', async () => {
+  watched.isEndless = true;
   const stopping = await new RunningApi({}, { routes }).start();
   const connection = stopping.connect();
   connection.send(get('1.1'));
