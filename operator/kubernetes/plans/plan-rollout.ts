@@ -153,7 +153,7 @@ function planPodDeletion(worker: ObservedWorker, scope: RolloutScope, plan: Roll
     plan.waitingFor = `${worker.id} to terminate`;
     return;
   }
-  // A restart that waits for disk space gives up its turn, because restarting the full worker may be the remedy.
+  // A restart that waits for disk space gives up its turn, because the full worker may be able to restart.
   if (worker.outdated === false || (!isDown(worker) && findSpaceBlocker(worker, scope) !== '')) {
     plan.steps.push({ type: 'deselect', target: { pod: worker.id, uid: worker.uid } });
     plan.restarting = null;
@@ -182,7 +182,8 @@ function chooseNext(scope: RolloutScope, leaving: readonly WorkerId[], plan: Rol
   );
   const blocker = unready === undefined ? findHealthBlocker(scope) : '';
   if (blocker !== '' || leaving.length > 0) {
-    plan.waitingFor = blocker === '' ? `${leaving.join(', ')} to be drained` : space || blocker;
+    const reason = blocker === '' ? `${leaving.join(', ')} to be drained` : blocker;
+    plan.waitingFor = space === '' ? reason : `${reason}, and for ${space}`;
     return;
   }
   // Restart the worker with the fewest primaries first, so that the others can hand theirs to an updated

@@ -131,7 +131,7 @@ const rows: { name: string; sketch: StateDescription; steps: string[]; awaited?:
       name: 'names the full disk if it keeps a pod that is not ready from being restarted',
       sketch: { workers: [full, { ...old, pod: 'unready' }, old] },
       steps: [],
-      awaited: /free disk space on kv-worker-0/,
+      awaited: /kv-worker-1 to become ready, and for free disk space on kv-worker-0/,
     },
     {
       name: 'does not wait for a full disk that stores no replicas',
