@@ -6,7 +6,7 @@ export const unreportedMsMax = 10_000;
 
 export interface StatusSample {
   at: number;
-  /** False also if the status could not be read. */
+  /** False also if the status could not be read, or if no operator could update it. */
   isHealthy: boolean;
 }
 

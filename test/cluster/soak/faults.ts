@@ -17,6 +17,8 @@ interface Targets {
 }
 
 interface SoakFault {
+  /** Whether the pods on the node cannot reach the API server while the fault lasts. */
+  losesNode?: true;
   describe(targets: Targets): string;
   inject(targets: Targets): Promise<unknown>;
   undo?(targets: Targets): Promise<unknown>;
@@ -60,11 +62,13 @@ const faults: SoakFault[] = [
     undo: ({ trial, node }) => trial.kubernetes.kubectl(['uncordon', node]),
   },
   {
+    losesNode: true,
     describe: ({ node }) => `partition of ${node}`,
     inject: ({ node }) => injectFault('NODE_CUT', node),
     undo: ({ trial, node }) => injectFault('NODE_HEAL', node).then(() => waitForNode(trial.kubernetes, node)),
   },
   {
+    losesNode: true,
     describe: ({ node }) => `power loss of ${node}`,
     inject: ({ node }) => injectFault('NODE_KILL', node),
     undo: ({ trial, node }) =>
@@ -103,6 +107,8 @@ function undoInPod({ trial, worker }: Targets, command: string): Promise<unknown
 
 /** Injects all faults in random order, repeatedly, and half of the time together with another. */
 export class FaultSchedule {
+  /** The nodes that are partitioned or powered off. */
+  readonly lostNodes = new Set<string>();
   private remaining: SoakFault[] = [];
 
   /** @param nodes - The nodes that may fail. At least two are required. */
@@ -128,11 +134,13 @@ export class FaultSchedule {
         trial.log(`  ${new Date().toISOString()} ${index > 0 ? 'and ' : ''}${fault.describe(targets)}`);
         injected.unshift([fault, targets]);
         await fault.inject(targets);
+        if (fault.losesNode === true) this.lostNodes.add(node);
         await pause(random.between(0, 5_000));
       }
       await pause(random.between(20_000, 50_000));
     } finally {
       for (const [fault, targets] of injected) await fault.undo?.(targets);
+      this.lostNodes.clear();
     }
   }
 }

@@ -1,7 +1,7 @@
 /** Records what an administrator sees during the soak scenario: the status, resource usage and crashes. */
 import { now } from '../../support/workloads/soak.js';
 import { pause } from '../commands.js';
-import type { Kubernetes } from '../kubernetes.js';
+import { isReady, type Kubernetes } from '../kubernetes.js';
 import type { StatusSample } from './checks.js';
 
 const statusIntervalMs = 2_000;
@@ -25,15 +25,26 @@ export class Observer {
   constructor(
     private readonly kubernetes: Kubernetes,
     private readonly clientPod: string,
+    private readonly lostNodes: ReadonlySet<string>,
   ) {}
 
   async sampleStatusUntil(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const at = now();
       const degraded = await this.kubernetes.condition('Degraded').catch(() => undefined);
-      this.statuses.push({ at, isHealthy: degraded?.status === 'False' });
+      this.statuses.push({
+        at,
+        isHealthy: degraded?.status === 'False' && !(await this.hasLostAllOperators()),
+      });
       await pause(statusIntervalMs, signal);
     }
+  }
+
+  /** Returns whether the loss of two nodes has left no operator that could update the status. */
+  private async hasLostAllOperators(): Promise<boolean> {
+    if (this.lostNodes.size < 2) return false;
+    const pods = await this.kubernetes.pods('operator');
+    return !pods.some((pod) => isReady(pod) && !this.lostNodes.has(pod.spec.nodeName ?? ''));
   }
 
   /** Records the usage and the last exit of all pods. Throws if one of them does not respond. */

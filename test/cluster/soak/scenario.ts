@@ -85,7 +85,7 @@ async function runRounds(trial: Trial, row: Row): Promise<Observer['usage']> {
   const pod = await deployApplications(trial);
   const nodes = (await kubernetes.nodeNames()).filter((node) => node !== pod.nodeName);
   const schedule = new FaultSchedule(trial, nodes, new Random(seed, 'faults'));
-  const observer = new Observer(kubernetes, pod.podName);
+  const observer = new Observer(kubernetes, pod.podName, schedule.lostNodes);
   const ending = new AbortController();
   const sampling = observer.sampleStatusUntil(ending.signal);
   const url = `https://${kubernetes.release}.${kubernetes.namespace}.svc`;
