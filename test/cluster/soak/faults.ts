@@ -139,8 +139,10 @@ export class FaultSchedule {
       }
       await pause(random.between(20_000, 50_000));
     } finally {
-      for (const [fault, targets] of injected) await fault.undo?.(targets);
-      this.lostNodes.clear();
+      for (const [fault, targets] of injected) {
+        await fault.undo?.(targets);
+        this.lostNodes.delete(targets.node);
+      }
     }
   }
 }
