@@ -23,7 +23,7 @@ export class Observer {
   readonly crashes = new Set<string>();
 
   constructor(
-    private readonly kubernetes: Kubernetes,
+    private readonly kubernetes: Pick<Kubernetes, 'condition' | 'pods' | 'metrics'>,
     private readonly clientPod: string,
     private readonly lostNodes: ReadonlySet<string>,
   ) {}
@@ -40,11 +40,11 @@ export class Observer {
     }
   }
 
-  /** Returns whether the loss of two nodes has left no operator that could update the status. */
+  /** Returns whether the loss of two nodes is known to have left no operator that could update the status. */
   private async hasLostAllOperators(): Promise<boolean> {
     if (this.lostNodes.size < 2) return false;
-    const pods = await this.kubernetes.pods('operator');
-    return !pods.some((pod) => isReady(pod) && !this.lostNodes.has(pod.spec.nodeName ?? ''));
+    const pods = await this.kubernetes.pods('operator').catch(() => null);
+    return pods !== null && !pods.some((pod) => isReady(pod) && !this.lostNodes.has(pod.spec.nodeName ?? ''));
   }
 
   /** Records the usage and the last exit of all pods. Throws if one of them does not respond. */
