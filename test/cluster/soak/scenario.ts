@@ -4,6 +4,7 @@
  */
 import path from 'node:path';
 import { build } from 'esbuild';
+import { defaultVacuumDelayMs } from '../../../node/storage/open-local-store.js';
 import { Random } from '../../simulation/random.js';
 import { now } from '../../support/workloads/soak.js';
 import { ClientPod } from '../client-pod.js';
@@ -23,6 +24,11 @@ import type { RoundPlan, RoundResult } from './round.js';
 const roundMs = 600_000;
 /** Exceeds the longest delay before a degraded worker rejoins, and before the kubelet restarts a container. */
 const recoveryTimeoutMs = 480_000;
+/**
+ * Time for the workers to return the disk space of the log that they retained for an absent worker. That space must
+ * stay free for a whole vacuum period first. An earlier sample would measure the length of the last fault.
+ */
+const reclaimMs = 3 * defaultVacuumDelayMs;
 /** Logs, caches and idempotency records are still filling in the last third of a shorter run. */
 const levelingMinutesMin = 45;
 
@@ -101,8 +107,8 @@ async function runRounds(trial: Trial, row: Row): Promise<Observer['usage']> {
         await kubernetes.waitUntilSettled(recoveryTimeoutMs);
         await pod.call('healthy', true);
         await checkPlacement(kubernetes);
+        await pause(reclaimMs);
         await waitFor('the metrics of all pods', recoveryTimeoutMs, () => observer.samplePods());
-        await pause(10_000);
       } while (now() < roundEndsAt);
       const result = await pod.call<RoundResult>('finish', {}, roundMs);
       const long = result.outages.filter(({ start, end }) => end - start > unreportedMsMax);
@@ -123,8 +129,8 @@ function checkUsage(usage: Observer['usage'], isFullRun: boolean, row: Row): voi
   for (const [name, series] of usage) {
     const note = isFullRun ? '' : ' (not checked)';
     row.remarks.push(`peak ${name} by third: ${peaksByThird(series).join(', ')} MiB${note}`);
-    if (isFullRun && !levelsOff(series))
-      row.problems.push(`the ${name} keeps growing: ${series.join(' ')} MiB`);
+    row.remarks.push(`  samples: ${series.join(' ')}`);
+    if (isFullRun && !levelsOff(series)) row.problems.push(`the ${name} keeps growing`);
   }
 }
 
