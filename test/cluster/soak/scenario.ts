@@ -24,10 +24,7 @@ import type { RoundPlan, RoundResult } from './round.js';
 const roundMs = 600_000;
 /** Exceeds the longest delay before a degraded worker rejoins, and before the kubelet restarts a container. */
 const recoveryTimeoutMs = 480_000;
-/**
- * Time for the workers to return the disk space of the log that they retained for an absent worker. That space must
- * stay free for a whole vacuum period first. An earlier sample would measure the length of the last fault.
- */
+/** Time for the workers to return free log blocks to the disk. A block must stay free for a whole vacuum period. */
 const reclaimMs = 3 * defaultVacuumDelayMs;
 /** Logs, caches and idempotency records are still filling in the last third of a shorter run. */
 const levelingMinutesMin = 45;
