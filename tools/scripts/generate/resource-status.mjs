@@ -136,6 +136,7 @@ export const statusSections = [
     ['Condition', 'Meaning if true', 'Reasons if true', 'Other reasons'],
     clusterConditions.map(([type, ...cells]) => [code(type), ...cells]),
   ),
+  'Only the active operator updates the phase and the conditions. While no operator pod is running or the API server is down, they keep their last values, even if requests fail. The alert [KvorumControllerDown](../runbooks/KvorumControllerDown.md) fires after a minute without an active operator.',
   'A `KvorumAccess` has the condition `Ready`. It is true with the reason `Enforced`, `PermissiveMode` or `AuthDisabled`, false with `Propagating` or `InvalidSpec`, and unknown with `Pending` until an operator has processed the object.',
   'A `KvorumBackup` or `KvorumRestore` has the condition `Complete`, which is true if it succeeded. A backup also has `Verified`, which is true once it has been read back from the target.',
   '### Degraded reasons',
