@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { findUnreportedOutage, levelsOff } from './checks.js';
+import { diskLevelsOff, findUnreportedOutage, memoryLevelsOff } from './checks.js';
 
 // Each character is a sample, four seconds after the previous one. The outage lasts from the second to the seventh.
 it.each([
@@ -15,7 +15,7 @@ it.each([
 });
 
 it.each([
-  [[100, 180, 200, 150, 210, 190], true],
+  [[100, 180, 200, 170, 210, 190], true],
   [[100, 120, 140, 160, 180, 200], false],
   [[203, 221, 239], false],
   [[323, 344, 326, 373, 315, 323, 319, 417, 297], true],
@@ -23,5 +23,13 @@ it.each([
   [[100, NaN, 100], false],
   [[], false],
 ])('the usage %j levels off: %s', (series, expected) => {
-  expect(levelsOff(series)).toBe(expected);
+  expect([memoryLevelsOff(series), diskLevelsOff(series)]).toEqual([expected, expected]);
+});
+
+it.each([
+  ['a late spike', [40, 70, 80, 82, 79, 83, 81, 160, 80], { memory: false, disk: true }],
+  ['a spike above the budget', [40, 70, 80, 82, 79, 83, 81, 250, 80], { memory: false, disk: false }],
+  ['growth below an early spike', [80, 160, 80, 82, 79, 83, 100, 110, 120], { memory: true, disk: false }],
+])('checks the usage with %s', (_title, series, expected) => {
+  expect({ memory: memoryLevelsOff(series), disk: diskLevelsOff(series) }).toEqual(expected);
 });

@@ -31,21 +31,35 @@ function thirdsOf(series: readonly number[]): number[][] {
   return [0, 1, 2].map((index) => series.slice(index * third, (index + 1) * third));
 }
 
-/** Returns the peak of each third of a series. */
-export function peaksByThird(series: readonly number[]): number[] {
-  return thirdsOf(series).map((third) => Math.max(0, ...third));
+/** Returns a quantile of each third of a series: 0.5 is the median, and 1 is the peak. */
+export function quantilesByThird(series: readonly number[], quantile: number): number[] {
+  return thirdsOf(series).map(
+    (third) =>
+      third.sort((a, b) => a - b)[Math.min(third.length - 1, Math.floor(quantile * third.length))] ?? 0,
+  );
 }
 
 /** Returns whether the median rises by more than 5% from each third to the next. Isolated spikes do not count. */
 function keepsRising(series: readonly number[]): boolean {
-  const [first = 0, second = 0, last = 0] = thirdsOf(series).map(
-    (third) => third.sort((a, b) => a - b)[Math.floor(third.length / 2)],
-  );
+  const [first = 0, second = 0, last = 0] = quantilesByThird(series, 0.5);
   return second > 1.05 * first && last > 1.05 * second;
 }
 
 /** Returns whether a series has no steady growth, and its last third is at most 15% above its earlier peak. */
-export function levelsOff(series: readonly number[]): boolean {
-  const [first = 0, second = 0, last = 0] = peaksByThird(series);
-  return last > 0 && last <= 1.15 * Math.max(first, second) && !keepsRising(series);
+export function memoryLevelsOff(series: readonly number[]): boolean {
+  const [first = 0, second = 0, last = 0] = quantilesByThird(series, 1);
+  return (
+    !series.some(Number.isNaN) && last > 0 && last <= 1.15 * Math.max(first, second) && !keepsRising(series)
+  );
+}
+
+/**
+ * Returns whether a series has no steady growth, and its usual size (the lower quartile) in the last third is at most
+ * 15% above the earlier one. A sample may be three times that size, because a worker keeps recent log entries beyond
+ * its history budget, and all entries count as recent after a restart.
+ */
+export function diskLevelsOff(series: readonly number[]): boolean {
+  const [first = 0, second = 0, last = 0] = quantilesByThird(series, 0.25);
+  const usual = Math.max(first, second);
+  return last > 0 && last <= 1.15 * usual && Math.max(...series) <= 3 * usual && !keepsRising(series);
 }

@@ -4,7 +4,6 @@
  */
 import path from 'node:path';
 import { build } from 'esbuild';
-import { defaultVacuumDelayMs } from '../../../node/storage/open-local-store.js';
 import { Random } from '../../simulation/random.js';
 import { now } from '../../support/workloads/soak.js';
 import { ClientPod } from '../client-pod.js';
@@ -16,7 +15,13 @@ import { separateTrial, uninstall } from '../scenarios/crd-downgrade.js';
 import { jsonValue, removeCluster } from '../scenarios/disaster-recovery.js';
 import { recordScenario } from '../scenarios/installation.js';
 import type { Row, Trial } from '../trial.js';
-import { findUnreportedOutage, levelsOff, peaksByThird, unreportedMsMax } from './checks.js';
+import {
+  diskLevelsOff,
+  findUnreportedOutage,
+  memoryLevelsOff,
+  quantilesByThird,
+  unreportedMsMax,
+} from './checks.js';
 import { FaultSchedule } from './faults.js';
 import { Observer } from './observer.js';
 import type { RoundPlan, RoundResult } from './round.js';
@@ -24,8 +29,6 @@ import type { RoundPlan, RoundResult } from './round.js';
 const roundMs = 600_000;
 /** Exceeds the longest delay before a degraded worker rejoins, and before the kubelet restarts a container. */
 const recoveryTimeoutMs = 480_000;
-/** Time for the workers to return free log blocks to the disk. A block must stay free for a whole vacuum period. */
-const reclaimMs = 3 * defaultVacuumDelayMs;
 /** Logs, caches and idempotency records are still filling in the last third of a shorter run. */
 const levelingMinutesMin = 45;
 
@@ -104,7 +107,7 @@ async function runRounds(trial: Trial, row: Row): Promise<Observer['usage']> {
         await kubernetes.waitUntilSettled(recoveryTimeoutMs);
         await pod.call('healthy', true);
         await checkPlacement(kubernetes);
-        await pause(reclaimMs);
+        await pause(10_000);
         await waitFor('the metrics of all pods', recoveryTimeoutMs, () => observer.samplePods());
       } while (now() < roundEndsAt);
       const result = await pod.call<RoundResult>('finish', {}, roundMs);
@@ -125,8 +128,9 @@ async function runRounds(trial: Trial, row: Row): Promise<Observer['usage']> {
 function checkUsage(usage: Observer['usage'], isFullRun: boolean, row: Row): void {
   for (const [name, series] of usage) {
     const note = isFullRun ? '' : ' (not checked)';
-    row.remarks.push(`peak ${name} by third: ${peaksByThird(series).join(', ')} MiB${note}`);
+    row.remarks.push(`peak ${name} by third: ${quantilesByThird(series, 1).join(', ')} MiB${note}`);
     row.remarks.push(`  samples: ${series.join(' ')}`);
+    const levelsOff = name.endsWith('memory') ? memoryLevelsOff : diskLevelsOff;
     if (isFullRun && !levelsOff(series)) row.problems.push(`the ${name} keeps growing`);
   }
 }
