@@ -169,8 +169,9 @@ async function runLocally(configuration: ControllerConfiguration, logger: Logger
   ticks.start();
   logger.info('controller started', { id, clusterId, host: values.host, port, pid: process.pid });
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
-  shutdown.addStep('write the final restore point', finalRestorePointTimeoutMs + stepTimeoutMs, async () => {
-    const isArchived = await writeFinalRestorePoint(controller.log, timers, (message) =>
+  const timeoutMs = finalRestorePointTimeoutMs.local;
+  shutdown.addStep('write the final restore point', timeoutMs + stepTimeoutMs, async () => {
+    const isArchived = await writeFinalRestorePoint(controller.log, timers, timeoutMs, (message) =>
       logger.info(message),
     );
     if (!isArchived) throw new Error('the log archive is incomplete');
@@ -329,7 +330,7 @@ async function runOnKubernetes(values: OperatorValues, logger: Logger): Promise<
   operator.start();
   logger.info('operator started', { identity, host: values.host, port, cluster: values.cluster });
   const shutdown = new Shutdown(logger, (code) => process.exit(code));
-  const stopTimeoutMs = finalRestorePointTimeoutMs + 2 * stepTimeoutMs;
+  const stopTimeoutMs = finalRestorePointTimeoutMs.kubernetes + 2 * stepTimeoutMs;
   shutdown.addStep('release the Lease', stopTimeoutMs, () => operator.stop());
   shutDownOnRequest(shutdown, listener);
 }

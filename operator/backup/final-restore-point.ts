@@ -2,8 +2,11 @@
 import type { Timers } from '../ports.js';
 import type { LogArchiveRunner } from './log-archive-runner.js';
 
-/** The longest time that a shutdown waits for the final restore point, in milliseconds. */
-export const finalRestorePointTimeoutMs = 8_000;
+/**
+ * The longest time that a shutdown waits for the final restore point, in milliseconds. On Kubernetes, the wait delays
+ * the standby operator. A local cluster has no successor, so it also allows for a small base backup on a busy host.
+ */
+export const finalRestorePointTimeoutMs = { kubernetes: 8_000, local: 20_000 };
 const pollMs = 50;
 
 /**
@@ -16,10 +19,11 @@ const pollMs = 50;
 export async function writeFinalRestorePoint(
   log: Pick<LogArchiveRunner, 'finish' | 'isIdle'>,
   timers: Timers,
+  timeoutMs: number,
   report: (message: string) => void,
 ): Promise<boolean> {
   if (log.isIdle) return true;
-  const deadline = timers.now() + finalRestorePointTimeoutMs;
+  const deadline = timers.now() + timeoutMs;
   while (log.finish() === 'pending' && timers.now() < deadline)
     await new Promise<void>((resolve) => timers.after(pollMs, resolve));
   const isWritten = log.finish() === 'written';

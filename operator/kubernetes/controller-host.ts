@@ -9,7 +9,7 @@ import { inSyncVoters, isFullyReplicated } from '../../core/control/status/out-o
 import { assessRestartSafety } from '../../core/control/status/restart-safety.js';
 import type { Limits } from '../../core/limits.js';
 import type { SerializedPolicy } from '../../core/protocol/messages/access-policy-message.js';
-import { writeFinalRestorePoint } from '../backup/final-restore-point.js';
+import { finalRestorePointTimeoutMs, writeFinalRestorePoint } from '../backup/final-restore-point.js';
 import { packageVersion } from '../../platform/metrics/process-collector.js';
 import { randomId } from '../../platform/random.js';
 import type { OperatorStats } from '../metrics/operator-stats.js';
@@ -158,7 +158,9 @@ export class ControllerHost {
     const { timers, onLogEvent } = this.options;
     const log = this.controller?.log;
     if (log !== undefined)
-      await writeFinalRestorePoint(log, timers, (message) => onLogEvent({ message, fields: {} }));
+      await writeFinalRestorePoint(log, timers, finalRestorePointTimeoutMs.kubernetes, (message) =>
+        onLogEvent({ message, fields: {} }),
+      );
   }
 
   observe(): ObservedController | null {

@@ -172,6 +172,23 @@ it('on Ctrl-C, a cluster writes a final restore point although its output is clo
   expect(await restoredKeys()).toContain('piped');
 });
 
+it('on Ctrl-C, a cluster waits for a final restore point that a slow worker delays', async () => {
+  await cluster.launch(optionsFor('1h', ...longTimeouts));
+  await hasBase();
+  expect(await put('delayed')).toBe(true);
+  const [controller, worker] = [await cluster.controllerPid(), await cluster.pidOf('worker-1')];
+  process.kill(controller, 'SIGSTOP');
+  cluster.output = '';
+  const stopped = cluster.interrupt();
+  await until('the launcher to stop the controller', () => /controller .* stopping/.test(cluster.output));
+  process.kill(worker, 'SIGSTOP');
+  process.kill(controller, 'SIGCONT');
+  await sleep(9_000);
+  process.kill(worker, 'SIGCONT');
+  expect(await stopped).toBe(0);
+  expect(await restoredKeys()).toContain('delayed');
+});
+
 it('a worker that is down on Ctrl-C is not restarted while the controller stops', async () => {
   await cluster.launch(optionsFor('1h', '--restart-delay', '4s'));
   const [controller, worker] = [await cluster.controllerPid(), await cluster.pidOf('worker-1')];

@@ -6,10 +6,7 @@ import type { LogArchiveCommand } from '../../../core/backup/log-archive-message
 import type { ControllerStatusInput } from '../../../core/control/status/controller-status-input.js';
 import { LogArchiveRunner, type LogArchiveSpec } from '../../../operator/backup/log-archive-runner.js';
 import type { BackupListing } from '../../../operator/backup/backup-runner.js';
-import {
-  finalRestorePointTimeoutMs,
-  writeFinalRestorePoint,
-} from '../../../operator/backup/final-restore-point.js';
+import { writeFinalRestorePoint } from '../../../operator/backup/final-restore-point.js';
 import { LogArchiveStats } from '../../../operator/metrics/log-archive-stats.js';
 import { ManualTimers } from '../../support/manual-timers.js';
 import { buildSelectionInput, buildRingAcross } from './fake-backup-workers.js';
@@ -331,8 +328,10 @@ it('log archiving stops waiting for a final restore point that cannot be written
   const scenario = new Scenario().withBase();
   scenario.logs.rejectsRestorePoint = 'partition 1 has no primary';
   const notes: string[] = [];
-  const finished = writeFinalRestorePoint(scenario.log, scenario.timers, (message) => notes.push(message));
-  scenario.advance(finalRestorePointTimeoutMs / 1_000);
+  const finished = writeFinalRestorePoint(scenario.log, scenario.timers, 8_000, (message) =>
+    notes.push(message),
+  );
+  scenario.advance(8);
   expect(await finished).toBe(false);
   expect(notes).toEqual([expect.stringContaining('not written')]);
 });
