@@ -28,6 +28,7 @@ it.each([
 
 it.each([
   ['a late spike', [40, 70, 80, 82, 79, 83, 81, 160, 80], { memory: false, disk: true }],
+  ['isolated low samples', Array<number>(24).fill(60).with(0, 20).with(12, 20), { memory: true, disk: true }],
   ['a spike above the budget', [40, 70, 80, 82, 79, 83, 81, 250, 80], { memory: false, disk: false }],
   ['growth below an early spike', [80, 160, 80, 82, 79, 83, 100, 110, 120], { memory: true, disk: false }],
 ])('checks the usage with %s', (_title, series, expected) => {
