@@ -54,12 +54,12 @@ export function memoryLevelsOff(series: readonly number[]): boolean {
 }
 
 /**
- * Returns whether a series has no steady growth, and its usual size (the lower quartile) in the last third is at most
- * 15% above the earlier one. A sample may be three times that size, because a worker keeps recent log entries beyond
+ * Returns whether a series has no steady growth, and its baseline (the lower quartile) in the last third is at most
+ * 15% above the earlier one. A sample may be three times the baseline, because a worker keeps recent log entries beyond
  * its history budget, and all entries count as recent after a restart.
  */
 export function diskLevelsOff(series: readonly number[]): boolean {
   const [first = 0, second = 0, last = 0] = quantilesByThird(series, 0.25);
-  const usual = Math.max(first, second);
-  return last > 0 && last <= 1.15 * usual && Math.max(...series) <= 3 * usual && !keepsRising(series);
+  const baseline = Math.max(first, second);
+  return last > 0 && last <= 1.15 * baseline && Math.max(...series) <= 3 * baseline && !keepsRising(series);
 }
