@@ -13,12 +13,12 @@ export default {
         '{tools/bench,charts,test}/**/*.mjs',
         'test/**/*.test.ts',
         'test/system/client/{all-cases,runtimes}.ts',
-        'test/{integration/operator/ring-racer,integration/storage/benchmark,support/shifted-clock}.ts',
+        'test/{integration/operator/ring-racer,integration/local-store/benchmark,support/shifted-clock}.ts',
         // Scripts import these from dist/.
         'operator/kubernetes/schemas/cluster.ts',
         'tools/monitoring/generated-files.ts',
         'test/support/optional-dependencies.ts',
-        'test/system/process/shared-cluster.ts',
+        'test/system/harness/shared-cluster.ts',
       ],
       project: ['**/*.{ts,tsx,mjs,cjs}'],
       // These packages are used through their file paths.

@@ -23,7 +23,7 @@ const siteSeedsMax = 40;
 const coveredElsewhere: Partial<Record<MutationName, string>> = {
   'peer-matches-deployment': 'unit/protocol/negotiation',
   'addresses-match-deployment': 'integration/launcher/data-directories',
-  'format-guard-before-entry': 'integration/storage/new-formats',
+  'format-guard-before-entry': 'integration/local-store/new-formats',
   'format-gate-needs-all-workers': 'unit/control/format-gate',
   'placement-needs-format-support': 'unit/control/format-gate',
   // Under tolerated faults, a reported position is never overwritten.
@@ -34,14 +34,14 @@ const coveredElsewhere: Partial<Record<MutationName, string>> = {
   // This rule only shortens the window in which a read lease is wrong; it does not eliminate it.
   'clock-lag-drops-leases': 'unit/replication/clock-jump-detector',
   // The controller never sends a command that this rule forbids.
-  'delete-at-promise': 'integration/storage/log-file',
+  'delete-at-promise': 'integration/log/log-file',
   // Only one in thousands of seeds detects these.
   'divergence-two-sided': 'unit/replication/divergence',
   'leader-has-known-commits': 'unit/control/leader-selection',
   // Redundant with the comparison of run lists, which detects a stale disk first.
   'boot-count-not-reused': 'unit/control/leader-selection',
   // Under tolerated faults, other replicas always hold the data that these rules protect.
-  'store-matches-worker': 'integration/storage/local-store-identity',
+  'store-matches-worker': 'integration/local-store/local-store-identity',
   'discard-needs-quorum': 'unit/control/plan-storage-cleanup',
   'committed-never-truncated': 'unit/replication/data-retention',
   'delete-needs-command': 'unit/replication/data-retention',
@@ -59,7 +59,7 @@ const coveredElsewhere: Partial<Record<MutationName, string>> = {
   'restore-needs-empty-store': 'unit/replication/restore-precondition',
   // The simulation does not write backup files.
   'history-committed-only': 'unit/replication/change-feed-reads',
-  'backup-without-gaps': 'integration/storage/backup-files',
+  'backup-without-gaps': 'integration/backup/backup-files',
   'manifest-after-files': 'unit/backup/backup-machine',
   'directory-per-incarnation': 'unit/backup/target-layout',
   'retention-counts-successful': 'unit/backup/retention',
@@ -73,8 +73,8 @@ const coveredElsewhere: Partial<Record<MutationName, string>> = {
   'files-outlive-manifest': 'unit/backup/retention',
   'replay-without-gaps': 'unit/backup/recovery-window',
   'base-backup-retained': 'unit/backup/retention',
-  'restore-keeps-intents': 'integration/storage/backup-transactions',
-  'restore-checks-commit-record': 'integration/storage/backup-transactions',
+  'restore-keeps-intents': 'integration/backup/backup-transactions',
+  'restore-checks-commit-record': 'integration/backup/backup-transactions',
   'key-restore-is-conditional': 'unit/backup/compared-rows',
   'expired-keys-not-restored': 'unit/backup/import-rows',
 };

@@ -2,7 +2,7 @@
 import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { partitionOf } from '../../core/ring/hash.js';
-import { LogArchiveHarness } from '../integration/storage/log-archive-harness.js';
+import { LogArchiveHarness } from '../integration/backup/log-archive-harness.js';
 
 /**
  * Writes a backup of four partitions, with seven restore points before it and three after it.

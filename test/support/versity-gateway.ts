@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { freePorts } from '../system/process/free-ports.js';
+import { freePorts } from '../system/harness/free-ports.js';
 import { until } from './until.js';
 
 export interface VersityGateway {

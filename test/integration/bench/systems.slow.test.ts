@@ -13,7 +13,7 @@ import { etcd } from '../../../tools/bench/systems/etcd.js';
 import { kvorum, kvorumTls } from '../../../tools/bench/systems/kvorum.js';
 import { redis } from '../../../tools/bench/systems/redis.js';
 import { installedVersion, type RunningSystem } from '../../../tools/bench/systems/system.js';
-import { freePorts } from '../../system/process/free-ports.js';
+import { freePorts } from '../../system/harness/free-ports.js';
 import { itIf, itWith } from '../../support/conditional-tests.js';
 
 jest.setTimeout(600_000);

@@ -5,7 +5,7 @@ import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { longTimeouts, ProcessCluster } from '../../system/process/cluster.js';
+import { longTimeouts, ProcessCluster } from '../../system/harness/cluster.js';
 import { until } from '../../support/until.js';
 
 jest.setTimeout(240_000);

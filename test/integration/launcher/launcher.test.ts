@@ -8,8 +8,8 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
-import { freePorts } from '../../system/process/free-ports.js';
-import { isAlive, longTimeouts, ProcessCluster } from '../../system/process/cluster.js';
+import { freePorts } from '../../system/harness/free-ports.js';
+import { isAlive, longTimeouts, ProcessCluster } from '../../system/harness/cluster.js';
 import { testKeyText } from '../../support/cluster-keys.js';
 import { until } from '../../support/until.js';
 

@@ -21,7 +21,7 @@ import type { PartitionSnapshotReader } from '../../../node/storage/table/partit
 import { TableFile } from '../../../node/storage/table/table-file.js';
 import { freePageBytes } from '../../../node/storage/vacuum.js';
 import type { StoredJobs, AppliedPosition, IdempotencyRecord } from '../../../node/ports.js';
-import { corruptEntry } from '../../integration/storage/entries.js';
+import { corruptEntry } from '../../integration/local-store/entries.js';
 import { shrinkLog } from '../../support/shrink-log.js';
 import type { Random } from '../random.js';
 import type {

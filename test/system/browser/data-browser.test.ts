@@ -4,7 +4,7 @@
  */
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser, Page } from 'playwright-core';
-import { longTimeouts, ProcessCluster } from '../process/cluster.js';
+import { longTimeouts, ProcessCluster } from '../harness/cluster.js';
 import { launchChromium, WatchedPage } from './chromium.js';
 import { describeWith } from '../../support/conditional-tests.js';
 import { until } from '../../support/until.js';

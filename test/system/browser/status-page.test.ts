@@ -1,7 +1,7 @@
 /** Tests the status page in a browser against a real cluster, including how it shows a worker failure. */
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser } from 'playwright-core';
-import { ProcessCluster } from '../process/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { launchChromium, WatchedPage } from './chromium.js';
 import { describeWith } from '../../support/conditional-tests.js';
 

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { RunningApi } from '../../integration/api/running-api.js';
-import { withRotatingCredentials } from '../process/rotating-credentials.js';
+import { withRotatingCredentials } from '../security/rotating-credentials.js';
 import { kvorum } from './command.js';
 
 jest.setTimeout(120_000);

@@ -2,7 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { beforeAll, expect, it } from '@jest/globals';
 import { connect, count } from '@kvorum/client';
-import { sharedCluster } from '../process/shared-cluster.js';
+import { sharedCluster } from '../harness/shared-cluster.js';
 import { kvorum, type CommandOptions } from './command.js';
 
 let urls: readonly string[];

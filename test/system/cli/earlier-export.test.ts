@@ -18,7 +18,7 @@ import {
   redrive,
   type Collection,
 } from '@kvorum/client';
-import { ProcessCluster } from '../process/cluster.js';
+import { ProcessCluster } from '../harness/cluster.js';
 import { kvorum } from './command.js';
 
 const file = path.resolve(import.meta.dirname, '../../../../test/fixtures/export-0.3.0.ndjson');

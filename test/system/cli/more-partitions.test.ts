@@ -3,7 +3,7 @@ import { afterAll, expect, it, jest } from '@jest/globals';
 import { claim, connect, enqueue, snapshot } from '@kvorum/client';
 import { memoryStore } from '@kvorum/client/testing';
 import { readRepositoryFile } from '../../support/code-blocks.js';
-import { DocumentedHost, type HostCluster } from '../process/documented-host.js';
+import { DocumentedHost, type HostCluster } from '../harness/documented-host.js';
 
 jest.setTimeout(300_000);
 

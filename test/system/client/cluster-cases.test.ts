@@ -1,7 +1,7 @@
 /** Runs the client cases against real worker processes. */
 import { beforeAll, expect, it } from '@jest/globals';
 import { connect } from '@kvorum/client';
-import { sharedCluster, type SharedCluster } from '../process/shared-cluster.js';
+import { sharedCluster, type SharedCluster } from '../harness/shared-cluster.js';
 import { clientCases, runCase } from './cases.js';
 
 let cluster: SharedCluster;

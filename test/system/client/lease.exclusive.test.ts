@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { connect, count, lease } from '@kvorum/client';
-import { longTimeouts, ProcessCluster } from '../process/cluster.js';
+import { longTimeouts, ProcessCluster } from '../harness/cluster.js';
 import { killWorkers } from './worker-killer.js';
 
 let cluster: ProcessCluster;

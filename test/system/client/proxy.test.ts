@@ -5,8 +5,8 @@ import { connect, consume, enqueue, lease, mirror, watch, withLock, type Lock } 
 import { describeWith } from '../../support/conditional-tests.js';
 import { Nginx } from '../../support/nginx.js';
 import { until } from '../../support/until.js';
-import { freePorts } from '../process/free-ports.js';
-import { sharedCluster, type SharedCluster } from '../process/shared-cluster.js';
+import { freePorts } from '../harness/free-ports.js';
+import { sharedCluster, type SharedCluster } from '../harness/shared-cluster.js';
 
 const faults = ['404', '412', '302 /login', '200 maintenance', `403 '{"code":"NoRoute"}'`];
 /** Long enough for the test to restore the proxy after a failed renewal. */

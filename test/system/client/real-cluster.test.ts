@@ -9,7 +9,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { connect, json, list, watch } from '@kvorum/client';
 import { kvorum } from '../cli/command.js';
-import { longTimeouts, ProcessCluster } from '../process/cluster.js';
+import { longTimeouts, ProcessCluster } from '../harness/cluster.js';
 import { runApplications } from './applications.js';
 import { TruncatingProxies } from './truncating-proxies.js';
 import { exportedRows } from './exported-rows.js';

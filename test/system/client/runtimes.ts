@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { build } from 'esbuild';
 import { launchChromium } from '../browser/chromium.js';
-import { longTimeouts, ProcessCluster } from '../process/cluster.js';
+import { longTimeouts, ProcessCluster } from '../harness/cluster.js';
 
 type Result = { passed: number; failures: string[] } | { missing: string };
 

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { codeBlocks, readRepositoryFile } from '../../support/code-blocks.js';
 import { until } from '../../support/until.js';
-import { longTimeouts, ProcessCluster } from '../process/cluster.js';
+import { longTimeouts, ProcessCluster } from '../harness/cluster.js';
 import { removeExamples, transpileExample, writeExamples } from './documented-code.js';
 
 const page = 'docs/tutorials/shop.md';

@@ -1,5 +1,5 @@
 /** Fault injection for client tests: kills workers and waits for them to restart. */
-import type { ProcessCluster } from '../process/cluster.js';
+import type { ProcessCluster } from '../harness/cluster.js';
 import { until } from '../../support/until.js';
 
 /** Kills the workers in turn until `isOver` returns true, waiting for the cluster to settle each time. */

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, beforeEach, expect, it } from '@jest/globals';
 import { RunningApi } from '../../integration/api/running-api.js';
 import { itWith } from '../../support/conditional-tests.js';
 import { kvorum } from '../cli/command.js';
-import { freePorts } from '../process/free-ports.js';
+import { freePorts } from '../harness/free-ports.js';
 import { until } from '../../support/until.js';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-dumps-'));

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { readRepositoryFile } from '../../support/code-blocks.js';
 import { describeWith } from '../../support/conditional-tests.js';
-import { longTimeouts, ProcessCluster } from '../process/cluster.js';
+import { longTimeouts, ProcessCluster } from '../harness/cluster.js';
 import { until } from '../../support/until.js';
 
 jest.setTimeout(300_000);

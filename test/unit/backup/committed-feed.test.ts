@@ -7,7 +7,7 @@ import type {
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { CommittedEntryFeed } from '../../../node/backup/committed-entry-feed.js';
 import { unpackEntryGroups } from '../../../node/storage/entry-batch.js';
-import { entry } from '../../integration/storage/entries.js';
+import { entry } from '../../integration/local-store/entries.js';
 
 const valueBytes = 100_000;
 

@@ -1,4 +1,4 @@
-/** Tests the decisions of `kind:up` and `kind:demo`. test/system/process/kind-scripts.test.ts runs the scripts. */
+/** Tests the decisions of `kind:up` and `kind:demo`. test/system/launcher/kind-scripts.test.ts runs the scripts. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

@@ -6,7 +6,7 @@ import type { ReplicaContext } from '../../../core/replication/state/replica-con
 import { PartitionLog } from '../../../core/replication/state/partition-log.js';
 import type { Replica } from '../../../core/replication/state/replica.js';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
-import { entries } from '../../integration/storage/entries.js';
+import { entries } from '../../integration/local-store/entries.js';
 
 /** Epoch 1 wrote entries 1 and 2, and epoch 3 wrote entries 3 and 4. */
 const epochStarts = [

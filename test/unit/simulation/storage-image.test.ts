@@ -1,7 +1,7 @@
 /** Tests that an image of a simulated disk includes log corruption that no start has detected yet. */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
-import { entry } from '../../integration/storage/entries.js';
+import { entry } from '../../integration/local-store/entries.js';
 import { Random } from '../../simulation/random.js';
 import { ModelEngine } from '../../simulation/storage/model-engine.js';
 import { SqliteEngine } from '../../simulation/storage/sqlite-engine.js';

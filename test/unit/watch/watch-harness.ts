@@ -10,7 +10,7 @@ import { checksum } from '../../../platform/checksum.js';
 import { ChangeFeedServer } from '../../../node/cluster/watch/change-feed-server.js';
 import type { ChangeFeedOptions } from '../../../node/cluster/watch/change-feed.js';
 import { WatchHub } from '../../../node/cluster/watch/watch-hub.js';
-import { entry } from '../../integration/storage/entries.js';
+import { entry } from '../../integration/local-store/entries.js';
 
 export class WatchHarness {
   /** Last position of each local log. */

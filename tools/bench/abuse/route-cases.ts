@@ -1,5 +1,5 @@
 /**
- * The most expensive requests of every HTTP route, with the default limits. `test/system/process/route-limits.test.ts`
+ * The most expensive requests of every HTTP route, with the default limits. `test/system/api/route-limits.test.ts`
  * fails if a route has no entry here.
  */
 import { times } from '../harness/indexing.js';

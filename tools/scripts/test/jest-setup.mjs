@@ -6,7 +6,7 @@ import { buildIfStale } from '../bootstrap/build.mjs';
 export default async function setup({ rootDir }) {
   await buildIfStale(rootDir);
   const { serveSharedCluster } = await import(
-    pathToFileURL(`${rootDir}/dist/test/system/process/shared-cluster.js`).href
+    pathToFileURL(`${rootDir}/dist/test/system/harness/shared-cluster.js`).href
   );
   globalThis.stopSharedCluster = await serveSharedCluster();
 }
