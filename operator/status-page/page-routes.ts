@@ -10,7 +10,7 @@ export const statusPageAssets = {
   path: '/',
   directory: 'page/',
   style: 'live.css',
-  entryModule: 'ui/status/main.js',
+  bundle: 'ui/status/main.js',
 };
 /** Matches the URL paths that belong to the status page. */
 export const statusPagePaths = /^\/(page\/.*)?$/;

@@ -13,7 +13,7 @@ const isBundled = (name) => !name.startsWith('node:') && name !== 'better-sqlite
 /** Imported names by package. `*` stands for a namespace import. */
 const used = new Map();
 for (const name of readdirSync(compiled, { recursive: true })) {
-  // Code in ui/ runs in the browser, which is served the original packages.
+  // The web UIs are already bundled.
   if (!name.endsWith('.js') || name.startsWith('ui/')) continue;
   const file = path.join(compiled, name);
   const text = readFileSync(file, 'utf8');

@@ -15,13 +15,10 @@ const run = (file, ...options) =>
 await buildIfStale(process.cwd());
 await import('./bundle-packages.mjs');
 
-const { packageFiles } = await import('../../dist/platform/http/static-assets.js');
-const browserFiles = [...packageFiles.values()].flatMap((file) => {
-  const [name] = /^(@[^/]+\/)?[^/]+/.exec(file);
-  return [file, `${name}/LICENSE`];
-});
+// The bundles of the web UIs contain these packages.
+const licenses = ['preact', '@preact/signals', '@preact/signals-core'].map((name) => `${name}/LICENSE`);
 const sqliteFiles = ['lib', 'package.json', 'LICENSE', `prebuilds/linux-${architecture}.node`];
-const unbundled = [...sqliteFiles.map((file) => `better-sqlite3/${file}`), ...browserFiles];
+const unbundled = [...sqliteFiles.map((file) => `better-sqlite3/${file}`), ...licenses];
 // The operator needs the CRDs, because Helm installs them but never upgrades them.
 const ownFiles = ['dist', 'package.json', 'LICENSE', 'ui/static', 'charts/kvorum/crds'];
 for (const file of [...ownFiles, ...unbundled.map((name) => `node_modules/${name}`)])

@@ -12,7 +12,7 @@ export const dataBrowserAssets = {
   path: dataBrowserPath,
   directory: '',
   style: 'data.css',
-  entryModule: 'ui/data-browser/main.js',
+  bundle: 'ui/data-browser/main.js',
 };
 
 /** Adds the routes of the data browser web UI. `statusPageUrl` is null if no status page is configured. */

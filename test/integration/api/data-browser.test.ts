@@ -10,23 +10,12 @@ beforeEach(async () => {
 afterEach(() => api.stop());
 
 describe('the HTTP endpoint of the data browser web UI', () => {
-  it('serves the HTML page, its stylesheets and every JavaScript module that it imports', async () => {
+  it('serves the HTML page, its stylesheets and a script that imports nothing', async () => {
     const document = await (await api.fetch('/ui/')).text();
     const named = [...document.matchAll(/(?:href|src)="([^"]+)"/g)].map(([, name = '']) => name);
-    expect(named).toEqual(
-      expect.arrayContaining(['base.css', 'data.css', 'icon.svg', 'ui/data-browser/main.js']),
-    );
-    expect(named).toEqual(expect.arrayContaining(['packages/preact.js', 'packages/preact-signals.js']));
-    for (const name of named) {
-      const response = await api.fetch(`/ui/${name}`);
-      expect([name, response.status]).toEqual([name, 200]);
-      const text = await response.text();
-      if (!name.endsWith('.js')) continue;
-      expect(text).not.toContain('sourceMappingURL');
-      for (const [, , imported = ''] of text.matchAll(/(?<![\w-])(?:from|import)\s*(['"])([^'"\n]+)\1/g)) {
-        expect(named).toContain(new URL(imported, `http://x/ui/${name}`).pathname.slice('/ui/'.length));
-      }
-    }
+    expect(named).toEqual(['icon.svg', 'base.css', 'data.css', 'main.js']);
+    for (const name of named) expect([name, (await api.fetch(`/ui/${name}`)).status]).toEqual([name, 200]);
+    expect(await (await api.fetch('/ui/main.js')).text()).not.toMatch(/^import |sourceMappingURL/m);
     expect(document).not.toMatch(/https?:\/\/|<style|style=|onload=|<script>/);
   });
 

@@ -139,25 +139,14 @@ function rebuilt(messages: readonly Message[]): ClusterSnapshot {
 const texts = (snapshot: ClusterSnapshot) => snapshot.events.map(({ text }) => text);
 
 describe('the static files of the status page', () => {
-  it('include the document, its styles, its icon and every imported module', async () => {
+  it('include the document, its styles, its icon and a script that imports nothing', async () => {
     const document = await (await fetch(`${url}/`)).text();
     const named = [...document.matchAll(/(?:href|src)="(page\/[^"]+)"/g)].map(([, name = '']) => name);
-    expect(named).toEqual(
-      expect.arrayContaining(['page/base.css', 'page/live.css', 'page/icon.svg', 'page/ui/status/main.js']),
-    );
-    expect(named).toContain('page/core/ring/hash.js');
-    for (const name of named) {
-      const response = await fetch(`${url}/${name}`);
-      expect([name, response.status]).toEqual([name, 200]);
-      const text = await response.text();
-      if (!name.endsWith('.js')) continue;
-      expect(response.headers.get('content-type')).toContain('text/javascript');
-      expect(text).not.toContain('sourceMappingURL');
-      for (const [, imported = ''] of text.matchAll(/from '([^']+)'/g)) {
-        const target = new URL(imported, `${url}/${name}`).pathname.slice(1);
-        expect(named).toContain(target);
-      }
-    }
+    expect(named).toEqual(['page/icon.svg', 'page/base.css', 'page/live.css', 'page/main.js']);
+    for (const name of named) expect([name, (await fetch(`${url}/${name}`)).status]).toEqual([name, 200]);
+    const script = await fetch(`${url}/page/main.js`);
+    expect(script.headers.get('content-type')).toContain('text/javascript');
+    expect(await script.text()).not.toMatch(/^import |sourceMappingURL/m);
     expect(document).not.toMatch(/https?:\/\/|<style|style=|onload=|<script>/);
   });
 

@@ -1,5 +1,7 @@
 /**
  * Tests `kvorum --kube` and `kubectl kvorum` against a fake API server that forwards to a local worker API.
+ *
+ * @level full
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -101,7 +103,7 @@ describe('the CLI with a cluster in Kubernetes', () => {
 
   it('keeps serving the web UI at one address while pods are deleted', async () => {
     const fetchUi = await openUi(await startUi(['--kube']));
-    expect(await (await fetchUi('/ui/')).text()).toContain('ui/data-browser/main.js');
+    expect(await (await fetchUi('/ui/')).text()).toContain('data.css');
     for (const pod of ['kv-worker-0', 'kv-worker-1']) kubernetes.deletePod(pod);
     expect((await fetchUi('/v1/keys')).status).toBe(200);
     await stopUiProcesses();

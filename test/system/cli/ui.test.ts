@@ -1,6 +1,8 @@
 /**
  * Tests `kvorum ui`, which serves the web UI and the status page at one address, only to the user who started
  * it.
+ *
+ * @level gate
  */
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import { createServer } from 'node:http';
@@ -23,7 +25,7 @@ it('`kvorum ui` serves the web UI and proxies reads and writes', async () => {
   const fetchUi = await openUi(address);
   const page = await fetchUi('/ui/');
   expect(page.headers.get('content-security-policy')).toContain("script-src 'self'");
-  expect(await page.text()).toContain('ui/data-browser/main.js');
+  expect(await page.text()).toContain('data.css');
   const headers = { 'Idempotency-Key': 'once', 'Content-Type': 'text/plain', 'If-None-Match': '*' };
   expect((await fetchUi('/v1/kv?key=a/../b', { method: 'PUT', body: 'kept', headers })).status).toBe(201);
   const found = await fetchUi('/v1/kv?key=a/../b');

@@ -1,4 +1,8 @@
-/** Tests the incremental build behind `npm start` on a minimal repository. */
+/**
+ * Tests the incremental build behind `npm start` on a minimal repository.
+ *
+ * @level gate
+ */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -73,6 +77,17 @@ it('the incremental build removes the old output file when a source file is rena
   build();
   expect(existsSync(inRoot('dist/core/ring.js'))).toBe(false);
   expect(readFileSync(inRoot('dist/core/hash.js'), 'utf8')).toContain('ring = 2');
+});
+
+it('the incremental build bundles a web UI again when a module that it imports changes', () => {
+  write('tsconfig.json', JSON.stringify({ references: [{ path: './core' }, { path: './ui' }] }));
+  write('ui/status/view.ts', "export { hash } from '../../core/hash.js';");
+  write('ui/status/main.ts', "import { hash } from './view.js'; alert(hash);");
+  build();
+  write('core/hash.ts', 'export const hash: number = 7;');
+  build();
+  expect(readFileSync(inRoot('dist/ui/status/main.js'), 'utf8')).toContain('hash = 7');
+  expect(isStale(root)).toBe(false);
 });
 
 it.each([
