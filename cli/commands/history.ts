@@ -14,7 +14,7 @@ import {
   type ArchiveLookupOptions,
 } from '../archived-versions.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
-import { rejectedOwnerOption, runInterruptibleWrite } from './keys.js';
+import { runInterruptibleWrite } from './keys.js';
 import { printNotice, writeData, writeJson } from '../output.js';
 import { createClient } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
@@ -107,7 +107,6 @@ export function addHistoryCommands(program: Command, action: CommandActionFactor
     .argument('<KEY>', sharedHelpTexts.key)
     .option('--to <VERSION>', 'version to restore, as listed by `history` (default: the previous one)')
     .option('--ttl <TIME>', ttlHelp, parseDuration)
-    .addOption(rejectedOwnerOption())
     .option('--archive <TARGET>', archiveHelp)
     .option('--source-cluster <ID>', sharedHelpTexts.sourceCluster)
     .action(action('write', undo));

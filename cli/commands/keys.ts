@@ -1,6 +1,5 @@
 /** The `get`, `put` and `rm` commands. They use the client library, which retries during a failover. */
-import { InvalidArgumentError, Option, type Command } from 'commander';
-import { ownerUnsupported } from '../../client/src/arguments.js';
+import { Option, type Command } from 'commander';
 import { deleteKeys, type Entry } from '../../client/src/index.js';
 import { UsageError, type CommandOutcome } from '../exit-codes.js';
 import { withSlowOperationNotice, printNotice, writeData, writeJson, writeResult } from '../output.js';
@@ -120,13 +119,6 @@ export async function runInterruptibleWrite<Result>(write: () => Promise<Result>
   }
 }
 
-/** Returns a hidden `--owner` option that fails with an error that names the alternatives. */
-export function rejectedOwnerOption(): Option {
-  return new Option('--owner <KEY>').hideHelp().argParser(() => {
-    throw new InvalidArgumentError(`Nothing was applied: ${ownerUnsupported}.`);
-  });
-}
-
 /** Registers `get`, `put` and `rm`. */
 export function addKeyCommands(program: Command, action: CommandActionFactory): void {
   const ifMatchHelp = 'succeed only if the key has this version, as printed by `get -o json`';
@@ -147,7 +139,6 @@ export function addKeyCommands(program: Command, action: CommandActionFactory): 
     .addOption(new Option('--if-absent', 'succeed only if the key does not exist').conflicts('ifMatch'))
     .option('--if-match <VERSION>', ifMatchHelp)
     .option('--ttl <TIME>', ttlHelp, (text) => (text === 'keep' ? text : parseDuration(text)))
-    .addOption(rejectedOwnerOption())
     .option('--content-type <TYPE>', sharedHelpTexts.contentType)
     .action(action('write', put));
   program

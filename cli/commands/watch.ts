@@ -10,6 +10,7 @@ import { printNotice, writeData, writeJson } from '../output.js';
 import { createClient, type ConnectionOptions } from '../connection/connection-options.js';
 import { validateArgumentText } from '../value-input.js';
 import type { CommandActionFactory } from './command-definition.js';
+import { tryDecodeUtf8 } from '../../client/src/utf8.js';
 
 interface WatchCommandOptions extends ConnectionOptions {
   syncDir?: string;
@@ -64,13 +65,10 @@ async function printChange(
 
 /** Formats a value as a single, truncated line. */
 function formatValue(value: Uint8Array): string {
-  try {
-    const text = new TextDecoder('utf-8', { fatal: true }).decode(value);
-    const line = /\p{Control}/u.test(text) ? JSON.stringify(text) : text;
-    return line.length > maxValueLength ? `${line.slice(0, maxValueLength)}…` : line;
-  } catch {
-    return `(${value.length} bytes)`;
-  }
+  const text = tryDecodeUtf8(value);
+  if (text === null) return `(${value.length} bytes)`;
+  const line = /\p{Control}/u.test(text) ? JSON.stringify(text) : text;
+  return line.length > maxValueLength ? `${line.slice(0, maxValueLength)}…` : line;
 }
 
 async function runForChange(

@@ -1,10 +1,6 @@
 /** Runtime validation of arguments and options, so that a call from JavaScript never ignores one. */
 import { invalidRequestError } from './errors.js';
 
-/** Explains why an option or a row with `owner` is rejected, and names the alternatives. */
-export const ownerUnsupported =
-  'dependent keys ("owner") are not supported; give each key a TTL, or use lease() in the client';
-
 const isString = (value: unknown) => typeof value === 'string';
 const isNumber = (value: unknown) => typeof value === 'number' && !Number.isNaN(value);
 const has = (property: PropertyKey) => (value: unknown) => property in (Object(value) as object);
@@ -75,10 +71,8 @@ function checkOptions(options: Record<string, unknown>, types: Record<string, Ty
   for (const name in options) {
     const type = Object.hasOwn(types, name) ? types[name] : undefined;
     if (options[name] === undefined && type !== 'version') continue;
-    if (type === undefined) {
-      const hint = name === 'owner' ? ownerUnsupported : `expected ${Object.keys(types).join(', ')}`;
-      rejectArgument(`unknown option "${name}"; ${hint}`);
-    }
+    if (type === undefined)
+      rejectArgument(`unknown option "${name}"; expected ${Object.keys(types).join(', ')}`);
     checkValue(name, options[name], type);
   }
 }

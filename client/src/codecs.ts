@@ -5,6 +5,7 @@
 import { checkArguments } from './arguments.js';
 import { InvalidValueError } from './errors.js';
 import type { SchemaIssue, StandardSchema } from './standard-schema.js';
+import { strictDecoder } from './utf8.js';
 
 /** Converts the values of a collection to and from bytes. Pass one to {@link Collection.collection}. */
 export interface Codec<Value> {
@@ -42,7 +43,7 @@ export const text: Codec<string> = {
     if (/\p{Surrogate}/u.test(value)) throw invalidValueError('The text contains an unpaired surrogate');
     return value;
   },
-  decode: decodeUtf8,
+  decode: (value) => strictDecoder.decode(value),
 };
 
 /** Codec for raw bytes, stored as `application/octet-stream`. */
@@ -79,15 +80,8 @@ export function json<Value = unknown>(schema?: StandardSchema<unknown, Value>): 
       if (schema !== undefined) await parse(source);
       return source;
     },
-    decode: (value) => parse(decodeUtf8(value)),
+    decode: (value) => parse(strictDecoder.decode(value)),
   };
-}
-
-let decoder: TextDecoder | undefined;
-
-function decodeUtf8(value: Uint8Array): string {
-  decoder ??= new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-  return decoder.decode(value);
 }
 
 function formatIssue({ message, path = [] }: SchemaIssue): string {

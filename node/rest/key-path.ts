@@ -9,7 +9,7 @@
  */
 import { Buffer, isUtf8 } from 'node:buffer';
 import { KvorumError } from '../../core/errors.js';
-import { notAppliedError, ownerUnsupported } from '../service/json-fields.js';
+import { notAppliedError } from '../service/json-fields.js';
 import { quoteFieldName } from '../service/json-validation.js';
 
 export const kvPathPrefix = '/v1/kv/';
@@ -153,7 +153,6 @@ export function parseQueryLists(query: string, known: readonly string[]): Readon
     else values.push(value);
   }
   if (unknown.length === 0) return parameters;
-  if (unknown.includes('owner')) throw notAppliedError('unknown-parameter', ownerUnsupported);
   const names = unknown.map(quoteFieldName).join(', ');
   const allowed =
     known.length === 0 ? 'this request accepts no parameters' : `valid parameters are ${known.join(', ')}`;

@@ -16,12 +16,9 @@ export function malformedBodyError(where: string, reason: string): KvorumError {
   return notAppliedError('malformed-body', `${where}: ${reason}`);
 }
 
-// `ignoreBOM` preserves a leading U+FEFF, which is part of the key.
-const keyDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
-
-/** Decodes a UTF-8 key. */
+/** Decodes a UTF-8 key. A leading U+FEFF is part of the key. */
 export function decodeKey(bytes: Uint8Array): string {
-  return keyDecoder.decode(bytes);
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
 }
 
 /** Returns the `contentType` field, or no field if the value has no content type. */
@@ -39,7 +36,3 @@ export function storedValueToJson(row: Pick<Row, 'value' | 'contentType'>, versi
     version: formatVersion(version),
   };
 }
-
-/** Explains why a parameter or a field named `owner` is rejected, and names the alternatives. */
-export const ownerUnsupported =
-  'dependent keys ("owner") are not supported; give each key a TTL, or use lease() in the TypeScript client';

@@ -1,6 +1,6 @@
 /** Validates JSON input against zod schemas, with errors that name the row and the field. */
 import * as z from 'zod';
-import { malformedBodyError, ownerUnsupported } from './json-fields.js';
+import { malformedBodyError } from './json-fields.js';
 
 const shownLength = 60;
 /** Maximum number of values in a JSON text. The largest valid transaction has about 12,000. */
@@ -46,7 +46,6 @@ export function quoteFieldName(name: string): string {
 /** Returns the default message for a zod validation issue, as a fragment to append to the field's name. */
 function describeIssue(issue: z.core.$ZodRawIssue): string {
   if (issue.code === 'unrecognized_keys') {
-    if (issue.keys.includes('owner')) return ownerUnsupported;
     const allowed = Object.keys((issue.inst as z.ZodObject).shape).join(', ');
     return `unknown field ${quoteFieldName(issue.keys[0] ?? '')}; allowed fields are ${allowed}`;
   }

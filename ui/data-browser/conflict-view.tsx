@@ -3,9 +3,10 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { formatBytes } from '../components/format.js';
 import type { EditConflict, SelectedKey } from './selected-key.js';
-import { formatHexDump, decodeUtf8 } from './format-value.js';
+import { formatHexDump } from './format-value.js';
 import { clearUnsaved, markUnsaved } from './unsaved-changes.js';
 import { Button } from '../components/layout.js';
+import { tryDecodeUtf8 } from '../../client/src/utf8.js';
 
 const maxTextLength = 20_000;
 const maxHexBytes = 1_024;
@@ -77,7 +78,7 @@ function Side({ title, value, children }: SideProps) {
 }
 
 function formatPreview(value: Uint8Array): string {
-  const text = decodeUtf8(value);
+  const text = tryDecodeUtf8(value);
   const [shown, isComplete] =
     text === null
       ? [formatHexDump(value, maxHexBytes), value.length <= maxHexBytes]

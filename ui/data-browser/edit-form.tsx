@@ -4,10 +4,11 @@
 import { useSignal } from '@preact/signals';
 import { ValueDraftForm } from './value-draft-form.js';
 import type { SelectedKey, StoredValue, ValueDraft } from './selected-key.js';
-import { detectLineEnding, decodeUtf8 } from './format-value.js';
+import { detectLineEnding } from './format-value.js';
 import { ValueInputFields } from './value-fields.js';
 import { clearUnsaved } from './unsaved-changes.js';
 import { Button } from '../components/layout.js';
+import { tryDecodeUtf8 } from '../../client/src/utf8.js';
 
 export function EditForm({ selected }: { selected: SelectedKey }) {
   const draft = useSignal<ValueDraft | null>(null);
@@ -53,6 +54,6 @@ export function EditForm({ selected }: { selected: SelectedKey }) {
  */
 function editableText(stored: StoredValue | null): string | null {
   if (stored === null) return '';
-  const text = decodeUtf8(stored.bytes);
+  const text = tryDecodeUtf8(stored.bytes);
   return text === null || text.includes('\0') || detectLineEnding(text) === null ? null : text;
 }

@@ -11,15 +11,6 @@ const jsonParts = /"[^"\\]*(?:\\.[^"\\]*)*"|[{[]\s*[}\]]|[{}[\],:]|[^\s"{}[\],:]
 /** Maximum length of a document that is pretty-printed. */
 const jsonLengthMax = 2 ** 20;
 
-/** Decodes UTF-8. Returns null if the bytes are not valid UTF-8. */
-export function decodeUtf8(bytes: Uint8Array): string | null {
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch {
-    return null;
-  }
-}
-
 /** Returns the display formats available for a value, the most informative first. */
 export function availableDisplayFormats(text: string | null): DisplayFormat[] {
   if (text === null) return ['hex'];

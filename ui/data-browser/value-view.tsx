@@ -9,10 +9,10 @@ import {
   availableDisplayFormats,
   formatHexDump,
   prettyPrintJson,
-  decodeUtf8,
   type DisplayFormat,
 } from './format-value.js';
 import { Button } from '../components/layout.js';
+import { tryDecodeUtf8 } from '../../client/src/utf8.js';
 
 const formatLabels: Record<DisplayFormat, string> = { text: 'Text', json: 'JSON', hex: 'Hex' };
 const maxTextLength = 50_000;
@@ -25,7 +25,7 @@ interface ValueViewProps {
 }
 
 export function ValueView({ stored, name }: ValueViewProps) {
-  const text = useMemo(() => decodeUtf8(stored.bytes), [stored]);
+  const text = useMemo(() => tryDecodeUtf8(stored.bytes), [stored]);
   const formats = useMemo(() => availableDisplayFormats(text), [text]);
   const chosen = useSignal<DisplayFormat | null>(null);
   const isComplete = useSignal(false);

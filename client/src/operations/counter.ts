@@ -3,6 +3,7 @@ import { callOptionTypes, checkArguments } from '../arguments.js';
 import type { Collection } from '../collection.js';
 import { asHttpCollection } from '../transport/json-request.js';
 import type { CallOptions } from '../transport/transport.js';
+import { lenientDecoder } from '../utf8.js';
 
 /** Options for {@link increment}. */
 export interface IncrementOptions extends CallOptions {
@@ -53,5 +54,5 @@ export async function increment(
     .map((pair) => `&${pair.join('=')}`);
   const target = store.keyTarget(key) + parameters.join('');
   const { body } = await store.sendForKey({ ...callOptions, method: 'POST', target });
-  return (JSON.parse(new TextDecoder().decode(body)) as { value: number }).value;
+  return (JSON.parse(lenientDecoder.decode(body)) as { value: number }).value;
 }

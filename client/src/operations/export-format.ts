@@ -3,7 +3,6 @@
  * (`{"end":true,"rows":2}`), which proves that the file is complete.
  */
 import { invalidRequestError, type InvalidRequestError } from '../errors.js';
-import { ownerUnsupported } from '../arguments.js';
 
 /** The contents of an export file, in chunks of any size. A Node.js readable stream is such a source. */
 export type ExportSource = AsyncIterable<Uint8Array | string> | Iterable<Uint8Array | string>;
@@ -165,7 +164,7 @@ function trailerProblem(fields: Record<string, unknown>, rows: number): string |
 function rowProblem(fields: Record<string, unknown>): string | undefined {
   for (const [name, value] of Object.entries(fields)) {
     const type = fieldTypes.get(name);
-    if (type === undefined) return name === 'owner' ? ownerUnsupported : unknownField(name);
+    if (type === undefined) return unknownField(name);
     if (name === 'ttl' && value === 'keep') continue;
     if (typeof value !== type) return `${name} must be a ${type}`;
     if (typeof value === 'string' && unpairedSurrogate.test(value))

@@ -17,6 +17,7 @@ import {
 import { readClocks } from '../recipes/keepalive.js';
 import type { ParsedResponse } from '../transport/response.js';
 import type { CallOptions } from '../transport/transport.js';
+import { lenientDecoder } from '../utf8.js';
 
 /** Options for {@link enqueue}. */
 export interface EnqueueOptions extends CallOptions {
@@ -298,5 +299,5 @@ function read(response: ParsedResponse): ParsedResponse {
 type JobBody = JsonRow & { version: string; attempt?: number; deadLettered?: true };
 
 function parseJob({ body }: ParsedResponse): JobBody {
-  return JSON.parse(new TextDecoder().decode(body)) as JobBody;
+  return JSON.parse(lenientDecoder.decode(body)) as JobBody;
 }

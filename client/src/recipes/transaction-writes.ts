@@ -2,6 +2,7 @@
 import type { Entry, WriteOptions } from '../collection.js';
 import { ConflictError, InvalidRequestError, KvorumError, OutOfBoundsError } from '../errors.js';
 import { rowValueBytes, type JsonRow } from '../transport/json-request.js';
+import { lenientDecoder } from '../utf8.js';
 
 type ValueFields = Omit<JsonRow, 'key' | 'version'>;
 
@@ -95,9 +96,7 @@ export async function evaluateWrites(
 
 /** Describes a stored key as the write that leaves it unchanged. Its value is used only as a counter. */
 function storedState(stored: Entry<Uint8Array> | undefined): CombinedWrite['operation'] {
-  return stored
-    ? { op: 'put', ttl: 'keep', value: new TextDecoder().decode(stored.value) }
-    : { op: 'delete' };
+  return stored ? { op: 'put', ttl: 'keep', value: lenientDecoder.decode(stored.value) } : { op: 'delete' };
 }
 
 function addToCounter(
@@ -105,7 +104,7 @@ function addToCounter(
   row: Omit<ValueFields, 'contentType'>,
   { by = 0, min = -Infinity, max = Infinity }: Operation,
 ): number {
-  const text = new TextDecoder().decode(rowValueBytes(row));
+  const text = lenientDecoder.decode(rowValueBytes(row));
   if (!/^-?\d{1,16}(?:\r?\n)?$/.test(text) || !Number.isSafeInteger(Number(text)))
     throw new InvalidRequestError(...rejection(key, 'not-an-integer', 'is not an integer'));
   const sum = Number(text) + by;

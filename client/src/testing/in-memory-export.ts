@@ -1,5 +1,4 @@
 /** Export and import for the in-memory store. */
-import { decodeBase64 } from '../transport/base64.js';
 import { KvorumError } from '../errors.js';
 import { readExport, type ExportLine, type ExportRow } from '../operations/export-format.js';
 import type { FetchInit } from '../transport/fetch.js';
@@ -83,7 +82,7 @@ function importRow(
   const timeLeftMs = Math.min(ttlMs, expiresAt === undefined ? Infinity : Date.parse(expiresAt) - Date.now());
   if (timeLeftMs <= 0) return 'expired';
   if (!isConditionMet(row, current?.version)) return 'conflict';
-  const value = toBytes(text ?? decodeBase64(valueBase64));
+  const value = toBytes(text ?? Uint8Array.fromBase64(valueBase64));
   if (onConflict !== null && current !== undefined) {
     const isEqual = current.contentType === contentType && current.value.join() === value.join();
     if (onConflict === 'skip') return isEqual ? 'unchanged' : 'skipped';

@@ -1,6 +1,6 @@
 /** Response builders and validation shared by the handlers of the in-memory store. */
-import { encodeBase64 } from '../transport/base64.js';
 import type { FakeStoreRow } from './in-memory-table.js';
+import { tryDecodeUtf8, lenientDecoder } from '../utf8.js';
 
 const maxKeyBytes = 1_024;
 
@@ -69,7 +69,7 @@ export function computeIncrement(
   { by, min, max }: IncrementArguments,
   errorFields: object = {},
 ): number | FakeHttpResponse {
-  const text = row === undefined ? '0' : new TextDecoder().decode(row.value);
+  const text = row === undefined ? '0' : lenientDecoder.decode(row.value);
   const current = /^-?\d{1,16}(?:\r?\n)?$/.test(text) ? Number(text) : NaN;
   if (!Number.isSafeInteger(current)) {
     return problemResponse('not-an-integer', 'The value is not an integer.', '', errorFields);
@@ -88,10 +88,6 @@ export function valueResponse({ value, contentType, version }: FakeStoreRow): Fa
 /** Returns the JSON fields of a row, except its key. */
 export function rowToJsonFields({ value, contentType, version }: FakeStoreRow): object {
   const type = contentType === '' ? {} : { contentType };
-  try {
-    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(value);
-    return { value: text, ...type, version };
-  } catch {
-    return { valueBase64: encodeBase64(value), ...type, version };
-  }
+  const text = tryDecodeUtf8(value);
+  return { ...(text === null ? { valueBase64: value.toBase64() } : { value: text }), ...type, version };
 }

@@ -17,7 +17,7 @@ import {
 import { enqueueJob, releaseJob } from './in-memory-queue.js';
 import { idempotencyScope } from './in-memory-transaction.js';
 import { FakeStoreTable } from './in-memory-table.js';
-import { checkArguments, ownerUnsupported } from '../arguments.js';
+import { checkArguments } from '../arguments.js';
 import {
   expiryAfterWrite,
   validateExpiry,
@@ -93,7 +93,6 @@ export class MemoryStore {
   }
 
   private route(url: URL, init: FetchInit): FakeHttpResponse | Promise<FakeHttpResponse> {
-    if (url.searchParams.has('owner')) return problemResponse('unknown-parameter', ownerUnsupported);
     const path = multiKeyHandlers[url.pathname];
     if (path !== undefined) return path(this.table, url.searchParams, init);
     if (url.pathname !== '/v1/kv') return problemResponse('unknown-path', 'Path not found.');

@@ -1,5 +1,4 @@
 /** The conditions, expiry options and renewals of the in-memory store, shared by all of its write paths. */
-import { decodeBase64 } from '../transport/base64.js';
 import {
   problemResponse,
   toBytes,
@@ -9,7 +8,6 @@ import {
   type IncrementArguments,
 } from './in-memory-responses.js';
 import type { FakeStoreRow } from './in-memory-table.js';
-import { ownerUnsupported } from '../arguments.js';
 import { maxTtlSeconds } from '../operations/export-format.js';
 
 /** A write, in the form of a batch operation. */
@@ -83,8 +81,6 @@ export function extendTtl(
 
 /** Returns the error response if an operation has an invalid key, condition or expiry. */
 export function validateOperations(operations: readonly FakeStoreOperation[]): FakeHttpResponse | undefined {
-  if (operations.some((operation) => 'owner' in operation))
-    return problemResponse('malformed-body', ownerUnsupported);
   if (operations.some(({ op, ifAbsent }) => op === 'delete' && ifAbsent !== undefined))
     return problemResponse('malformed-body', 'A delete does not accept ifAbsent.');
   return operations
@@ -100,6 +96,6 @@ export function buildRow(
 ): FakeStoreRow {
   const { op, value, valueBase64 = '', contentType: type = '' } = operation;
   const contentType = op === 'increment' ? (before?.contentType ?? '') : type;
-  const bytes = toBytes(value ?? decodeBase64(valueBase64));
+  const bytes = toBytes(value ?? Uint8Array.fromBase64(valueBase64));
   return { value: bytes, contentType, version, expiresAtMs: expiryAfterWrite(operation, before) };
 }

@@ -1,10 +1,10 @@
 /** Helpers for requests with JSON responses, and for the JSON representation of values. */
-import { encodeBase64, decodeBase64 } from './base64.js';
 import type { Collection } from '../collection.js';
 import { InvalidRequestError, invalidRequestError } from '../errors.js';
 import type { ParsedResponse } from './response.js';
 import type { HttpCollection } from '../http-collection.js';
 import type { TransportCall, CallOptions } from './transport.js';
+import { lenientDecoder } from '../utf8.js';
 
 /** An entry in JSON. Text is stored in `value`, and binary data in `valueBase64`. */
 export interface JsonRow {
@@ -124,7 +124,7 @@ export async function* fetchPaginatedRows<Item>(
 
 function parseObject(body: Uint8Array): Record<string, unknown> {
   try {
-    return (JSON.parse(new TextDecoder().decode(body)) ?? {}) as Record<string, unknown>;
+    return (JSON.parse(lenientDecoder.decode(body)) ?? {}) as Record<string, unknown>;
   } catch {
     return {};
   }
@@ -139,7 +139,7 @@ export async function encodeRowValue<Value>(
   const { contentType } = store.codec;
   return typeof encoded === 'string'
     ? { value: encoded, contentType }
-    : { valueBase64: encodeBase64(encoded), contentType };
+    : { valueBase64: encoded.toBase64(), contentType };
 }
 
 /**
@@ -152,5 +152,5 @@ export function decodeRowValue<Value>(store: HttpCollection<Value>, row: Partial
 
 /** Returns the stored bytes of a row. */
 export function rowValueBytes({ value, valueBase64 = '' }: Partial<JsonRow>): Uint8Array {
-  return value === undefined ? decodeBase64(valueBase64) : new TextEncoder().encode(value);
+  return value === undefined ? Uint8Array.fromBase64(valueBase64) : new TextEncoder().encode(value);
 }

@@ -1,7 +1,7 @@
 /** The wire format of `/v1/multiplex`, which carries many independent `/v1/kv` requests. */
-import { encodeBase64 } from './base64.js';
 import { concatenate, type HttpRequest, type ResponseHead } from './http-client.js';
 import { parseResponse, type ParsedResponse } from './response.js';
+import { lenientDecoder } from '../utf8.js';
 
 const keyTargetPrefix = '/v1/kv?';
 const lineBreak = 0x0a;
@@ -31,7 +31,7 @@ export function formatMultiplexRequest(requests: readonly HttpRequest[]): HttpRe
     body: typeof body === 'string' ? body : undefined,
     bodyBase64:
       typeof body === 'object'
-        ? encodeBase64(new Uint8Array(body.buffer, body.byteOffset, body.byteLength))
+        ? new Uint8Array(body.buffer, body.byteOffset, body.byteLength).toBase64()
         : undefined,
   }));
   const headers: Record<string, string> = { 'Content-Type': 'application/json' };
@@ -49,7 +49,6 @@ export function isMultiplexResponse({ status, headers }: ResponseHead): boolean 
 
 /** Splits a response body into the individual responses, as it arrives. */
 export class MultiplexReader {
-  private readonly decoder = new TextDecoder();
   private chunks: Uint8Array[] = [];
   /** The number of bytes that must still arrive before the next response can be complete. */
   private missing = 0;
@@ -65,7 +64,7 @@ export class MultiplexReader {
     let at = 0;
     for (let end = bytes.indexOf(lineBreak); end >= 0; end = bytes.indexOf(lineBreak, at)) {
       const { index, status, headers, length } = JSON.parse(
-        this.decoder.decode(bytes.subarray(at, end)),
+        lenientDecoder.decode(bytes.subarray(at, end)),
       ) as FrameHead;
       if (!Number.isInteger(length) || length < 0) throw new Error('A multiplexed response has no length');
       const next = end + length + 2;

@@ -4,6 +4,7 @@
  */
 import type { Applied } from '../errors.js';
 import type { ResponseHead } from './http-client.js';
+import { lenientDecoder } from '../utf8.js';
 
 export interface ParsedResponse {
   type: 'answer';
@@ -62,7 +63,7 @@ export function parseResponse({ status, headers }: ResponseHead, body: Uint8Arra
 
 function parseProblem(body: Uint8Array): Problem | undefined {
   try {
-    const problem = JSON.parse(new TextDecoder().decode(body)) as Problem | null;
+    const problem = JSON.parse(lenientDecoder.decode(body)) as Problem | null;
     // Gateways also send JSON errors with a `code`.
     return typeof problem?.code === 'string' && problem.applied !== undefined ? problem : undefined;
   } catch {

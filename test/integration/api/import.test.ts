@@ -109,7 +109,6 @@ describe('an invalid import file of up to 8 MiB', () => {
     ['a TTL of zero', '{"key":"b","value":"","ttl":0}', 'ttl must be'],
     ['a time without a zone', '{"key":"b","value":"","expiresAt":"2030-01-01T00:00:00"}', 'expiresAt'],
     ['a date that does not exist', '{"key":"b","value":"","expiresAt":"2030-02-30T00:00:00Z"}', 'expiresAt'],
-    ['an owner', '{"key":"{a}b","value":"","owner":"{a}c"}', 'give each key a TTL, or use lease()'],
     ['an array', '[]', 'not a JSON object'],
     ['half a line', '{"key":"b","va', 'not a JSON object'],
     ['no trailer', '', 'truncated'],

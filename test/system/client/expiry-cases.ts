@@ -18,7 +18,7 @@ import { equal, minutesLeft, throws, type ClientCase } from './case-checks.js';
 
 export const expiryCases: readonly ClientCase[] = [
   {
-    name: 'rejects the owner option in every call, and writes nothing',
+    name: 'rejects an unknown option in every call, and writes nothing',
     async run(kv) {
       const options: object = { owner: '{t}session' };
       const put = { op: 'put', key: '{t}a', value: '' } as const;
@@ -36,7 +36,7 @@ export const expiryCases: readonly ClientCase[] = [
       ];
       for (const call of calls) {
         const { applied, message } = await throws(InvalidRequestError, call);
-        equal([applied, message.includes('a TTL, or use lease()')], ['nothing', true]);
+        equal([applied, message.includes('unknown option "owner"')], ['nothing', true]);
       }
       equal(await count(kv), 0);
     },

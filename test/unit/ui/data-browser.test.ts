@@ -19,8 +19,8 @@ import {
   splitKeyForDisplay,
   detectLineEnding,
   elideMiddle,
-  decodeUtf8,
 } from '../../../ui/data-browser/format-value.js';
+import { tryDecodeUtf8 } from '../../../client/src/utf8.js';
 
 const text = fc.string({ unit: 'grapheme', maxLength: 40 });
 
@@ -93,10 +93,10 @@ describe('a value in the data browser', () => {
 
   it('is shown as JSON, text or hex by default, depending on its content', () => {
     const bytesOf = (value: string) => new TextEncoder().encode(value);
-    expect(availableDisplayFormats(decodeUtf8(bytesOf('hello')))).toEqual(['text', 'hex']);
-    expect(availableDisplayFormats(decodeUtf8(bytesOf('{"a":1}')))).toEqual(['json', 'text', 'hex']);
-    expect(availableDisplayFormats(decodeUtf8(bytesOf('a\0b')))).toEqual(['hex', 'text']);
-    expect(availableDisplayFormats(decodeUtf8(Uint8Array.of(0xff, 0xfe)))).toEqual(['hex']);
+    expect(availableDisplayFormats(tryDecodeUtf8(bytesOf('hello')))).toEqual(['text', 'hex']);
+    expect(availableDisplayFormats(tryDecodeUtf8(bytesOf('{"a":1}')))).toEqual(['json', 'text', 'hex']);
+    expect(availableDisplayFormats(tryDecodeUtf8(bytesOf('a\0b')))).toEqual(['hex', 'text']);
+    expect(availableDisplayFormats(tryDecodeUtf8(Uint8Array.of(0xff, 0xfe)))).toEqual(['hex']);
     expect(formatHexDump(bytesOf('0123456789abcdef\n!'))).toBe(
       '000000  30 31 32 33 34 35 36 37  38 39 61 62 63 64 65 66  0123456789abcdef\n' +
         `000010  0a 21${' '.repeat(45)}.!`,
