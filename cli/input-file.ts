@@ -1,6 +1,6 @@
 /** Reads the input file of a command. It may be a pipe or may change, so it is opened and read only once. */
 import { createReadStream } from 'node:fs';
-import { mkdtemp, open, rm, type FileHandle } from 'node:fs/promises';
+import { mkdtempDisposable, open, type FileHandle } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { UsageError } from './exit-codes.js';
@@ -24,14 +24,12 @@ export class InputTempFile {
 
   /** Creates the file and unlinks it immediately, so that no data is left behind if the process is killed. */
   static async create(): Promise<InputTempFile> {
-    const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-spool-')).catch(rethrowSpoolError);
-    try {
-      return new InputTempFile(
-        await open(path.join(directory, 'input'), 'wx+', 0o600).catch(rethrowSpoolError),
-      );
-    } finally {
-      await rm(directory, { recursive: true, force: true });
-    }
+    await using directory = await mkdtempDisposable(path.join(tmpdir(), 'kvorum-spool-')).catch(
+      rethrowSpoolError,
+    );
+    return new InputTempFile(
+      await open(path.join(directory.path, 'input'), 'wx+', 0o600).catch(rethrowSpoolError),
+    );
   }
 
   /** Yields the chunks of an input and appends them to the copy. */

@@ -27,12 +27,8 @@ export async function withPrivateDirectory<Result>(
   prefix: string,
   work: (directory: string) => Promise<Result>,
 ): Promise<Result> {
-  const { directory, remove } = createDirectory(parent, prefix, stopSignals);
-  try {
-    return await work(directory);
-  } finally {
-    remove();
-  }
+  using created = createDirectory(parent, prefix, stopSignals);
+  return await work(created.directory);
 }
 
 /** Removes the directories with `prefix` that killed processes have left in `parent`. None may be in use. */
@@ -52,5 +48,5 @@ function createDirectory(parent: string, prefix: string, signals: readonly NodeJ
     process.off('exit', remove);
   };
   process.on('exit', remove);
-  return { directory, remove };
+  return { directory, [Symbol.dispose]: remove };
 }

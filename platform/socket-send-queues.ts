@@ -68,15 +68,11 @@ async function* readChunks(file: string): AsyncGenerator<string> {
   const chunk = Buffer.allocUnsafe(64 * 1024);
   const parts: Buffer[] = [];
   for (let at = 0; at < chunk.length; at += 2048) parts.push(chunk.subarray(at, at + 2048));
-  const handle = await open(file);
-  try {
-    for (;;) {
-      const { bytesRead } = await handle.readv(parts);
-      if (bytesRead === 0) return;
-      yield chunk.toString('latin1', 0, bytesRead);
-    }
-  } finally {
-    await handle.close();
+  await using handle = await open(file);
+  for (;;) {
+    const { bytesRead } = await handle.readv(parts);
+    if (bytesRead === 0) return;
+    yield chunk.toString('latin1', 0, bytesRead);
   }
 }
 

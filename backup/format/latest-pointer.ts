@@ -5,6 +5,7 @@
  * Pointer files make it possible to detect deletions. A pointer is written only after the file that it names.
  * If the pointer exists and that file does not, the file must have been deleted.
  */
+import { crc32 } from 'node:zlib';
 import { InvalidMetadataError, encodeMetadata, parseMetadata } from '../../core/backup/metadata-encoding.js';
 import { isSafePath, joinTargetPath, latestPointerFileNames } from '../../core/backup/target-layout.js';
 import { isMissingFileError, readEntireFile, TargetError, type BackupTarget } from '../targets/target.js';
@@ -32,7 +33,7 @@ export async function writeLatestPointer(
   kind: LatestPointerKind,
   name: string,
 ): Promise<void> {
-  const content = encodeMetadata({ format: schema.format, name });
+  const content = encodeMetadata({ format: schema.format, name }, crc32);
   try {
     await target.put(joinTargetPath(timeline, latestPointerFileNames[kind]), content);
   } catch (error) {
@@ -47,7 +48,8 @@ export async function writeLatestPointer(
  */
 export async function readLatestPointer(target: BackupTarget, file: string): Promise<string | null> {
   try {
-    return (parseMetadata((await readEntireFile(target, file)).toString(), schema) as { name: string }).name;
+    return (parseMetadata((await readEntireFile(target, file)).toString(), schema, crc32) as { name: string })
+      .name;
   } catch (error) {
     if (error instanceof InvalidMetadataError || isMissingFileError(error)) return null;
     throw error;

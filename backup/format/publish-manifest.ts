@@ -2,6 +2,7 @@
  * The last step of a backup: writes the manifest once all files that it lists are in the target with the
  * right size. Their content was already verified when they were uploaded.
  */
+import { crc32 } from 'node:zlib';
 import { manifestFileName } from '../../core/backup/target-layout.js';
 import { parseManifest } from '../../core/backup/manifest.js';
 import { parentTimelineDirectory } from '../../core/backup/recovery-window.js';
@@ -15,7 +16,7 @@ export async function publishManifest(
   content: Uint8Array,
 ): Promise<string> {
   try {
-    const { files, id, outcome } = parseManifest(Buffer.from(content).toString());
+    const { files, id, outcome } = parseManifest(Buffer.from(content).toString(), crc32);
     const sizes = new Map<string, number>();
     for await (const { name, bytes } of target.list(`${directory}/`)) sizes.set(name, bytes);
     const mismatch = files.find(({ name, bytes }) => sizes.get(`${directory}/${name}`) !== bytes);

@@ -134,28 +134,24 @@ export class BackupKeyBatchReader {
     let expired = 0;
     for (const [index, partition] of this.partitions.entries()) {
       if (index < this.task.skipPartitions) continue;
-      const source = await this.reader.partition(partition);
+      using source = await this.reader.partition(partition);
       const selection = {
         prefix: Buffer.from(this.task.prefix),
         elapsedMs: Math.max(0, this.wall() - this.reader.instantMs),
         wallMs: this.wall(),
         onExpired: () => void (expired += 1),
       };
-      try {
-        let rows: RestoredRow[] = [];
-        let length = 0;
-        for (const row of toImportRows(source, selection)) {
-          rows.push(row);
-          length += row.key.length + (row.value ?? row.valueBase64 ?? '').length;
-          if (rows.length < maxBatchRows && length < maxBatchLength) continue;
-          yield { rows, completedPartitions: index, expired };
-          [rows, length, expired] = [[], 0, 0];
-        }
-        yield { rows, completedPartitions: index + 1, expired };
-        expired = 0;
-      } finally {
-        source.close();
+      let rows: RestoredRow[] = [];
+      let length = 0;
+      for (const row of toImportRows(source, selection)) {
+        rows.push(row);
+        length += row.key.length + (row.value ?? row.valueBase64 ?? '').length;
+        if (rows.length < maxBatchRows && length < maxBatchLength) continue;
+        yield { rows, completedPartitions: index, expired };
+        [rows, length, expired] = [[], 0, 0];
       }
+      yield { rows, completedPartitions: index + 1, expired };
+      expired = 0;
     }
   }
 

@@ -4,6 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
+import { crc32 } from 'node:zlib';
 import type Database from 'better-sqlite3';
 import { parseManifest, type BackupFile, type Manifest } from '../../core/backup/manifest.js';
 import { InvalidMetadataError } from '../../core/backup/metadata-encoding.js';
@@ -56,7 +57,7 @@ export class BackupReader {
   static async open(target: BackupTarget, directory: string, workDirectory: string): Promise<BackupReader> {
     const downloadDirectory = path.join(workDirectory, `backup-${randomBytes(4).toString('hex')}`);
     try {
-      const manifest = parseManifest((await readManifestFile(target, directory)).toString());
+      const manifest = parseManifest((await readManifestFile(target, directory)).toString(), crc32);
       return new BackupReader(manifest, new BackupFileDownloader(target, directory, downloadDirectory));
     } catch (error) {
       if (!isMissingFileError(error) && !(error instanceof InvalidMetadataError)) throw error;

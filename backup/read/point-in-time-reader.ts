@@ -135,13 +135,9 @@ export class PointInTimeReader {
       : new PointInTimeReader(this.reader, this.restorePoint, needed, this.compact);
     try {
       for (const partition of needed) {
-        const coordinator = await source.unresolvedPartition(partition);
-        try {
-          for (const [attempt, record] of readCommitRecords(coordinator))
-            this.commitRecords.set(attempt, record);
-        } finally {
-          coordinator.close();
-        }
+        using coordinator = await source.unresolvedPartition(partition);
+        for (const [attempt, record] of readCommitRecords(coordinator))
+          this.commitRecords.set(attempt, record);
         this.loadedCoordinators.add(partition);
       }
     } finally {
@@ -152,6 +148,10 @@ export class PointInTimeReader {
 
   private async closeLog(): Promise<void> {
     await this.compacted?.then(closeCompactedLog, () => undefined);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   async close(): Promise<void> {

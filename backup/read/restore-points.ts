@@ -1,4 +1,5 @@
 /** Reads the restore points in the log archive of one timeline. */
+import { crc32 } from 'node:zlib';
 import {
   belongsToTimeline,
   isCoveredByBackup,
@@ -55,7 +56,7 @@ export async function listRestorePoints(
 
 /** Reads a restore point and checks that it matches its file name. @throws InvalidMetadataError, TargetError */
 export async function readRestorePoint(target: BackupTarget, { name }: NamedFile): Promise<RestorePoint> {
-  const restorePoint = parseRestorePoint((await readEntireFile(target, name)).toString());
+  const restorePoint = parseRestorePoint((await readEntireFile(target, name)).toString(), crc32);
   const named = parseRestorePointFile(name);
   if (named?.number === restorePoint.number && named.wallMs === Math.trunc(restorePoint.wallMs))
     return restorePoint;

@@ -235,6 +235,10 @@ export class RestoredPartition {
     return { ...record, checksum: idempotencyRecordChecksum(this.partition, record) };
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   close(): void {
     this.latestChanges.close();
     this.onClose();

@@ -1,5 +1,6 @@
 /** Finds the backups and restore points in a target. Unrelated files and directories are ignored. */
 import { basename, dirname } from 'node:path/posix';
+import { crc32 } from 'node:zlib';
 import type { StoredBackup } from '../../core/backup/select-recovery-point.js';
 import { parseManifest, type Manifest } from '../../core/backup/manifest.js';
 import { ObsoleteMetadataError, InvalidMetadataError } from '../../core/backup/metadata-encoding.js';
@@ -146,7 +147,7 @@ async function readBackup(
     reason: `${file}: ${reason}`,
   });
   try {
-    const manifest = parseManifest((await readEntireFile(target, file)).toString());
+    const manifest = parseManifest((await readEntireFile(target, file)).toString(), crc32);
     if (!isMisplaced(directory, files, manifest)) return { directory, manifest };
     return unreadable(`The manifest belongs to backup ${manifest.id} of cluster ${manifest.clusterId}.`);
   } catch (error) {

@@ -2,6 +2,7 @@
  * Applies retention to one timeline directory of a backup target: lists its backups, and deletes the backups
  * and log archive files that are no longer needed. The retention rules are in `core/backup/retention.ts`.
  */
+import { crc32 } from 'node:zlib';
 import {
   sanitizeFailureReason,
   type BackupCommandOf,
@@ -131,7 +132,7 @@ async function listBackupDirectories(target: BackupTarget, prefix: string): Prom
  */
 async function readManifest(target: BackupTarget, name: string): Promise<Manifest | null> {
   try {
-    return parseManifest((await readEntireFile(target, name)).toString());
+    return parseManifest((await readEntireFile(target, name)).toString(), crc32);
   } catch (error) {
     // Abort the whole pass, so that the log archive of an unsupported backup is also retained.
     if (error instanceof ObsoleteMetadataError) throw error;

@@ -2,6 +2,7 @@
  * Checks that the backup target still contains the files that a new restore point builds on: the full backup
  * and the previous restore point.
  */
+import { crc32 } from 'node:zlib';
 import { isAheadOfRestorePoint } from '../../core/backup/archive-continuity.js';
 import type { LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
 import { parseManifest, type Manifest } from '../../core/backup/manifest.js';
@@ -84,7 +85,7 @@ export async function readLaterManifests(
 async function readManifest(target: BackupTarget, directory: string, id: string): Promise<Manifest | null> {
   try {
     const content = await readEntireFile(target, `${backupDirectory(directory, id)}/${manifestFileName}`);
-    return parseManifest(content.toString());
+    return parseManifest(content.toString(), crc32);
   } catch (error) {
     if (error instanceof InvalidMetadataError || isMissingFileError(error)) return null;
     throw error;

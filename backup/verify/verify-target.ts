@@ -258,20 +258,12 @@ async function countKeys(
   const { outcome, partitionCount, partitions } = point.backup.manifest;
   const expected =
     outcome === 'good' ? [...Array(partitionCount).keys()] : partitions.map(({ partition }) => partition);
-  const reader = await PointInTimeReader.open(target, formatRecoveryPoint(point), workDirectory);
+  await using reader = await PointInTimeReader.open(target, formatRecoveryPoint(point), workDirectory);
   let keys = 0;
-  try {
-    for (const partition of expected) {
-      const restored = await reader.partition(partition);
-      try {
-        for (const { key } of restored.rows()) if (key[0] !== 0) keys += 1;
-        for (const _ of restored.idempotencyRecords()) continue;
-      } finally {
-        restored.close();
-      }
-    }
-  } finally {
-    await reader.close();
+  for (const partition of expected) {
+    using restored = await reader.partition(partition);
+    for (const { key } of restored.rows()) if (key[0] !== 0) keys += 1;
+    for (const _ of restored.idempotencyRecords()) continue;
   }
   return keys;
 }

@@ -35,6 +35,7 @@ import {
   isImpaired,
   type BackupSourceSelectionInput,
 } from './select-source-workers.js';
+import type { Crc32 } from './metadata-encoding.js';
 
 /**
  * Takes a consistent cut: one log position per partition, all from the same moment. Call `begin` to start or
@@ -63,6 +64,7 @@ export interface BackupMachineOptions {
   /** Monotonic time at which the backup fails if it has not completed, in milliseconds. */
   deadline: number;
   cut: ConsistentCutProvider;
+  crc32: Crc32;
 }
 
 export type BackupPhase = 'Running' | 'Verifying' | 'Completed' | 'Partial' | 'Failed';
@@ -312,7 +314,7 @@ export class BackupStateMachine {
     this.phase = 'Verifying';
     this.publisher = publisher;
     this.manifest = this.buildManifest(wallMs, cluster);
-    const manifest = encodeManifest(this.manifest);
+    const manifest = encodeManifest(this.manifest, this.options.crc32);
     this.send(publisher, { type: 'publish', run, target, directory, id, manifest });
   }
 

@@ -29,6 +29,7 @@ import {
   TargetFailures,
   type BackupSourceSelectionInput,
 } from './select-source-workers.js';
+import type { Crc32 } from './metadata-encoding.js';
 
 export interface LogArchiveOptions {
   /** Unique ID of this archiving session. */
@@ -49,6 +50,7 @@ export interface LogArchiveOptions {
   /** Target interval between restore points, in milliseconds. This is the recovery point objective (RPO). */
   everyMs: number;
   cut: ConsistentCutProvider;
+  crc32: Crc32;
 }
 
 /** A log archive command and the worker to send it to. */
@@ -384,14 +386,9 @@ export class LogArchiveCoordinator {
     step.worker = worker;
     step.resendAt = now + responseTimeoutMs;
     const { number, first, wallMs } = step.restorePoint;
-    const content = encodeRestorePoint(step.restorePoint);
-    const command = { ...this.location, number, wallMs, content };
-    this.send(worker, {
-      type: 'writeRestorePoint',
-      ...command,
-      continues: first < number,
-      base: this.baseId,
-    });
+    const content = encodeRestorePoint(step.restorePoint, this.options.crc32);
+    const command = { ...this.location, number, wallMs, content, continues: first < number };
+    this.send(worker, { type: 'writeRestorePoint', ...command, base: this.baseId });
   }
 
   handleReport(

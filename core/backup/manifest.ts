@@ -11,6 +11,7 @@ import {
   isString,
   isTimestamp,
   parseMetadata,
+  type Crc32,
   type JsonValidator,
 } from './metadata-encoding.js';
 import { isSafePath } from './target-layout.js';
@@ -141,13 +142,13 @@ const schema = {
 };
 
 /** Returns the content of a manifest file, including its checksum. */
-export function encodeManifest(manifest: Manifest): Uint8Array {
-  return encodeMetadata(manifest, 1);
+export function encodeManifest(manifest: Manifest, crc32: Crc32): Uint8Array {
+  return encodeMetadata(manifest, crc32, 1);
 }
 
 /** Parses a manifest file. @throws InvalidMetadataError if it is corrupt or has an unsupported format. */
-export function parseManifest(text: string): Manifest {
-  return parseMetadata(text, schema) as Manifest;
+export function parseManifest(text: string, crc32: Crc32): Manifest {
+  return parseMetadata(text, schema, crc32) as Manifest;
 }
 
 /** Returns the total size of a backup's files. */

@@ -27,6 +27,9 @@ export interface MetadataSchema {
   checks: Record<string, JsonValidator>;
 }
 
+/** The function of that name in `node:zlib`, which `core` cannot import. */
+export type Crc32 = (text: string) => number;
+
 type Fields = Record<string, unknown>;
 
 /** The largest value that `Date` can represent, in milliseconds. */
@@ -54,8 +57,8 @@ function invalidField(value: Fields, checks: Record<string, JsonValidator>): str
  *
  * @param indent - Spaces per nesting level. It does not affect the checksum.
  */
-export function encodeMetadata(document: object, indent = 0): Uint8Array {
-  const text = asciiText({ ...document, checksum: checksumOf(document) }, indent);
+export function encodeMetadata(document: object, crc32: Crc32, indent = 0): Uint8Array {
+  const text = asciiText({ ...document, checksum: checksumOf(document, crc32) }, indent);
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
 
@@ -64,14 +67,14 @@ export function encodeMetadata(document: object, indent = 0): Uint8Array {
  *
  * @throws {@link InvalidMetadataError} if the text is not an intact document of this schema.
  */
-export function parseMetadata(text: string, schema: MetadataSchema): object {
+export function parseMetadata(text: string, schema: MetadataSchema, crc32: Crc32): object {
   const { subject, format, checks } = schema;
   const corrupt = (reason: string) => new InvalidMetadataError(`${subject} is corrupt: ${reason}.`);
   const value = tryParseJson(text);
   if (value === undefined) throw corrupt('the file is truncated or is not JSON');
   if (!isJsonObject(value)) throw corrupt('the content is not a JSON object');
   const { checksum, ...document } = value;
-  if (checksum !== undefined && !hasChecksum(document, checksum))
+  if (checksum !== undefined && !hasChecksum(document, checksum, crc32))
     throw corrupt('the checksum does not match the content');
   if (typeof document.dataFormat === 'number' && document.dataFormat < oldestDataFormat)
     throw new ObsoleteMetadataError(obsoleteFormatMessage(subject));
@@ -85,9 +88,9 @@ export function parseMetadata(text: string, schema: MetadataSchema): object {
   return document;
 }
 
-function hasChecksum(document: object, checksum: unknown): boolean {
+function hasChecksum(document: object, checksum: unknown, crc32: Crc32): boolean {
   try {
-    return checksum === checksumOf(document);
+    return checksum === checksumOf(document, crc32);
   } catch {
     // The document is nested too deeply to be serialized.
     return false;
@@ -100,17 +103,6 @@ export function asciiText(document: object, indent: number): string {
   return JSON.stringify(document, null, indent).replace(/[^\n -~]/g, escape);
 }
 
-/** Lookup table of the CRC-32 used by gzip. `core` cannot import the implementation in `node:zlib`. */
-const crcTable = Uint32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit += 1) crc = (crc & 1) === 1 ? 0xedb88320 ^ (crc >>> 1) : crc >>> 1;
-  return crc;
-});
-
-function checksumOf(document: object): string {
-  const text = asciiText(document, 0);
-  let crc = ~0;
-  for (let at = 0; at < text.length; at += 1)
-    crc = (crcTable[(crc ^ text.charCodeAt(at)) & 0xff] ?? 0) ^ (crc >>> 8);
-  return `crc32:${(~crc >>> 0).toString(16).padStart(8, '0')}`;
+function checksumOf(document: object, crc32: Crc32): string {
+  return `crc32:${crc32(asciiText(document, 0)).toString(16).padStart(8, '0')}`;
 }

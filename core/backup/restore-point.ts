@@ -15,6 +15,7 @@ import {
   isString,
   isTimestamp,
   parseMetadata,
+  type Crc32,
 } from './metadata-encoding.js';
 import { isSafePath, timelineDirectory } from './target-layout.js';
 
@@ -110,13 +111,13 @@ const schema = {
 };
 
 /** Returns the content of a restore point file, including its checksum. */
-export function encodeRestorePoint(restorePoint: RestorePoint): Uint8Array {
-  return encodeMetadata(restorePoint);
+export function encodeRestorePoint(restorePoint: RestorePoint, crc32: Crc32): Uint8Array {
+  return encodeMetadata(restorePoint, crc32);
 }
 
 /** Parses a restore point file. @throws InvalidMetadataError if it is corrupt or has an unsupported format. */
-export function parseRestorePoint(text: string): RestorePoint {
-  return parseMetadata(text, schema) as RestorePoint;
+export function parseRestorePoint(text: string, crc32: Crc32): RestorePoint {
+  return parseMetadata(text, schema, crc32) as RestorePoint;
 }
 
 /**

@@ -65,6 +65,10 @@ export class LocalStoreDirectory {
     }
   }
 
+  [Symbol.dispose](): void {
+    this.release();
+  }
+
   release(): void {
     this.lock.close();
   }

@@ -141,13 +141,9 @@ export class LogStore implements ReplicationLogStore {
     const worker = boot?.worker;
     const file = new LogFile(paths.log, { clusterId, worker, newStoreId: '', verify: 'afterUncleanEnd' });
     try {
-      const table = new TableFile(paths.table, { newStoreId: '', limits });
-      try {
-        const recovered = recoverLocalStore(file, table, boot);
-        return { log: new LogStore(file, options), recovered };
-      } finally {
-        table.close();
-      }
+      using table = new TableFile(paths.table, { newStoreId: '', limits });
+      const recovered = recoverLocalStore(file, table, boot);
+      return { log: new LogStore(file, options), recovered };
     } catch (error) {
       file.close();
       throw error;

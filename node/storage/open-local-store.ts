@@ -203,11 +203,7 @@ export function quarantineLocalStore(
   worker: string,
   kind: QuarantineKind = 'disowned',
 ): string[] {
-  const storeDirectory = new LocalStoreDirectory(directory);
-  try {
-    storeDirectory.assertOwner(clusterId, worker);
-    return storeDirectory.quarantine(kind);
-  } finally {
-    storeDirectory.release();
-  }
+  using storeDirectory = new LocalStoreDirectory(directory);
+  storeDirectory.assertOwner(clusterId, worker);
+  return storeDirectory.quarantine(kind);
 }

@@ -39,21 +39,17 @@ export interface UnquarantineResult {
  */
 export function unquarantine(directory: string, requested: number | null): UnquarantineResult {
   const number = resolveNumber(directory, requested);
-  const storeDirectory = new LocalStoreDirectory(directory);
-  try {
-    let quarantinedFiles: string[] = [];
-    if (!wasInterrupted(directory, number)) {
-      verifyQuarantinedStore(directory, number, storeDirectory.paths.log);
-      // Record the request first, so that the worker's next start finishes the operation after a crash.
-      writeUnquarantineRequest(directory, number);
-      quarantinedFiles = storeDirectory.quarantine('disowned');
-    }
-    unquarantineFiles(directory, number);
-    clearUnquarantineRequest(directory);
-    return { number, quarantinedFiles };
-  } finally {
-    storeDirectory.release();
+  using storeDirectory = new LocalStoreDirectory(directory);
+  let quarantinedFiles: string[] = [];
+  if (!wasInterrupted(directory, number)) {
+    verifyQuarantinedStore(directory, number, storeDirectory.paths.log);
+    // Record the request first, so that the worker's next start finishes the operation after a crash.
+    writeUnquarantineRequest(directory, number);
+    quarantinedFiles = storeDirectory.quarantine('disowned');
   }
+  unquarantineFiles(directory, number);
+  clearUnquarantineRequest(directory);
+  return { number, quarantinedFiles };
 }
 
 /**

@@ -4,6 +4,7 @@
  * passes it timer ticks, worker reports and consistent cuts (one log position per partition).
  */
 import path from 'node:path';
+import { crc32 } from 'node:zlib';
 import type { BackupCommand, BackupReport, BackupReportOf } from '../../core/backup/backup-message.js';
 import {
   BackupStateMachine,
@@ -143,7 +144,7 @@ export class BackupRunner {
     this.location = locationOf(target);
     const { recipients } = target;
     const encryption = recipients === undefined ? {} : { recipients };
-    const backup = { ...destination, ...times, release, clusterId, life, cut, encryption };
+    const backup = { ...destination, ...times, release, clusterId, life, cut, encryption, crc32 };
     this.run = new BackupStateMachine(backup, record.partitionCount, now);
     this.options.log('backup started', { id, target: destination.target });
     this.tickedAt = -Infinity;

@@ -7,6 +7,7 @@
  * Archiving restarts when the cluster is recreated, or when an administrator has confirmed a data loss.
  * `BaseBackupScheduler` starts the full backups on which the archived log is replayed.
  */
+import { crc32 } from 'node:zlib';
 import { LogArchiveCoordinator } from '../../core/backup/log-archive-coordinator.js';
 import type { LogArchiveCommand, LogArchiveReport } from '../../core/backup/log-archive-message.js';
 import { timelineDirectory } from '../../core/backup/target-layout.js';
@@ -118,7 +119,16 @@ export class LogArchiveRunner {
     const cut = new ConsistentCutAdapter(takeCut);
     this.sessionCount += 1;
     const run = `${options.id}-log-${this.sessionCount}`;
-    const archive = new LogArchiveCoordinator({ run, target, directory, release, branch, everyMs, cut });
+    const archive = new LogArchiveCoordinator({
+      run,
+      target,
+      directory,
+      release,
+      branch,
+      everyMs,
+      cut,
+      crc32,
+    });
     const bases = new BaseBackupScheduler(archive, spec.target, options);
     this.running = { key, archive, bases, losses: 0, leaving: 0, isFinal: false };
     return this.running;

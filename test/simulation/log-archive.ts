@@ -3,6 +3,7 @@
  * and the backup target are simulated here. Each restore point is validated against the committed log: it
  * must have no gaps and no uncommitted entries.
  */
+import { crc32 } from 'node:zlib';
 import { summarizeRestorePoint } from '../../core/backup/archive-continuity.js';
 import { parseRestorePoint, type RestorePoint } from '../../core/backup/restore-point.js';
 import type { LogArchiveReport, LogArchiveReportOf } from '../../core/backup/log-archive-message.js';
@@ -173,7 +174,7 @@ class SimulatedChild {
         return this.report({ type: 'handedOver', run });
       case 'writeRestorePoint': {
         const { number, content } = message.command;
-        this.log.write(parseRestorePoint(Buffer.from(content).toString()));
+        this.log.write(parseRestorePoint(Buffer.from(content).toString(), crc32));
         return this.report({ type: 'restorePointResult', run, number, reason: '' });
       }
       case 'findLatest':

@@ -1,6 +1,6 @@
 // npm run kind:up: creates a local Kubernetes cluster with kind, and installs Kvorum, Prometheus and Grafana.
 // Rerunning it after a source change performs a rolling upgrade that keeps the data and the settings.
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseOptions } from './kind/arguments.mjs';
@@ -63,14 +63,10 @@ async function buildImage(engine, names) {
   const output = engine === 'docker' ? ['--load'] : [];
   const build = ['build', ...names.flatMap((name) => ['--tag', name]), ...output, '.'];
   await step(`Building ${names[0]} (the first build takes a few minutes)`, engine, build);
-  const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-image-'));
-  try {
-    // Unlike `kind load docker-image`, an archive works with every container engine.
-    const archive = path.join(directory, 'image.tar');
-    await step('Saving the image', engine, ['save', '--output', archive, ...names]);
-    const load = ['load', 'image-archive', archive, '--name', clusterName];
-    await step('Loading the image into the nodes', 'kind', load);
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
+  using directory = mkdtempDisposableSync(path.join(tmpdir(), 'kvorum-image-'));
+  // Unlike `kind load docker-image`, an archive works with every container engine.
+  const archive = path.join(directory.path, 'image.tar');
+  await step('Saving the image', engine, ['save', '--output', archive, ...names]);
+  const load = ['load', 'image-archive', archive, '--name', clusterName];
+  await step('Loading the image into the nodes', 'kind', load);
 }

@@ -24,13 +24,12 @@ import {
 } from '../../storage/table/snapshot-record.js';
 
 /** The content of one partition in a backup. See `backup/read/backup-reader.ts`. */
-export interface RestoredPartition {
+export interface RestoredPartition extends Disposable {
   readonly partition: number;
   readonly seq: number;
   readonly logTime: number;
   rows(): Iterable<StoredRow>;
   idempotencyRecords(): Iterable<StoredIdempotencyRecord>;
-  close(): void;
 }
 
 export interface RestoredStorePlan {
@@ -69,32 +68,32 @@ const snapshotNumber = 1;
  * @throws `StorageError` if the data cannot be stored.
  */
 export async function buildLocalStore(
+  plan: RestoredStorePlan,
+  read: (partition: number) => Promise<RestoredPartition>,
+  onProgress: (count: number) => void,
+): Promise<string> {
+  const storeId = await writeFiles(plan, read, onProgress);
+  assertWalsEmpty(plan.directory);
+  return storeId;
+}
+
+async function writeFiles(
   { directory, clusterId, newStoreId, limits, restoreCommand }: RestoredStorePlan,
   read: (partition: number) => Promise<RestoredPartition>,
   onProgress: (count: number) => void,
 ): Promise<string> {
-  const log = new LogFile(path.join(directory, 'log.db'), { clusterId, newStoreId });
+  using log = new LogFile(path.join(directory, 'log.db'), { clusterId, newStoreId });
   const { storeId } = log.store;
-  const table = new TableFile(path.join(directory, 'table.db'), { newStoreId: storeId, limits });
-  try {
-    for (const [index, partition] of restoreCommand.partitions.entries()) {
-      if (!isLoaded(log, table, partition, restoreCommand.epoch)) {
-        const source = await read(partition);
-        try {
-          load(log, table, source, restoreCommand.epoch);
-        } finally {
-          source.close();
-        }
-      }
-      onProgress(index + 1);
+  using table = new TableFile(path.join(directory, 'table.db'), { newStoreId: storeId, limits });
+  for (const [index, partition] of restoreCommand.partitions.entries()) {
+    if (!isLoaded(log, table, partition, restoreCommand.epoch)) {
+      using source = await read(partition);
+      load(log, table, source, restoreCommand.epoch);
     }
-    table.makeDurable();
-    log.makeDurable();
-  } finally {
-    table.close();
-    log.close();
+    onProgress(index + 1);
   }
-  assertWalsEmpty(directory);
+  table.makeDurable();
+  log.makeDurable();
   return storeId;
 }
 

@@ -88,26 +88,22 @@ async function load(target: BackupTarget, command: RestoreCommand, task: Restore
   rmSync(files, { recursive: true, force: true });
   const { partitions } = command;
   const options = { partitions, idempotencyTtlMs: limits.idempotencyTtlMs };
-  const source = await PointInTimeReader.open(target, command.folder, files, options);
-  try {
-    const { manifest, instantMs, highestEpoch } = source;
-    const found = toFoundBackup(command.folder, manifest, { instantMs, highestEpoch });
-    send({ type: 'found', found });
-    staging.begin({ wanted: specJson, order: command, found });
-    const warning = partialBackupWarning(manifest);
-    if (warning !== null) process.stderr.write(`kvorum: warning: ${warning}\n`);
-    const { directory } = staging;
-    const plan = { directory, clusterId, newStoreId: randomId(), limits, restoreCommand: command };
-    const storeId = await buildLocalStore(
-      plan,
-      (partition) => readPartition(source, partition),
-      (count) => send({ type: 'loaded', count }),
-    );
-    staging.complete(storeId);
-    return storeId;
-  } finally {
-    await source.close();
-  }
+  await using source = await PointInTimeReader.open(target, command.folder, files, options);
+  const { manifest, instantMs, highestEpoch } = source;
+  const found = toFoundBackup(command.folder, manifest, { instantMs, highestEpoch });
+  send({ type: 'found', found });
+  staging.begin({ wanted: specJson, order: command, found });
+  const warning = partialBackupWarning(manifest);
+  if (warning !== null) process.stderr.write(`kvorum: warning: ${warning}\n`);
+  const { directory } = staging;
+  const plan = { directory, clusterId, newStoreId: randomId(), limits, restoreCommand: command };
+  const storeId = await buildLocalStore(
+    plan,
+    (partition) => readPartition(source, partition),
+    (count) => send({ type: 'loaded', count }),
+  );
+  staging.complete(storeId);
+  return storeId;
 }
 
 /**
@@ -119,7 +115,14 @@ async function readPartition(source: PointInTimeReader, partition: number): Prom
   if (manifest.outcome === 'good' || !partitionsMissingFromBackup(manifest).includes(partition))
     return source.unresolvedPartition(partition);
   const noRows = () => [];
-  return { partition, seq: 0, logTime: 0, rows: noRows, idempotencyRecords: noRows, close: () => undefined };
+  return {
+    partition,
+    seq: 0,
+    logTime: 0,
+    rows: noRows,
+    idempotencyRecords: noRows,
+    [Symbol.dispose]: () => undefined,
+  };
 }
 
 /**

@@ -343,6 +343,10 @@ export class LogFile {
     withStorageError('cannot sync the log file', () => makeCommitsDurable(this.database));
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   close(): void {
     this.tables.close();
     this.database.close();

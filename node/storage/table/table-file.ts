@@ -418,6 +418,10 @@ export class TableFile {
     this.synced = this.positions();
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   close(): void {
     this.database.close();
   }

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { crc32 } from 'node:zlib';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { manifestFileName } from '../../../core/backup/target-layout.js';
@@ -101,7 +102,7 @@ async function backUp(source: BackupHarness, next: (below: number) => number): P
   clients.areDone = true;
   await writing;
   const manifest = source.manifest(positions, finished?.files ?? []);
-  const content = encodeManifest(manifest);
+  const content = encodeManifest(manifest, crc32);
   expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
   return positions;
 }
@@ -316,7 +317,11 @@ describe('a worker that backs up a partition', () => {
     const manifest = source.manifest(positions, finished?.files ?? []);
     const longer = { ...manifest, files: manifest.files.map((file) => ({ ...file, bytes: file.bytes + 1 })) };
     await source.target.delete(`${source.backupDirectory}/${manifestFileName}`);
-    const rejection = await publishManifest(source.target, source.backupDirectory, encodeManifest(longer));
+    const rejection = await publishManifest(
+      source.target,
+      source.backupDirectory,
+      encodeManifest(longer, crc32),
+    );
     expect(rejection).toContain('is missing from');
     expect(await listBackups(source.target)).toEqual([]);
   });
@@ -331,7 +336,7 @@ describe('a worker that backs up a partition', () => {
     const positions = new Map([[0, 3]]);
     const withoutTail = source.manifest(positions, []);
     expect(finished?.files).toHaveLength(1);
-    await publishManifest(source.target, source.backupDirectory, encodeManifest(withoutTail));
+    await publishManifest(source.target, source.backupDirectory, encodeManifest(withoutTail, crc32));
     await expect(restoredState(source, 0)).rejects.toThrow('Entries 2 to 3 of partition 0 are missing');
   });
 

@@ -1,4 +1,8 @@
-/** Tests the behavior that all backup targets share, and the failure modes of each. */
+/**
+ * Tests the behavior that all backup targets share, and the failure modes of each.
+ *
+ * @level gate
+ */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { readdirSync, statSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,7 @@
 /** Backups and restore points that are taken at each stage of a cross-partition transaction. */
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
+import { crc32 } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import {
   BackupCatalog,
@@ -256,7 +257,7 @@ describe('an unresolved transaction in a backup target', () => {
     const { source } = archive;
     const complete = source.manifest(new Map([0, 1].map((partition) => [partition, 2])), []);
     const manifest = { ...complete, outcome: 'partial' as const, mark: null, dataFormat: oldestDataFormat };
-    await source.target.put(`${source.backupDirectory}/manifest.json`, encodeManifest(manifest));
+    await source.target.put(`${source.backupDirectory}/manifest.json`, encodeManifest(manifest, crc32));
     const reader = await openPointInTime(source.target, { store: '', backup: complete.id }, pathOf('work'));
     const restored = await reader.partition(1);
     expect([...restored.rows()].map(({ value }) => textOf(value))).toEqual(['100']);

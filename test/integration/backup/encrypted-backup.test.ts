@@ -1,6 +1,7 @@
 /** Tests encrypted backups: what requires the private key, and what remains possible without it. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { crc32 } from 'node:zlib';
 import { afterEach, expect, it } from '@jest/globals';
 import { BackupCatalog } from '../../../backup/read/backup-catalog.js';
 import { BackupReader } from '../../../backup/read/backup-reader.js';
@@ -31,7 +32,7 @@ async function encryptedBackup(): Promise<BackupHarness> {
   source.run.handleCommand({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 2 }] });
   const [finished] = await source.report('finished');
   const manifest = source.manifest(new Map([[0, 2]]), finished?.files ?? []);
-  const content = encodeManifest(manifest);
+  const content = encodeManifest(manifest, crc32);
   expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
   return source;
 }

@@ -3,6 +3,7 @@
  * asynchronously. It fills a target with full backups and archived log files.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { crc32 } from 'node:zlib';
 import { expect } from '@jest/globals';
 import { encodeRestorePoint, type RestorePoint } from '../../../core/backup/restore-point.js';
 import type {
@@ -124,7 +125,7 @@ export class LogArchiveHarness {
       partitions: cut.map(({ seq }) => [5, seq, sinceSeq]),
     };
     this.restorePoints.push(restorePoint);
-    const content = encodeRestorePoint(restorePoint);
+    const content = encodeRestorePoint(restorePoint, crc32);
     this.run.handleCommand({
       type: 'writeRestorePoint',
       ...place,
@@ -154,7 +155,7 @@ export class LogArchiveHarness {
     const [finished] = await source.report('finished');
     const positions = new Map([...source.logs].map(([partition, log]) => [partition, log.length]));
     const manifest = source.manifest(positions, finished?.files ?? []);
-    const content = encodeManifest({ ...manifest, ...overrides });
+    const content = encodeManifest({ ...manifest, ...overrides }, crc32);
     expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
   }
 

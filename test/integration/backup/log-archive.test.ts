@@ -5,6 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { crc32 } from 'node:zlib';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { encodeManifest } from '../../../core/backup/manifest.js';
 import { decodeEntryContent } from '../../../core/protocol/wire/log-entry.js';
@@ -125,7 +126,7 @@ describe('the lookup of the latest restore point', () => {
       const id = `2030-01-0${index + 1}T00-00-00Z`;
       const partitions = [{ partition: 0, epoch, seq }];
       const manifest = { ...source.manifest(new Map(), []), id, highestEpoch, partitions };
-      const content = encodeManifest({ ...manifest, outcome: outcome ?? 'good' });
+      const content = encodeManifest({ ...manifest, outcome: outcome ?? 'good' }, crc32);
       await source.target.put(`c/life/backups/${id}/manifest.json`, content);
     }
     return (await logged.findLatest())?.backupPositions.map(({ epoch, seq }) => `${epoch}-${seq}`);

@@ -1,4 +1,9 @@
-/** Tests backups against a real S3 server, which verifies signatures and paginates listings. */
+/**
+ * Tests backups against a real S3 server, which verifies signatures and paginates listings.
+ *
+ * @level gate
+ */
+import { crc32 } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from '@jest/globals';
 import { BackupReader } from '../../../backup/read/backup-reader.js';
 import { listBackups } from '../../support/backup-listing.js';
@@ -73,7 +78,7 @@ describeWith('versitygw')('versitygw', () => {
       source.run.handleCommand({ type: 'finish', run: 'r', round: 1, items: [{ partition: 0, seq: 300 }] });
       const [finished] = await source.report('finished');
       const manifest = source.manifest(new Map([[0, 300]]), finished?.files ?? []);
-      const content = encodeManifest(manifest);
+      const content = encodeManifest(manifest, crc32);
       expect(await publishManifest(source.target, source.backupDirectory, content)).toBe('');
       expect(manifest.files.length).toBeGreaterThan(2);
       const [found] = await listBackups(source.target);

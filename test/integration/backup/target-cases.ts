@@ -1,4 +1,5 @@
 /** Test cases that every kind of backup target must pass. */
+import { crc32 } from 'node:zlib';
 import { expect, it } from '@jest/globals';
 import { encodeManifest, type Manifest } from '../../../core/backup/manifest.js';
 import { deletionGracePeriodMs, emptyRetentionCounts } from '../../../core/backup/retention.js';
@@ -110,5 +111,5 @@ function manifestOf(id: string, startedAtMs: number): string {
     },
     ...{ partitions: [{ partition: 0, epoch: 1, seq: 1 }], files: [{ ...file, sha256: '0'.repeat(64) }] },
   };
-  return Buffer.from(encodeManifest(manifest)).toString();
+  return Buffer.from(encodeManifest(manifest, crc32)).toString();
 }

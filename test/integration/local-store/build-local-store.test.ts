@@ -46,7 +46,7 @@ function partitionOf(partition: number): RestoredPartition {
         },
       },
     ],
-    close: () => undefined,
+    [Symbol.dispose]: () => undefined,
   };
 }
 

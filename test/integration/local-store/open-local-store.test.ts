@@ -1,3 +1,4 @@
+/** @level gate */
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';

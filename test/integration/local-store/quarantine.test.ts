@@ -1,4 +1,8 @@
-/** Tests quarantined local stores: listing them, deleting them, and unquarantining them. */
+/**
+ * Tests quarantined local stores: listing them, deleting them, and unquarantining them.
+ *
+ * @level full
+ */
 import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';

@@ -1,8 +1,13 @@
-/** Tests verify and restore on intact targets in unusual states. */
+/**
+ * Tests verify and restore on intact targets in unusual states.
+ *
+ * @level full
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync } from 'node:fs';
 import path from 'node:path';
+import { crc32 } from 'node:zlib';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import type { StoredBackup } from '../../../core/backup/select-recovery-point.js';
 import { encodeRestorePoint } from '../../../core/backup/restore-point.js';
@@ -51,7 +56,7 @@ async function makePartial(): Promise<void> {
     partitions: newest.manifest.partitions.filter(({ partition }) => partition !== 0),
     files: newest.manifest.files.filter(({ name }) => !name.startsWith('p000')),
   };
-  await target.put(`${newest.directory}/manifest.json`, encodeManifest(manifest));
+  await target.put(`${newest.directory}/manifest.json`, encodeManifest(manifest, crc32));
 }
 
 it('a partial backup can be restored by name, and its missing partitions are empty and writable', async () => {
@@ -88,7 +93,7 @@ it('`kvorum verify` only warns about a partial backup, but fails if that backup 
   const complete = `${path.dirname(newest.directory)}/2026-01-01T00-00-00Z`;
   cpSync(path.join(directory, newest.directory), path.join(directory, complete), { recursive: true });
   const earlier = { ...newest.manifest, id: path.basename(complete), startedAtMs: 0 };
-  await target.put(`${complete}/manifest.json`, encodeManifest(earlier));
+  await target.put(`${complete}/manifest.json`, encodeManifest(earlier, crc32));
   await makePartial();
   const partial = [expect.stringContaining('is partial')];
   expect(await verify({ all: true })).toMatchObject({ problems: [], warnings: partial });
@@ -106,7 +111,7 @@ it('a restore warns if an incomplete backup is newer than the point in time bein
   const manifest: Manifest = { ...newest.manifest, id, outcome: 'partial', ...times, ...empty };
   await target.put(
     `${parentTimelineDirectory(newest.directory)}/backups/${id}/manifest.json`,
-    encodeManifest(manifest),
+    encodeManifest(manifest, crc32),
   );
   const warningsOf = async (desired: object) => {
     const warnings: string[] = [];
@@ -135,7 +140,7 @@ it('a restore to a point in time that no full backup covers fails, and suggests 
   const afterGap = { ...last, number, first: number, wallMs, sinceMs: wallMs, partitions, files: [] };
   const timeline = parentTimelineDirectory(newest.directory);
   const name = `${timeline}/log/${restorePointFileName(number, formatTimestamp(wallMs), 'abcdef')}`;
-  await target.put(name, encodeRestorePoint(afterGap));
+  await target.put(name, encodeRestorePoint(afterGap, crc32));
 
   const catalog = await BackupCatalog.open(target);
   const suggestion = `--backup ${newest.manifest.id} --at ${formatTimestamp(lastRestorePoint.wallMs)}`;

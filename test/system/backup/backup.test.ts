@@ -1,4 +1,8 @@
-/** End-to-end tests of an encrypted backup that is started from the CLI during writes, then read back. */
+/**
+ * End-to-end tests of an encrypted backup that is started from the CLI during writes, then read back.
+ *
+ * @level gate
+ */
 import { spawn } from 'node:child_process';
 import { mkdtemp, readdir, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,8 @@
-/** Tests the child process through which a worker reads keys from a backup. */
+/**
+ * Tests the child process through which a worker reads keys from a backup.
+ *
+ * @level gate
+ */
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';

@@ -4,6 +4,7 @@
  */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
+import { crc32 } from 'node:zlib';
 import { parseRestorePoint } from '../../../core/backup/restore-point.js';
 import { listBackups, openPointInTime } from '../../support/backup-listing.js';
 import { DirectoryTarget } from '../../../backup/targets/directory-target.js';
@@ -126,7 +127,8 @@ async function describeArchive(directory: string): Promise<RecordedArchive> {
   const restorePoints = (await listRestorePoints(target, timeline)).map((restorePoint, index, all) => ({
     ...restorePoint,
     previousMs: all[index - 1]?.wallMs ?? 0,
-    segment: parseRestorePoint(readFileSync(path.join(directory, restorePoint.name), 'utf8')).files[0]?.name,
+    segment: parseRestorePoint(readFileSync(path.join(directory, restorePoint.name), 'utf8'), crc32).files[0]
+      ?.name,
   }));
   const withSegment = restorePoints.filter(({ segment }) => segment !== undefined);
   const early = withSegment.find(({ wallMs }) => wallMs > (older.manifest.mark?.wallMs ?? 0));

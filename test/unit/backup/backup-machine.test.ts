@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import {
   BackupStateMachine,
@@ -56,7 +57,7 @@ class Scenario {
           release: '0',
           clusterId: 'c',
         },
-        ...{ life: 'life', startedAtMs: 1, keepUntilMs: 0, deadline: 1e9, cut, ...change },
+        ...{ life: 'life', startedAtMs: 1, keepUntilMs: 0, deadline: 1e9, cut, crc32, ...change },
       },
       partitionCount,
       0,

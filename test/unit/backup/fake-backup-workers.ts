@@ -2,6 +2,7 @@
  * Fake workers that take part in a backup. They can disconnect, lose their state and respond late. Their
  * files are modeled as log positions, so that a test can check whether a backup is complete.
  */
+import { crc32 } from 'node:zlib';
 import type { BackupCommand, BackupReport } from '../../../core/backup/backup-message.js';
 import type { AddressedBackupCommand } from '../../../core/backup/backup-machine.js';
 import { parseManifest, type BackupFile, type Manifest } from '../../../core/backup/manifest.js';
@@ -106,7 +107,7 @@ export class FakeBackupWorker {
       if (gone.length > 0) this.reports.push({ type: 'lost', run: 'run', partitions, reason: 'forgotten' });
       else this.finish(command.round, command.items, seq);
     } else if (command?.type === 'publish') {
-      this.target.manifest = parseManifest(Buffer.from(command.manifest).toString());
+      this.target.manifest = parseManifest(Buffer.from(command.manifest).toString(), crc32);
       this.reports.push({ type: 'published', run: 'run', reason: '' });
     }
   }

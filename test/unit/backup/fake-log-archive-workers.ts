@@ -2,6 +2,7 @@
  * Fake workers that archive their logs, and the target that they write to. Entries are modeled as sequence
  * numbers, so that a test can check that each restore point is fully covered by files.
  */
+import { crc32 } from 'node:zlib';
 import { summarizeRestorePoint } from '../../../core/backup/archive-continuity.js';
 import { parseRestorePoint, type RestorePoint } from '../../../core/backup/restore-point.js';
 import type {
@@ -191,7 +192,7 @@ export class FakeLogArchiveWorker {
 
   private write({ run, number, content }: LogArchiveCommandOf<'writeRestorePoint'>): LogArchiveReport {
     if (this.isCutOff) return { type: 'restorePointResult', run, number, reason: 'no route' };
-    this.logs.restorePoints.push(parseRestorePoint(Buffer.from(content).toString()));
+    this.logs.restorePoints.push(parseRestorePoint(Buffer.from(content).toString(), crc32));
     return { type: 'restorePointResult', run, number, reason: '' };
   }
 

@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import type { ConsistentCutProvider } from '../../../core/backup/backup-machine.js';
 import {
@@ -51,6 +52,7 @@ class Scenario {
       branch: 0,
       everyMs: 1_000,
       cut: restorePoint,
+      crc32,
       ...change,
     });
     return this.archive;

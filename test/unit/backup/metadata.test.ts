@@ -1,6 +1,10 @@
-/** Tests the checksums of manifests and restore points, and their parsers on hostile input. */
+/**
+ * Tests the checksums of manifests and restore points, and their parsers on hostile input.
+ *
+ * @level gate
+ */
 import { Readable } from 'node:stream';
-import { crc32 } from 'node:zlib';
+import { crc32, crc32 } from 'node:zlib';
 import { describe, expect, it } from '@jest/globals';
 import {
   encodeRestorePoint,
@@ -49,7 +53,7 @@ const paths = {
 /** Adds a valid checksum to a JSON object, unless it is nested too deeply to be serialized. */
 function withChecksum(json: string): string {
   try {
-    return textOf(encodeMetadata(JSON.parse(json) as object));
+    return textOf(encodeMetadata(JSON.parse(json) as object, crc32));
   } catch {
     return json;
   }
@@ -60,8 +64,8 @@ function targetWith(kind: keyof typeof paths, text: string): BackupTarget {
   const files = new Map([
     [`c/l/backups/i/${file.name}`, 'x'],
     [`c/l/log/${file.name}`, 'x'],
-    [paths.manifest, textOf(encodeManifest(manifest))],
-    [paths.mark, textOf(encodeRestorePoint(restorePoint))],
+    [paths.manifest, textOf(encodeManifest(manifest, crc32))],
+    [paths.mark, textOf(encodeRestorePoint(restorePoint, crc32))],
     [paths[kind], text],
   ]);
   return {
@@ -80,14 +84,14 @@ describe.each([
   {
     kind: 'manifest' as const,
     document: manifest,
-    encoded: encodeManifest(manifest),
-    parse: parseManifest,
+    encoded: encodeManifest(manifest, crc32),
+    parse: (text) => parseManifest(text, crc32),
   },
   {
     kind: 'mark' as const,
     document: restorePoint,
-    encoded: encodeRestorePoint(restorePoint),
-    parse: parseRestorePoint,
+    encoded: encodeRestorePoint(restorePoint, crc32),
+    parse: (text) => parseRestorePoint(text, crc32),
   },
 ])('$kind', ({ kind, document, encoded, parse }) => {
   const original = parse(textOf(encoded));
@@ -115,7 +119,7 @@ describe.each([
   });
 
   it('the checksum of backup metadata also covers fields that this release does not know', () => {
-    const text = textOf(encodeMetadata({ ...document, future: { count: 1 } }));
+    const text = textOf(encodeMetadata({ ...document, future: { count: 1 } }, crc32));
     expect([isRejected(text), isRejected(text.replace('"count":1', '"count":3'))]).toEqual([false, true]);
   });
 

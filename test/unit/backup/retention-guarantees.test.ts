@@ -1,6 +1,8 @@
 /**
  * Runs retention over 400 simulated days and checks it against an independent specification of its
  * guarantees.
+ *
+ * @level full
  */
 import { afterEach, expect, it } from '@jest/globals';
 import * as fc from 'fast-check';

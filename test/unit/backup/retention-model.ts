@@ -3,6 +3,7 @@
  * that it wrote. Retention runs through the production code: `retentionPolicy` and `pruneBackups`.
  */
 import { Readable } from 'node:stream';
+import { crc32 } from 'node:zlib';
 import { encodeRestorePoint, type RestorePoint } from '../../../core/backup/restore-point.js';
 import { encodeManifest, type Manifest } from '../../../core/backup/manifest.js';
 import { formatBackupId, restorePointFileName } from '../../../core/backup/target-layout.js';
@@ -116,7 +117,7 @@ export class ModelCluster {
       partitions: [[1, seq, range.sinceSeq]],
     };
     const name = restorePointFileName(number, new Date(wallMs).toISOString(), 'a');
-    target.write(`${directory}/log/${name}`, Buffer.from(encodeRestorePoint(restorePoint)));
+    target.write(`${directory}/log/${name}`, Buffer.from(encodeRestorePoint(restorePoint, crc32)));
     const files = [name, ...segments].map((file) => `${directory}/log/${file}`);
     const written = { atMs: wallMs, seq, ...range, files };
     this.restorePoints.push(written);
@@ -143,7 +144,7 @@ export class ModelCluster {
       `${this.directory}/backups/${id}/manifest.json`,
     ];
     target.write(rows);
-    target.write(manifestFile, encodeManifest(manifest));
+    target.write(manifestFile, encodeManifest(manifest, crc32));
     const backup = { id, atMs, seq, isGood: isSuccessful, owner, keepUntilMs, files: [rows, manifestFile] };
     this.backups.push(backup);
     if (owner !== null) this.objects.push(backup);

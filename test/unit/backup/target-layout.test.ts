@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib';
 import { afterEach, expect, it } from '@jest/globals';
 import {
   formatBackupId,
@@ -85,12 +86,13 @@ it('a truncated or invalid backup manifest is rejected with a descriptive messag
     },
     ...{ mark: { wallMs: 1 }, partitions: [{ partition: 0, epoch: 1, seq: 1 }], files: [file] },
   };
-  const textWith = (changes: object) => Buffer.from(encodeManifest({ ...manifest, ...changes })).toString();
+  const textWith = (changes: object) =>
+    Buffer.from(encodeManifest({ ...manifest, ...changes }, crc32)).toString();
   const text = textWith({});
-  expect(parseManifest(text)).toEqual(manifest);
+  expect(parseManifest(text, crc32)).toEqual(manifest);
   const rejection = (changed: string) => {
     try {
-      parseManifest(changed);
+      parseManifest(changed, crc32);
       return '';
     } catch (error) {
       return error instanceof InvalidMetadataError ? error.message : 'another error';

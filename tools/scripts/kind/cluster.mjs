@@ -1,5 +1,5 @@
 // Creates or restarts the kind cluster, and maps the ports of Grafana and Prometheus to the host.
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -40,9 +40,9 @@ export async function ensureCluster(engine, withMonitoring) {
 async function createCluster(mappings) {
   for (const { title, port, hostPort } of mappings)
     if (hostPort !== port) console.error(`Port ${port} is in use, so ${title} uses port ${hostPort}.`);
-  const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-kind-'));
+  using directory = mkdtempDisposableSync(path.join(tmpdir(), 'kvorum-kind-'));
   try {
-    const config = path.join(directory, 'kind.yaml');
+    const config = path.join(directory.path, 'kind.yaml');
     writeFileSync(config, addPortMappings(readFileSync('manifests/kind.yaml', 'utf8'), mappings));
     const image = process.env.KIND_NODE_IMAGE ? ['--image', process.env.KIND_NODE_IMAGE] : [];
     const create = ['create', 'cluster', '--name', clusterName, '--config', config, ...image];
@@ -51,8 +51,6 @@ async function createCluster(mappings) {
     throw new Error(`${error.message}\nSee https://kind.sigs.k8s.io/docs/user/known-issues/`, {
       cause: error,
     });
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
   }
 }
 

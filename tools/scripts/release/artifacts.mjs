@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import {
   cpSync,
   mkdirSync,
-  mkdtempSync,
+  mkdtempDisposableSync,
   readFileSync,
   readdirSync,
   renameSync,
@@ -154,12 +154,11 @@ function packChart(root, directory, registry) {
 /** Packs an npm workspace into `file`. `image` is the container image that the CLI's messages refer to. */
 function packWorkspace(root, workspace, file, image) {
   // The archive of the CLI would have the same name as that of the chart, so it is packed elsewhere first.
-  const directory = mkdtempSync(`${file}-`);
+  using directory = mkdtempDisposableSync(`${file}-`);
   const env = { ...process.env, KVORUM_IMAGE: image };
-  execFileSync('npm', ['pack', '--silent', '-w', workspace, '--pack-destination', directory], {
+  execFileSync('npm', ['pack', '--silent', '-w', workspace, '--pack-destination', directory.path], {
     cwd: root,
     env,
   });
-  renameSync(path.join(directory, readdirSync(directory)[0]), file);
-  rmSync(directory, { recursive: true });
+  renameSync(path.join(directory.path, readdirSync(directory.path)[0]), file);
 }

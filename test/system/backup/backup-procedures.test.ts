@@ -2,6 +2,8 @@
  * Runs the local procedures of docs/how-to/backup.md and docs/how-to/restore.md, with the commands taken
  * from the pages, and checks their effect on the data.
  * `test/support/backup-guide.ts` assigns each code block to a procedure.
+ *
+ * @level full
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -22,7 +24,12 @@ import {
 import type { Dependency } from '../../support/optional-dependencies.js';
 import { describeWith, itWith } from '../../support/conditional-tests.js';
 import { S3Server } from '../../support/s3-server.js';
-import { DocumentedHost, type Contents, type HostCluster, type HostProfile } from '../harness/documented-host.js';
+import {
+  DocumentedHost,
+  type Contents,
+  type HostCluster,
+  type HostProfile,
+} from '../harness/documented-host.js';
 import { until } from '../../support/until.js';
 
 jest.setTimeout(600_000);

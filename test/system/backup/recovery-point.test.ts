@@ -1,4 +1,8 @@
-/** Tests the restore points of a real cluster after a graceful shutdown, target loss and key rotation. */
+/**
+ * Tests the restore points of a real cluster after a graceful shutdown, target loss and key rotation.
+ *
+ * @level full
+ */
 import { once } from 'node:events';
 import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { request, type IncomingMessage } from 'node:http';

@@ -1,6 +1,8 @@
 /**
  * Backups of a cluster with the largest values and almost no history, restored into clusters with lower
  * limits. The data is restored exactly, or the command fails and names the setting.
+ *
+ * @level nightly
  */
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';

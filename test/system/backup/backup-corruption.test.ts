@@ -2,6 +2,8 @@
  * Tests verify and restore on corrupt, copied and shared backup targets. Two real clusters write one archive
  * each, with and without encryption. Most tests then read modified copies in-process; the last ones run the
  * CLI.
+ *
+ * @level full
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

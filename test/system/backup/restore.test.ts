@@ -2,6 +2,8 @@
  * Disaster recovery tests. A cluster is backed up during client writes and then destroyed. The restored
  * cluster is checked key by key: it must match the state at a single point in time. The backup is encrypted,
  * and the original cluster never has the private key.
+ *
+ * @level full
  */
 import { spawn } from 'node:child_process';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';

@@ -1,4 +1,8 @@
-/** A cluster is restored to a restore point that was taken in the middle of cross-partition transfers. */
+/**
+ * A cluster is restored to a restore point that was taken in the middle of cross-partition transfers.
+ *
+ * @level full
+ */
 import { execFile } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
