@@ -15,7 +15,7 @@ export class ClientPod {
   /** Creates the pod, and waits until `program`, the text of an ES module, responds. */
   async create(image: string, program: string): Promise<void> {
     const { kubernetes, podName, nodeName } = this;
-    // A pod left by an earlier run may still be generating load.
+    // A scenario may move the pod to another node.
     await kubernetes.kubectl(['delete', 'pod,configmap', podName, '--ignore-not-found', '--grace-period=1']);
     const metadata = { name: podName, namespace: kubernetes.namespace };
     const spec = podSpec(podName, nodeName, image, kubernetes.release);

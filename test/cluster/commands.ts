@@ -108,6 +108,7 @@ export function pause(durationMs: number, signal?: AbortSignal): Promise<void> {
     };
     const timer = setTimeout(end, durationMs);
     signal?.addEventListener('abort', end);
+    if (signal?.aborted === true) end();
   });
 }
 

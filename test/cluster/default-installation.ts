@@ -1,11 +1,11 @@
 /** An installation with the default authentication and TLS settings, on which documented commands can run. */
-import { mkdtemp, rm, symlink } from 'node:fs/promises';
+import { mkdtempDisposable, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { run } from './commands.js';
 import { Kubernetes } from './kubernetes.js';
 import { recordScenario } from './scenarios/installation.js';
-import { Trial, type Row } from './trial.js';
+import type { Row, Trial } from './trial.js';
 
 export const stepTimeoutMs = 240_000;
 
@@ -22,34 +22,17 @@ export class DefaultInstallation {
     this.shop = new Kubernetes(`${this.kubernetes.namespace}-shop`, 'kv');
   }
 
-  /** Runs `act` with namespaces of its own, which are deleted afterwards. The release is named `kv`. */
-  static async use(
-    parent: Trial,
-    suffix: string,
-    act: (own: DefaultInstallation) => Promise<void>,
-  ): Promise<void> {
-    const namespace = `${parent.kubernetes.namespace}-${suffix}`;
-    const trial = new Trial(new Kubernetes(namespace, 'kv'), parent.installation, parent.log);
-    const own = new DefaultInstallation(trial, await mkdtemp(path.join(tmpdir(), 'kvorum-bin-')));
-    try {
-      await symlink(
-        path.resolve('tools/scripts/kubectl-kvorum.mjs'),
-        path.join(own.directory, 'kubectl-kvorum'),
-      );
-      await symlink(path.resolve('client'), path.join(own.directory, 'client'));
-      await act(own);
-    } finally {
-      parent.rows.push(...trial.rows);
-      await rm(own.directory, { recursive: true });
-      await run('kubectl', [
-        'delete',
-        'namespace',
-        namespace,
-        own.shop.namespace,
-        '--ignore-not-found',
-        '--wait=false',
-      ]);
-    }
+  /** Runs `act` with a working directory for documented commands. They name the release `kv`. */
+  static async use(trial: Trial, act: (own: DefaultInstallation) => Promise<void>): Promise<void> {
+    await using directory = await mkdtempDisposable(path.join(tmpdir(), 'kvorum-bin-'));
+    await symlink(
+      path.resolve('tools/scripts/kubectl-kvorum.mjs'),
+      path.join(directory.path, 'kubectl-kvorum'),
+    );
+    await symlink(path.resolve('client'), path.join(directory.path, 'client'));
+    await act(
+      new DefaultInstallation(trial.with(new Kubernetes(trial.kubernetes.namespace, 'kv')), directory.path),
+    );
   }
 
   /** Records one result. Returns whether it passed. */

@@ -1,11 +1,10 @@
-/** A small installation in its own namespace, for the scenarios that test how the operator converges. */
+/** A small installation, for the scenarios that test how the operator converges. */
 import { asObject } from '../../operator/kubernetes/objects/untrusted-fields.js';
 import { waitFor } from './commands.js';
 import type { Kubernetes } from './kubernetes.js';
-import { separateTrial, settings, uninstall } from './scenarios/crd-downgrade.js';
 import { recordScenario } from './scenarios/installation.js';
 import type { FieldValues } from './spec-changes.js';
-import type { Row, Trial } from './trial.js';
+import { settings, type Row, type Trial } from './trial.js';
 
 /** Time within which the status should report a misconfiguration. Missing it does not fail a test. */
 export const reportTargetMs = 30_000;
@@ -126,20 +125,14 @@ export class SmallCluster {
   }
 }
 
-/** Runs `act` with an empty namespace whose name ends with `name`, and records the result under that name. */
-export async function withSmallCluster(
+/** Runs `act`, and records the result under `name`. */
+export function withSmallCluster(
   trial: Trial,
   name: string,
   promise: string,
   act: (cluster: SmallCluster) => Promise<void>,
 ): Promise<void> {
-  const own = separateTrial(trial, name);
-  await recordScenario(own, name, promise, async (row) => {
-    await own.kubernetes.kubectl(['create', 'namespace', own.kubernetes.namespace]);
-    await act(new SmallCluster(own, row));
-  });
-  trial.rows.push(...own.rows);
-  await uninstall(own, { wait: false });
+  return recordScenario(trial, name, promise, (row) => act(new SmallCluster(trial, row)));
 }
 
 /** Returns the manifest of an empty PVC. */

@@ -81,8 +81,7 @@ export interface Installation {
 }
 
 const loadPlan = { ratePerSecond: 300, keys: 96, timeoutMs: 6_000 };
-const warmUpMs = 4_000;
-const afterwardsMs = 5_000;
+const warmUpMs = 2_000;
 const replicationTimeoutMs = 300_000;
 const loadPod = 'load';
 /**
@@ -97,13 +96,14 @@ export const insecureClientValues = [
   'cluster.clients.tls=none',
 ];
 
+export const settings = (...values: string[]) => values.flatMap((value) => ['--set', value]);
+
 export function imageValues(image: string): string[] {
   const at = image.lastIndexOf(':');
   return ['--set', `image.repository=${image.slice(0, at)}`, '--set', `image.tag=${image.slice(at + 1)}`];
 }
 
 export class Trial {
-  readonly rows: Row[] = [];
   /** Starts a disturbance alongside each scenario, such as killing operators. Null for none. */
   disturb: (() => Disturbance) | null = null;
   private load: Load | null = null;
@@ -115,6 +115,7 @@ export class Trial {
     readonly kubernetes: Kubernetes,
     readonly installation: Installation,
     readonly log: (line: string) => void,
+    readonly rows: Row[] = [],
   ) {}
 
   /**
@@ -136,6 +137,23 @@ export class Trial {
       ...['upgrade', '--install', release, chart, ...where, ...images],
       ...[...entry, ...values, ...options],
     ]);
+  }
+
+  /** Installs or updates the CRDs, as the upgrade guide does. */
+  async applyCrds(): Promise<void> {
+    const crds = `--filename=${this.installation.chart}/crds`;
+    await this.kubernetes.kubectl([
+      'apply',
+      '--server-side',
+      '--force-conflicts',
+      '--field-manager=helm',
+      crds,
+    ]);
+  }
+
+  /** Returns a trial for a second release or namespace. Its results are added to those of this one. */
+  with(kubernetes: Kubernetes): Trial {
+    return new Trial(kubernetes, this.installation, this.log, this.rows);
   }
 
   /**
@@ -162,7 +180,7 @@ export class Trial {
     return this.load;
   }
 
-  /** Discards the reference to the load generator after its namespace was deleted. */
+  /** Discards the reference to the load generator when its node is about to fail. */
   resetLoad(): void {
     this.load = null;
   }
@@ -237,7 +255,6 @@ export class Trial {
     row.problems.push(...problems);
     row.remarks.push(...remarks);
     row.replicatedAfterS = await this.replicatedAfterS(faultAt);
-    await pause(afterwardsMs);
     const calls = await load.stop();
     const rejected = expectation.mayBeRefused === true ? calls.filter(({ status }) => status === 429) : [];
     if (rejected.length > 0) row.remarks.push(`${rejected.length} × 429`);

@@ -30,18 +30,12 @@ export function accessControl(trial: Trial): Promise<void> {
       const { kubernetes, installation } = trial;
       const elsewhere = new Kubernetes(`${kubernetes.namespace}-visitor`, kubernetes.release);
       const { namespace } = elsewhere;
-      try {
-        await trial.helmUpgrade(['--set', 'cluster.clients.auth=enforce']);
-        await elsewhere.kubectl(['apply', '--filename=-'], {
-          input: externalClientPod(namespace, installation.image),
-        });
-        await elsewhere.kubectl(['wait', 'pod/visitor', '--for=condition=Ready', '--timeout=60s']);
-        await visit(row, kubernetes, elsewhere);
-      } finally {
-        await trial.helmUpgrade(['--set', 'cluster.clients.auth=disabled']);
-        await kubernetes.kubectl(['delete', 'kvorumaccess', accessName, '--ignore-not-found']);
-        await elsewhere.kubectl(['delete', 'namespace', namespace, '--wait=false']);
-      }
+      await trial.helmUpgrade(['--set', 'cluster.clients.auth=enforce']);
+      await elsewhere.kubectl(['apply', '--filename=-'], {
+        input: externalClientPod(namespace, installation.image),
+      });
+      await elsewhere.kubectl(['wait', 'pod/visitor', '--for=condition=Ready', '--timeout=60s']);
+      await visit(row, kubernetes, elsewhere);
     },
   );
 }

@@ -74,11 +74,6 @@ class Procedures {
 
   async install(): Promise<void> {
     const { trial } = this;
-    await this.apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: trial.kubernetes.namespace } });
-    await removeCluster(trial.kubernetes);
-    // Left by an earlier run.
-    const secrets = ['kv-backup', 'kv-backup-key', `${trial.kubernetes.release}-backup-identity`];
-    await trial.kubernetes.kubectl(['delete', 'secret', ...secrets, '--ignore-not-found']);
     const { endpoint, credentials } = await deployS3(trial);
     this.endpoint = endpoint;
     const variables = Object.entries(credentials).map(([name, value]) => `${name}=${value}\n`);

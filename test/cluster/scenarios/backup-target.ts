@@ -18,8 +18,6 @@ const credentials = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
 export async function createBackupTarget({ kubernetes, installation }: Trial): Promise<TestBackupTarget> {
   const name = `backups-${Date.now().toString(36)}`;
   const text = installation.disaster.target;
-  // The namespace may not exist yet, because this can run before the installation.
-  await apply(kubernetes, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: kubernetes.namespace } });
   if (text === '') {
     await apply(kubernetes, {
       ...{ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name } },

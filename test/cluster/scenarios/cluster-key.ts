@@ -28,20 +28,16 @@ export function unauthenticatedPeers(trial: Trial): Promise<void> {
     const elsewhere = new Kubernetes(`${kubernetes.namespace}-stranger`, kubernetes.release);
     const before = await kubernetes.pods('worker');
     const faultAt = performance.now();
-    try {
-      const summary = await visit(trial, elsewhere, before);
-      const after = await kubernetes.pods('worker');
-      const problems =
-        summary.receivedBytes === 0 ? [] : [`unauthenticated peers received ${summary.receivedBytes} bytes`];
-      if (restartsOf(after) !== restartsOf(before)) problems.push('workers were restarted');
-      return {
-        faultAt,
-        problems,
-        remarks: [`${summary.attempts} attacks, ${summary.receivedBytes} bytes received`],
-      };
-    } finally {
-      await elsewhere.kubectl(['delete', 'namespace', elsewhere.namespace, '--wait=false']);
-    }
+    const summary = await visit(trial, elsewhere, before);
+    const after = await kubernetes.pods('worker');
+    const problems =
+      summary.receivedBytes === 0 ? [] : [`unauthenticated peers received ${summary.receivedBytes} bytes`];
+    if (restartsOf(after) !== restartsOf(before)) problems.push('workers were restarted');
+    return {
+      faultAt,
+      problems,
+      remarks: [`${summary.attempts} attacks, ${summary.receivedBytes} bytes received`],
+    };
   });
 }
 

@@ -25,7 +25,7 @@ const overlap = ['--set', 'cluster.clients.caOverlapSeconds=20'];
 const tokenExpiryMs = 600_000 + 90_000;
 
 export function connectApplication(trial: Trial): Promise<void> {
-  return DefaultInstallation.use(trial, 'connect', async (own) => {
+  return DefaultInstallation.use(trial, async (own) => {
     const { target, credentials } = await createBackupTarget(own.trial);
     const values = [...overlap, '--set-json', `cluster.backup=${JSON.stringify({ target, credentials })}`];
     const restore = ['--set-json', `cluster.restore=${JSON.stringify({ source: target, credentials })}`];
@@ -43,7 +43,7 @@ export function connectApplication(trial: Trial): Promise<void> {
 
 /** Waits until the token with which the application started has expired, which takes more than ten minutes. */
 export function tokenExpiry(trial: Trial): Promise<void> {
-  return DefaultInstallation.use(trial, 'expiry', async (own) => {
+  return DefaultInstallation.use(trial, async (own) => {
     await own.step('application: token expired', async () => {
       await followGuide(own, []);
       await withoutFailures(own, 'main', () => pause(tokenExpiryMs));

@@ -1,5 +1,7 @@
 /** Scenarios in which the operator must converge after an upgrade, a deletion or a misconfigured install. */
 import { waitFor } from '../commands.js';
+import { deleteNamespaces } from '../isolation.js';
+import { Kubernetes } from '../kubernetes.js';
 import { claimManifest, reportTargetMs, withSmallCluster, type SmallCluster } from '../small-cluster.js';
 import type { FieldValues } from '../spec-changes.js';
 import type { Trial } from '../trial.js';
@@ -16,7 +18,9 @@ const restoreTargetMs = 15_000;
 export async function upgradeSizes(trial: Trial): Promise<void> {
   const { image, nextImage } = trial.installation;
   for (const workers of [1, 2, 4]) {
-    await withSmallCluster(trial, `upgrade-${workers}`, 'all data', async (cluster) => {
+    const namespace = `${trial.kubernetes.namespace}-${workers}`;
+    const own = trial.with(new Kubernetes(namespace, trial.kubernetes.release));
+    await withSmallCluster(own, `upgrade-${workers}`, 'all data', async (cluster) => {
       const { kubernetes } = cluster;
       const size = `cluster.workers=${workers}`;
       await cluster.helmUpgrade([size]);
@@ -31,6 +35,7 @@ export async function upgradeSizes(trial: Trial): Promise<void> {
       if (kept.length > 0) throw new Error(`${kept.length} workers were not replaced`);
       await cluster.checkKeys();
     });
+    await deleteNamespaces(namespace);
   }
 }
 

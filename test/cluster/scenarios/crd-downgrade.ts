@@ -2,8 +2,8 @@
 import type { ApiObject } from '../../../operator/kubernetes/api/api-objects.js';
 import { crdRevision } from '../../../operator/kubernetes/custom-resource-definition.js';
 import { pause, waitFor } from '../commands.js';
-import { Kubernetes } from '../kubernetes.js';
-import { Trial, type Row } from '../trial.js';
+import type { Kubernetes } from '../kubernetes.js';
+import { settings, type Row, type Trial } from '../trial.js';
 import { backUp, createBackupTarget } from './backup-target.js';
 import { recordScenario } from './installation.js';
 
@@ -13,74 +13,45 @@ const timeoutMs = 300_000;
 const observationMs = 20_000;
 const small = ['cluster.workers=3', 'cluster.partitions=4', 'operator.replicas=1'];
 
-export const settings = (...values: string[]) => values.flatMap((value) => ['--set', value]);
-
-/** Returns a trial for a separate installation, in a namespace whose name ends with `suffix`. */
-export function separateTrial({ kubernetes, installation, log }: Trial, suffix: string): Trial {
-  return new Trial(
-    new Kubernetes(`${kubernetes.namespace}-${suffix}`, kubernetes.release),
-    installation,
-    log,
-  );
-}
-
-export async function uninstall({ kubernetes }: Trial, { wait = true } = {}): Promise<void> {
-  const { namespace, release } = kubernetes;
-  const shared = ['operator', 'view', 'admin'].map((role) => `kvorum:${namespace}:${release}:${role}`);
-  await kubernetes.kubectl(['delete', 'clusterrole,clusterrolebinding', ...shared, '--ignore-not-found']);
-  await kubernetes.kubectl(['delete', 'namespace', namespace, '--ignore-not-found', `--wait=${wait}`], {
-    timeoutMs,
-  });
-}
-
 export function crdDowngrade(trial: Trial): Promise<void> {
   return recordScenario(trial, 'CRD downgrade', 'authentication unchanged, backups resume', async (row) => {
-    const own = separateTrial(trial, 'crds');
-    try {
-      // An operator left by a previous scenario would restore the CRD that must stay outdated.
-      await uninstall(trial);
-      trial.resetLoad();
-      const upgrade = await install(own);
-      await downgrade(own.kubernetes);
-      await verify(row, own, 'reapplied');
-      await upgrade('rbac.clusterWide=false');
-      await downgradeWithoutPermission(row, own);
-      await verify(row, own, 'restored');
-    } finally {
-      await uninstall(own);
-    }
+    const upgrade = await install(trial);
+    await downgrade(trial.kubernetes);
+    await verify(row, trial, 'reapplied');
+    await upgrade('rbac.clusterWide=false');
+    await downgradeWithoutPermission(row, trial);
+    await verify(row, trial, 'restored');
   });
 }
 
 /** Installs a cluster with authentication and backups. Returns a function that upgrades it with more values. */
-async function install(own: Trial): Promise<(...values: string[]) => Promise<void>> {
-  const { kubernetes, installation } = own;
+async function install(trial: Trial): Promise<(...values: string[]) => Promise<void>> {
+  const { kubernetes, installation } = trial;
   const { image, chart } = installation;
-  const target = await createBackupTarget(own);
+  const target = await createBackupTarget(trial);
   // Plaintext lets `anonymousPut` reach the authentication check.
   const secured = settings('cluster.clients.auth=enforce', 'cluster.clients.tls=optional');
   const backup = ['--set-json', `cluster.backup=${JSON.stringify(target)}`];
   const upgrade = (...values: string[]) =>
-    own.helmUpgrade([...settings(...small, ...values), ...backup], image, chart, secured);
+    trial.helmUpgrade([...settings(...small, ...values), ...backup], image, chart, secured);
   await upgrade();
   await kubernetes.waitUntilSettled(2 * timeoutMs);
-  await waitFor('401', timeoutMs, async () => ((await anonymousPut(own)) === 401 ? true : undefined));
+  await waitFor('401', timeoutMs, async () => ((await anonymousPut(trial)) === 401 ? true : undefined));
   return upgrade;
 }
 
 /** The operator can neither read nor restore the CRD, and restarts while it is outdated. */
-async function downgradeWithoutPermission(row: Row, own: Trial): Promise<void> {
-  const { kubernetes, installation } = own;
+async function downgradeWithoutPermission(row: Row, trial: Trial): Promise<void> {
+  const { kubernetes } = trial;
   await kubernetes.kubectl(['rollout', 'status', `deployment/${kubernetes.release}-operator`], { timeoutMs });
   await downgrade(kubernetes);
   try {
     await restartOperator(kubernetes);
-    await expectProtected(row, own, 'outdated');
+    await expectProtected(row, trial, 'outdated');
     const events = await kubernetes.kubectl(['get', 'events', '--field-selector=reason=Suspended']);
     if (!events.includes('Suspended')) row.problems.push('there is no Suspended event');
   } finally {
-    const crds = `--filename=${installation.chart}/crds`;
-    await kubernetes.kubectl(['apply', '--server-side', '--force-conflicts', '--field-manager=helm', crds]);
+    await trial.applyCrds();
   }
 }
 
@@ -105,9 +76,9 @@ async function restartOperator(kubernetes: Kubernetes): Promise<void> {
 }
 
 /** Checks that the cluster stays protected, that the CRD becomes current, and that backups still work. */
-async function verify(row: Row, own: Trial, step: string): Promise<void> {
-  const { kubernetes } = own;
-  await expectProtected(row, own, step);
+async function verify(row: Row, trial: Trial, step: string): Promise<void> {
+  const { kubernetes } = trial;
+  await expectProtected(row, trial, step);
   await waitFor('the current CRD', timeoutMs, async () =>
     crdRevision(await kubernetes.get<ApiObject>('crd', crdName)) > 0 ? true : undefined,
   );
@@ -117,10 +88,10 @@ async function verify(row: Row, own: Trial, step: string): Promise<void> {
 }
 
 /** Checks that anonymous writes are rejected throughout a period. */
-async function expectProtected(row: Row, own: Trial, step: string): Promise<void> {
+async function expectProtected(row: Row, trial: Trial, step: string): Promise<void> {
   const statuses = new Set<number>();
   for (const end = performance.now() + observationMs; performance.now() < end;) {
-    statuses.add(await anonymousPut(own));
+    statuses.add(await anonymousPut(trial));
     await pause(1_000);
   }
   const seen = [...statuses].join();
@@ -129,9 +100,9 @@ async function expectProtected(row: Row, own: Trial, step: string): Promise<void
 }
 
 /** Returns the status of a write through the Service, which does not use the loopback bypass. */
-async function anonymousPut(own: Trial): Promise<number> {
-  const { kubernetes } = own;
-  const { host } = await own.serviceTarget();
+async function anonymousPut(trial: Trial): Promise<number> {
+  const { kubernetes } = trial;
+  const { host } = await trial.serviceTarget();
   const script = `fetch('http://${host}/v1/kv/a', { method: 'PUT', body: 'x' }).then((r) => console.log(r.status))`;
   const pod = `deployment/${kubernetes.release}-operator`;
   return Number.parseInt(await kubernetes.kubectl(['exec', pod, '--', 'node', '-e', script]));

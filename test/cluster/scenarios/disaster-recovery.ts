@@ -6,6 +6,7 @@ import { helm, pause, waitFor } from '../commands.js';
 import { historyOf } from '../load-history.js';
 import type { Kubernetes } from '../kubernetes.js';
 import type { Load, LoadPlan } from '../load.js';
+import { checkPlacement } from '../placement-check.js';
 import { checkRestoredState } from '../restored-state.js';
 import type { HistoryCall } from '../../simulation/checkers/history.js';
 import type { Trial } from '../trial.js';
@@ -61,6 +62,7 @@ export function disasterRecovery(trial: Trial): Promise<void> {
     const after = historyOf(await load.stop());
     const settled = new Map(generateRows(`${prefix}kept/`, 0, keys));
     const { problems, lostMs, lostWrites } = checkRestoredState({ before, settled, found, after, lossMsMax });
+    await checkPlacement(kubernetes);
     row.problems.push(...problems);
     row.requests = before.length + after.length;
     row.replicatedAfterS = replicatedAfterS;

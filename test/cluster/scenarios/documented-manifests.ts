@@ -42,7 +42,7 @@ function documentedYaml(recipient: string): Document[] {
 }
 
 export function documentedManifests(trial: Trial): Promise<void> {
-  return DefaultInstallation.use(trial, 'manifests', async (own) => {
+  return DefaultInstallation.use(trial, async (own) => {
     if (!(await own.step('default installation', () => own.install()))) return;
     await run('kubectl', ['create', 'namespace', own.shop.namespace]);
     await own.step('documented manifests and values', (row) => applyDocuments(own, row));

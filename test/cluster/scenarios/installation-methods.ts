@@ -3,8 +3,7 @@ import { rmSync } from 'node:fs';
 import { createParentChart } from '../../support/parent-chart.js';
 import { helm } from '../commands.js';
 import { Kubernetes } from '../kubernetes.js';
-import { imageValues, Trial, type Row } from '../trial.js';
-import { settings, uninstall } from './crd-downgrade.js';
+import { imageValues, settings, type Row, type Trial } from '../trial.js';
 import { recordScenario } from './installation.js';
 
 export const timeoutMs = 120_000;
@@ -16,22 +15,6 @@ export function smallestCluster({ installation }: Trial, prefix = ''): string[] 
   return options.map((option) => (option === '--set' ? option : prefix + option));
 }
 
-/** Runs a scenario in a new namespace whose name ends with `suffix`, for the KvorumCluster `cluster`. */
-export async function inOwnNamespace(
-  trial: Trial,
-  { suffix, cluster = 'kv' }: { suffix: string; cluster?: string },
-  act: (own: Trial, row: Row) => Promise<void>,
-): Promise<void> {
-  const kubernetes = new Kubernetes(`${trial.kubernetes.namespace}-${suffix}`, cluster);
-  const own = new Trial(kubernetes, trial.installation, trial.log);
-  await recordScenario(own, suffix, '', async (row) => {
-    await kubernetes.kubectl(['create', 'namespace', kubernetes.namespace]);
-    await act(own, row);
-  });
-  trial.rows.push(...own.rows);
-  await uninstall(own, { wait: false });
-}
-
 /** Records a problem unless `attempt` fails with a message that contains `reason`. */
 export async function expectRejection(row: Row, attempt: Promise<unknown>, reason: string): Promise<void> {
   const message = await attempt.then(() => 'it succeeded', String);
@@ -39,7 +22,8 @@ export async function expectRejection(row: Row, attempt: Promise<unknown>, reaso
 }
 
 export function subchart(trial: Trial): Promise<void> {
-  return inOwnNamespace(trial, { suffix: 'subchart', cluster: 'app-cache' }, async (own, row) => {
+  const own = trial.with(new Kubernetes(trial.kubernetes.namespace, 'app-cache'));
+  return recordScenario(own, 'subchart', '', async (row) => {
     const { kubernetes, installation } = own;
     const chart = createParentChart(installation.chart, ['', 'cache']);
     const release = ['app', '--namespace', kubernetes.namespace];
@@ -71,7 +55,9 @@ export function subchart(trial: Trial): Promise<void> {
 }
 
 export function helmTemplate(trial: Trial): Promise<void> {
-  return inOwnNamespace(trial, { suffix: 'helm-template', cluster: 'store' }, async (own, row) => {
+  const own = trial.with(new Kubernetes(trial.kubernetes.namespace, 'store'));
+  return recordScenario(own, 'helm template', '', async (row) => {
+    await own.applyCrds();
     const { kubernetes, installation } = own;
     const release = ['kv', installation.chart, '--namespace', kubernetes.namespace, '--skip-tests'];
     const apply = async (...values: string[]) => {
@@ -96,8 +82,9 @@ export function helmTemplate(trial: Trial): Promise<void> {
   });
 }
 
-export function namespaceAdministrator(trial: Trial): Promise<void> {
-  return inOwnNamespace(trial, { suffix: 'namespace-admin' }, async (own, row) => {
+export function namespaceAdministrator(own: Trial): Promise<void> {
+  return recordScenario(own, 'namespace administrator', '', async (row) => {
+    await own.applyCrds();
     const { kubernetes, installation } = own;
     const roles = `--filename=${installation.chart}/files/user-roles.yaml`;
     await kubernetes.kubectl(['apply', roles]);

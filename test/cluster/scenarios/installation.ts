@@ -34,6 +34,7 @@ export async function recordScenario(
   await trial.printRow(row);
 }
 
+/** Installs the release with which most scenarios start. */
 export function install(trial: Trial): Promise<void> {
   return recordScenario(trial, 'install', `≤ ${installTargetMs / 1_000} s`, async (row) => {
     const startedAt = performance.now();
@@ -60,10 +61,10 @@ async function checkSpread({ kubernetes }: Trial, row: Row): Promise<void> {
   else row.remarks.push(summary);
 }
 
-export function helmTest(trial: Trial): Promise<void> {
+export function helmTest(trial: Trial, program: string): Promise<void> {
   return recordScenario(trial, 'helm test', '', async () => {
     const { namespace, release } = trial.kubernetes;
-    await helm(['test', release, '--logs', '--namespace', namespace, '--timeout', '3m']);
+    await run(program, ['test', release, '--logs', '--namespace', namespace, '--timeout', '100s']);
   });
 }
 

@@ -14,11 +14,6 @@ export function powerLoss(trial: Trial): Promise<void> {
   return trial.underLoad('node power loss', { unavailableMsMax: nodeLossMsMax }, () => losePower(trial));
 }
 
-export function powerLossWithOperator(trial: Trial): Promise<void> {
-  const expectation = { unavailableMsMax: nodeLossMsMax };
-  return trial.underLoad('node power loss, with active operator', expectation, () => losePower(trial, true));
-}
-
 /** Starts all operators while only one node is schedulable. Later, the active operator's node fails. */
 export async function colocatedOperators(trial: Trial): Promise<void> {
   const { kubernetes } = trial;

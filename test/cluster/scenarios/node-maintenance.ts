@@ -1,10 +1,9 @@
 /** Scenarios for node drains, node replacement, worker replacement and hibernation. */
 import { injectFault, run, waitFor } from '../commands.js';
 import { selectTargetNode, waitForNode } from '../fault-targets.js';
-import { isReady, Kubernetes, type PodView } from '../kubernetes.js';
+import { isReady, type Kubernetes, type PodView } from '../kubernetes.js';
 import { checkPlacement } from '../placement-check.js';
-import { Trial } from '../trial.js';
-import { settings, uninstall } from './crd-downgrade.js';
+import { settings, type Trial } from '../trial.js';
 import { recordScenario } from './installation.js';
 
 const timeoutMs = 300_000;
@@ -19,17 +18,10 @@ export async function drainEach(trial: Trial): Promise<void> {
   await drainInTurn(trial, 'drain each node', await nodesByWorkers(trial.kubernetes));
 }
 
-/** Drains each node of a second release, whose volumes follow their pods. */
+/** Drains each node of a release whose volumes follow their pods. */
 export async function drainEachWithNetworkVolumes(trial: Trial): Promise<void> {
-  const kubernetes = new Kubernetes(`${trial.kubernetes.namespace}-network`, 'network');
-  const own = new Trial(kubernetes, trial.installation, trial.log);
-  try {
-    await own.helmUpgrade(settings('cluster.partitions=16', 'cluster.storage.className=network'));
-    await drainInTurn(own, 'drain each node, network volumes', await kubernetes.nodeNames());
-  } finally {
-    trial.rows.push(...own.rows);
-    await uninstall(own, { wait: false });
-  }
+  await trial.helmUpgrade(settings('cluster.partitions=16', 'cluster.storage.className=network'));
+  await drainInTurn(trial, 'drain each node, network volumes', await trial.kubernetes.nodeNames());
 }
 
 function drainInTurn(trial: Trial, name: string, nodes: string[]): Promise<void> {

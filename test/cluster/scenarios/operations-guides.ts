@@ -55,7 +55,7 @@ class GuideRunner {
 
 export function operationsGuides(trial: Trial): Promise<void> {
   return recordScenario(trial, 'operations guides', '', async () => {
-    const kubernetes = new Kubernetes(`${trial.kubernetes.namespace}-guides`, 'kv');
+    const kubernetes = new Kubernetes(trial.kubernetes.namespace, 'kv');
     const { namespace } = kubernetes;
     const { image, nextImage } = trial.installation;
     const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-guides-'));
@@ -64,7 +64,6 @@ export function operationsGuides(trial: Trial): Promise<void> {
     const guides = new GuideRunner(trial, kubernetes, kubeconfig);
     try {
       await guides.shell(`kubectl config set-context --current --namespace ${namespace}`);
-      await guides.shell(`kubectl create namespace ${namespace}`);
       await installAndConfigure(guides, image);
       await rotateCertificateAndKey(guides);
       await upgradeAndRollBack(guides, image, nextImage);
@@ -74,8 +73,6 @@ export function operationsGuides(trial: Trial): Promise<void> {
       await waitForUninstall(kubernetes);
       await guides.waitForOutput('kubectl get pvc --output=name', (names) => names === '');
     } finally {
-      await guides.shell('helm uninstall kv --ignore-not-found');
-      await kubernetes.kubectl(['delete', 'namespace', namespace, '--ignore-not-found', '--wait=false']);
       await rm(directory, { recursive: true });
     }
   });

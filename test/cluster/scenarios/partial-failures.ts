@@ -20,7 +20,7 @@ interface EndpointSlices {
 
 const expectation = { unavailableMsMax: 5_000 };
 const stepTimeoutMs = 45_000;
-/** Exceeds the longest rejoin delay, which the faults of earlier scenarios may have caused. */
+/** Exceeds the longest rejoin delay. */
 const rejoinTimeoutMs = 360_000;
 const pollMs = 1_500;
 

@@ -41,26 +41,19 @@ async function waitForImage(trial: Trial, image: string): Promise<void> {
   });
 }
 
-/**
- * Performs a rolling upgrade to the next image, or back to the original if the next image is already running.
- */
-export async function upgrade(trial: Trial): Promise<void> {
-  return rolledOut(trial, 'rolling upgrade', await otherImage(trial), (to) => trial.helmUpgrade([], to));
+/** Performs a rolling upgrade to the next image. */
+export function upgrade(trial: Trial): Promise<void> {
+  return rolledOut(trial, 'rolling upgrade', trial.installation.nextImage, (to) => trial.helmUpgrade([], to));
 }
 
 export async function upgradeWorkers(trial: Trial): Promise<void> {
-  await rollOut(trial, await otherImage(trial), (to) => trial.helmUpgrade([], to));
+  await rollOut(trial, trial.installation.nextImage, (to) => trial.helmUpgrade([], to));
 }
 
-async function otherImage(trial: Trial): Promise<string> {
-  const { image, nextImage } = trial.installation;
-  const pods = await trial.kubernetes.pods('worker');
-  return pods.every(({ spec }) => spec.containers[0]?.image === nextImage) ? image : nextImage;
-}
-
-export function rollback(trial: Trial): Promise<void> {
+export async function upgradeAndRollBack(trial: Trial): Promise<void> {
   const { namespace, release } = trial.kubernetes;
-  return rolledOut(trial, 'helm rollback', trial.installation.image, async () => {
+  await upgrade(trial);
+  await rolledOut(trial, 'helm rollback', trial.installation.image, async () => {
     await helm(['rollback', release, '--namespace', namespace]);
   });
 }

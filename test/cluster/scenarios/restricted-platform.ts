@@ -4,9 +4,9 @@
  */
 import { helm, waitFor } from '../commands.js';
 import type { Kubernetes } from '../kubernetes.js';
-import type { Row, Trial } from '../trial.js';
-import { settings } from './crd-downgrade.js';
-import { expectRejection, inOwnNamespace, smallestCluster, timeoutMs } from './installation-methods.js';
+import { settings, type Row, type Trial } from '../trial.js';
+import { recordScenario } from './installation.js';
+import { expectRejection, smallestCluster, timeoutMs } from './installation-methods.js';
 
 const firstId = 1_000_600_000;
 const installValues = settings(
@@ -60,8 +60,8 @@ function restrictions(namespace: string): string {
 }
 
 export function restrictedPlatform(trial: Trial): Promise<void> {
-  return inOwnNamespace(trial, { suffix: 'restricted-platform' }, async (own, row) => {
-    const { kubernetes } = own;
+  return recordScenario(trial, 'restricted platform', '', async (row) => {
+    const { kubernetes } = trial;
     const { namespace } = kubernetes;
     const input = restrictions(namespace);
     await kubernetes.kubectl([
@@ -72,7 +72,7 @@ export function restrictedPlatform(trial: Trial): Promise<void> {
     ]);
     await kubernetes.kubectl(['apply', '--filename=-'], { input });
     try {
-      await installAndBackUp(own, row);
+      await installAndBackUp(trial, row);
     } finally {
       await kubernetes.kubectl(['delete', '--filename=-'], { input });
     }

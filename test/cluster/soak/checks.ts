@@ -1,4 +1,5 @@
 /** The checks of the soak scenario that do not concern the history of the applications. */
+import { defaultLimits } from '../../../core/limits.js';
 import type { Interval } from '../../support/workloads/history.js';
 
 /** Requests may fail for this many milliseconds before the status must report a problem. */
@@ -26,40 +27,44 @@ export function findUnreportedOutage(
   });
 }
 
-function thirdsOf(series: readonly number[]): number[][] {
-  const third = series.length / 3;
-  return [0, 1, 2].map((index) => series.slice(index * third, (index + 1) * third));
-}
-
-/** Returns a quantile of each third of a series: 0.5 is the median, and 1 is the peak. */
-export function quantilesByThird(series: readonly number[], quantile: number): number[] {
-  return thirdsOf(series).map(
-    (third) =>
-      third.sort((a, b) => a - b)[Math.min(third.length - 1, Math.floor(quantile * third.length))] ?? 0,
-  );
-}
-
-/** Returns whether the median rises by more than 5% from each third to the next. Isolated spikes do not count. */
-function keepsRising(series: readonly number[]): boolean {
-  const [first = 0, second = 0, last = 0] = quantilesByThird(series, 0.5);
-  return second > 1.05 * first && last > 1.05 * second;
-}
-
-/** Returns whether a series has no steady growth, and its last third is at most 15% above its earlier peak. */
-export function memoryLevelsOff(series: readonly number[]): boolean {
-  const [first = 0, second = 0, last = 0] = quantilesByThird(series, 1);
-  return (
-    !series.some(Number.isNaN) && last > 0 && last <= 1.15 * Math.max(first, second) && !keepsRising(series)
-  );
-}
+const mebibyte = 2 ** 20;
+const file = (name: string) => `kvorum_store_file_bytes{file="${name}"`;
 
 /**
- * Returns whether a series has no steady growth, and its baseline (the lower quartile) in the last third is at most
- * 15% above the earlier one. A sample may be three times the baseline, because a worker keeps recent log entries beyond
- * its history budget, and all entries count as recent after a restart.
+ * The documented limits of an installation with the default values. A worker keeps more log for a replica that lags,
+ * so the usage is sampled when the cluster has settled.
  */
-export function diskLevelsOff(series: readonly number[]): boolean {
-  const [first = 0, second = 0, last = 0] = quantilesByThird(series, 0.25);
-  const baseline = Math.max(first, second);
-  return last > 0 && last <= 1.15 * baseline && Math.max(...series) <= 3 * baseline && !keepsRising(series);
+export const usageLimits = [
+  // The memory limits in charts/kvorum/values.yaml.
+  {
+    name: 'worker memory',
+    component: 'worker',
+    metric: 'process_resident_memory_bytes',
+    bytes: 1_024 * mebibyte,
+  },
+  {
+    name: 'operator memory',
+    component: 'operator',
+    metric: 'process_resident_memory_bytes',
+    bytes: 512 * mebibyte,
+  },
+  // "Disk limits" in docs/internals/storage.md. The log holds the history, and the entries that the archive has not read.
+  {
+    name: 'log',
+    component: 'worker',
+    metric: file('log'),
+    bytes: 3 * defaultLimits.historyBytes + 256 * mebibyte,
+  },
+  // The threshold of the metric's description: twice the size at which a checkpoint truncates the file.
+  { name: 'log WAL', component: 'worker', metric: file('log_wal'), bytes: 128 * mebibyte },
+  { name: 'table WAL', component: 'worker', metric: file('table_wal'), bytes: 128 * mebibyte },
+] as const;
+
+/** Returns a message for each limit that the peak usage exceeds, or that was not measured. */
+export function findExceededLimits(peaks: ReadonlyMap<string, number>): string[] {
+  return usageLimits.flatMap(({ name, bytes }) => {
+    const peak = peaks.get(name) ?? 0;
+    if (!(peak > 0)) return [`the ${name} was not measured`];
+    return peak > bytes ? [`the ${name} reached ${peak} bytes, but its limit is ${bytes}`] : [];
+  });
 }

@@ -2,24 +2,17 @@
 import { now } from '../../support/workloads/soak.js';
 import { pause } from '../commands.js';
 import { isReady, type Kubernetes } from '../kubernetes.js';
-import type { StatusSample } from './checks.js';
+import { usageLimits, type StatusSample } from './checks.js';
 
 const statusIntervalMs = 2_000;
-const usageMetrics = [
-  ['worker memory', 'worker', 'process_resident_memory_bytes'],
-  ['operator memory', 'operator', 'process_resident_memory_bytes'],
-  ['worker disk', 'worker', 'kvorum_store_file_bytes'],
-  // In the total, the constant size of the WALs would hide the growth of this file.
-  ['worker log file', 'worker', 'kvorum_store_file_bytes{file="log"'],
-] as const;
 /** Exit codes of an uncaught exception and of an abort. No injected fault causes them. */
 const crashCodes = [1, 134];
 
 export class Observer {
   /** Samples of the conditions of the KvorumCluster. */
   readonly statuses: StatusSample[] = [];
-  /** The usage of the largest pod in MiB, after each fault. */
-  readonly usage = new Map<string, number[]>(usageMetrics.map(([name]) => [name, []]));
+  /** The highest usage of any pod after any fault, in bytes, by the name of its limit. */
+  readonly peaks = new Map<string, number>();
   readonly crashes = new Set<string>();
 
   constructor(
@@ -54,9 +47,9 @@ export class Observer {
       worker: await kubernetes.metrics('worker', clientPod),
       operator: await kubernetes.metrics('operator', clientPod),
     };
-    for (const [name, component, metric] of usageMetrics) {
-      const bytes = Math.max(...pages[component].map((page) => sumOf(metric, page)));
-      this.usage.get(name)?.push(Math.round(bytes / 2 ** 20));
+    for (const { name, component, metric } of usageLimits) {
+      const samples = pages[component].map((page) => sumOf(metric, page));
+      this.peaks.set(name, Math.max(this.peaks.get(name) ?? 0, ...samples));
     }
     for (const pod of [...(await kubernetes.pods('worker')), ...(await kubernetes.pods('operator'))]) {
       const exit = pod.status.containerStatuses?.[0]?.lastState?.terminated;

@@ -11,17 +11,10 @@ import { pause, waitFor } from '../commands.js';
 import { checkPlacement } from '../placement-check.js';
 import { createBackupTarget, type TestBackupTarget } from '../scenarios/backup-target.js';
 import { generateRows } from '../scenarios/bulk-transfer.js';
-import { separateTrial, uninstall } from '../scenarios/crd-downgrade.js';
 import { jsonValue, removeCluster } from '../scenarios/disaster-recovery.js';
 import { recordScenario } from '../scenarios/installation.js';
 import type { Row, Trial } from '../trial.js';
-import {
-  diskLevelsOff,
-  findUnreportedOutage,
-  memoryLevelsOff,
-  quantilesByThird,
-  unreportedMsMax,
-} from './checks.js';
+import { findExceededLimits, findUnreportedOutage, unreportedMsMax } from './checks.js';
 import { FaultSchedule } from './faults.js';
 import { Observer } from './observer.js';
 import type { RoundPlan, RoundResult } from './round.js';
@@ -29,32 +22,26 @@ import type { RoundPlan, RoundResult } from './round.js';
 const roundMs = 600_000;
 /** Exceeds the longest delay before a degraded worker rejoins, and before the kubelet restarts a container. */
 const recoveryTimeoutMs = 480_000;
-/** Logs, caches and idempotency records are still filling in the last third of a shorter run. */
-const levelingMinutesMin = 45;
 
 export async function soak(trial: Trial): Promise<void> {
-  const own = separateTrial(trial, 'soak');
-  const { kubernetes, installation } = own;
-  await uninstall(own);
-  await recordScenario(own, `soak for ${installation.soakMinutes} min`, 'all checks', async (row) => {
-    const target = await createBackupTarget(own);
+  const { kubernetes, installation } = trial;
+  await recordScenario(trial, `soak for ${installation.soakMinutes} min`, 'all checks', async (row) => {
+    const target = await createBackupTarget(trial);
     const logArchive = { interval: `${installation.disaster.logEverySeconds}s` };
-    await install(own, jsonValue('backup', { ...target, logArchive, schedule: '*/5 * * * *' }));
+    await install(trial, jsonValue('backup', { ...target, logArchive, schedule: '*/5 * * * *' }));
     const rows = generateRows('kept/', 0, installation.disaster.keys).map(([key, value]) => ({ key, value }));
     const lines = [...rows, { end: true, rows: rows.length }].map((line) => `${JSON.stringify(line)}\n`);
-    await kvorum(own, ['import', '-'], lines.join(''));
-    const usage = await runRounds(own, row);
+    await kvorum(trial, ['import', '-'], lines.join(''));
+    const peaks = await runRounds(trial, row);
     const backups = await kubernetes.get<{ items: { status?: { phase?: string } }[] }>('kvorumbackups');
     const phases = backups.items.map(({ status }) => status?.phase);
     row.remarks.push(`scheduled backups: ${phases.join(', ')}`);
     if (!phases.includes('Completed')) row.problems.push('no scheduled backup has completed');
-    const hasPassed = row.problems.length === 0;
-    checkUsage(usage, hasPassed && installation.soakMinutes >= levelingMinutesMin, row);
+    for (const [name, bytes] of peaks) row.remarks.push(`peak ${name}: ${Math.round(bytes / 2 ** 20)} MiB`);
+    row.problems.push(...findExceededLimits(peaks));
     // The restore would delete the pods whose logs explain a failure.
-    if (hasPassed) await restoreToPointInTime(own, target, row);
+    if (row.problems.length === 0) await restoreToPointInTime(trial, target, row);
   });
-  trial.rows.push(...own.rows);
-  await uninstall(own, { wait: false });
 }
 
 async function install(trial: Trial, values: string[]): Promise<void> {
@@ -84,8 +71,8 @@ async function deployApplications(trial: Trial): Promise<ClientPod> {
   return pod;
 }
 
-/** Runs rounds until the time is up or one of them fails. Returns the samples of the resource usage. */
-async function runRounds(trial: Trial, row: Row): Promise<Observer['usage']> {
+/** Runs rounds until the time is up or one of them fails. Returns the peak resource usage. */
+async function runRounds(trial: Trial, row: Row): Promise<Observer['peaks']> {
   const { kubernetes, installation, log } = trial;
   const seed = Number(process.env.KVORUM_TEST_SEED ?? 1);
   const pod = await deployApplications(trial);
@@ -107,7 +94,6 @@ async function runRounds(trial: Trial, row: Row): Promise<Observer['usage']> {
         await kubernetes.waitUntilSettled(recoveryTimeoutMs);
         await pod.call('healthy', true);
         await checkPlacement(kubernetes);
-        await pause(10_000);
         await waitFor('the metrics of all pods', recoveryTimeoutMs, () => observer.samplePods());
       } while (now() < roundEndsAt);
       const result = await pod.call<RoundResult>('finish', {}, roundMs);
@@ -122,17 +108,7 @@ async function runRounds(trial: Trial, row: Row): Promise<Observer['usage']> {
     ending.abort();
     await sampling;
   }
-  return observer.usage;
-}
-
-function checkUsage(usage: Observer['usage'], isFullRun: boolean, row: Row): void {
-  for (const [name, series] of usage) {
-    const note = isFullRun ? '' : ' (not checked)';
-    row.remarks.push(`peak ${name} by third: ${quantilesByThird(series, 1).join(', ')} MiB${note}`);
-    row.remarks.push(`  samples: ${series.join(' ')}`);
-    const levelsOff = name.endsWith('memory') ? memoryLevelsOff : diskLevelsOff;
-    if (isFullRun && !levelsOff(series)) row.problems.push(`the ${name} keeps growing`);
-  }
+  return observer.peaks;
 }
 
 function problemsOf({ violations, activity, outages, statuses }: RoundResult, observer: Observer): string[] {
