@@ -4,7 +4,7 @@
 // This file and its static imports use only Node.js built-in modules, because no package may be installed yet.
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { buildIfStale } from './bootstrap/build.mjs';
+import { buildIfStale, isStale } from './bootstrap/build.mjs';
 import { installIfMissing } from './bootstrap/install.mjs';
 import { requireSupportedPlatform } from './bootstrap/platform.mjs';
 
@@ -15,6 +15,7 @@ const [target, ...targetArguments] = process.argv.slice(2);
 try {
   requireSupportedPlatform();
   await installIfMissing(root);
+  if (isStale(root)) console.error('Building …');
   await buildIfStale(root);
 } catch (error) {
   console.error(`kvorum: ${error.message}`);

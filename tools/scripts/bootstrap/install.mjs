@@ -35,7 +35,11 @@ function readPackages(file) {
 async function install(root) {
   // No package needs its scripts. npm would run node-gyp for the prebuilt SQLite binding, which requires Python and make.
   const options = ['ci', '--ignore-scripts'];
-  const { code, output } = await runQuietly('Installing packages', 'npm', options, { cwd: root });
+  const required = Object.entries(readPackages(path.join(root, 'package-lock.json')) ?? {})
+    .filter(([location, { optional }]) => location.includes('node_modules/') && optional !== true)
+    .map(([location]) => path.join(root, location, 'package.json'));
+  const progress = () => `${required.filter((file) => existsSync(file)).length} of ${required.length}`;
+  const { code, output } = await runQuietly('Installing packages', 'npm', options, { cwd: root, progress });
   if (code !== 0) throw new Error(`npm ci failed.\n${output}`);
 }
 

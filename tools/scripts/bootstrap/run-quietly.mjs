@@ -3,15 +3,24 @@ import { spawn } from 'node:child_process';
 
 const outputCharactersMax = 20_000;
 
-/** Resolves with `{ code, output }`, where `output` is the tail of the combined stdout and stderr. */
-export function runQuietly(title, command, commandArguments, options = {}) {
+const logIntervalMs = 5_000;
+
+/**
+ * Resolves with `{ code, output }`, where `output` is the tail of the combined stdout and stderr.
+ *
+ * @param options - The options of `spawn`, and `progress`, a function that describes the work done so far.
+ */
+export function runQuietly(title, command, commandArguments, { progress, ...options } = {}) {
   const startedAt = Date.now();
   const seconds = () => Math.round((Date.now() - startedAt) / 1000);
   const live = process.stderr.isTTY === true;
-  process.stderr.write(live ? `${title} …` : `${title} …\n`);
-  const timer = live
-    ? setInterval(() => process.stderr.write(`\r${title} … ${seconds()} s`), 1000)
-    : undefined;
+  // A terminal shows one line that is rewritten.
+  const show = (text) => process.stderr.write(live ? `\r\x1b[K${text}` : `${text}\n`);
+  show(`${title} …`);
+  const timer = setInterval(
+    () => show(`${title} … ${progress === undefined ? '' : `${progress()}, `}${seconds()} s`),
+    live ? 1000 : logIntervalMs,
+  );
   let output = '';
   const keep = (chunk) => {
     output = (output + chunk).slice(-outputCharactersMax);
@@ -23,7 +32,7 @@ export function runQuietly(title, command, commandArguments, options = {}) {
     const finish = (code) => {
       clearInterval(timer);
       const verdict = code === 0 ? 'done' : 'failed';
-      process.stderr.write(`${live ? '\r' : ''}${title}: ${verdict} in ${seconds()} s\n`);
+      show(`${title}: ${verdict} in ${seconds()} s${live ? '\n' : ''}`);
       resolve({ code, output });
     };
     child.on('error', (error) => {
