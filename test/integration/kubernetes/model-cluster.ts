@@ -54,6 +54,8 @@ export class ModelCluster implements WorkerDependencies {
   readonly isolated = new Set<string>();
   private readonly volumes = new Map<string, string>();
   private readonly open = new Set<string>();
+  /** Conditions read the ring after every event. Each change of the ConfigMap stores a new object. */
+  private readonly decodedRings = new WeakMap<StoredObject, RingRecord>();
   private names = 0;
   private readonly versions: { at: number; version: number }[] = [];
 
@@ -120,7 +122,11 @@ export class ModelCluster implements WorkerDependencies {
 
   ring(): RingRecord | null {
     const object = this.api.find('api/v1/configmaps', 'kv-ring');
-    return object === undefined ? null : decodeRingConfigMapData(object as ConfigMap).record;
+    if (object === undefined) return null;
+    return this.decodedRings.getOrInsertComputed(
+      object,
+      () => decodeRingConfigMapData(object as ConfigMap).record,
+    );
   }
 
   get wanted(): number {

@@ -36,6 +36,7 @@ function scenarioProfile(sizes: Map<string, number>): Profile {
   const limits = {
     ...defaultLimits,
     applyDelayMs: 1,
+    rowCacheSize: 2 ** 20,
     requestDeadlineMs: 3_000,
     rejoinDelayMs: 1,
     replacementDelayMs: 4_000,

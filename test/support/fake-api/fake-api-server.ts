@@ -5,6 +5,7 @@
  */
 import {
   applyPatch,
+  cloneJson,
   failure,
   isObject,
   mergePatch,
@@ -124,7 +125,7 @@ export class FakeApiServer {
     const key = [...this.objects].find(([, stored]) => stored.metadata.uid === object.metadata.uid)?.[0];
     const current = key === undefined ? undefined : this.objects.get(key);
     if (key === undefined || current === undefined) return;
-    const copy = structuredClone(current);
+    const copy = cloneJson(current);
     change(copy);
     this.store(key, this.collectionOf(current), current, copy);
   }
@@ -137,7 +138,7 @@ export class FakeApiServer {
     this.objects.delete(key);
     this.appliedBy.delete(key);
     this.version += 1;
-    const gone = structuredClone(current);
+    const gone = cloneJson(current);
     gone.metadata.resourceVersion = String(this.version);
     this.notify('DELETED', this.collectionOf(current), gone);
     for (const other of this.ownedBy(current)) {
@@ -205,7 +206,7 @@ export class FakeApiServer {
     this.uids += 1;
     this.version += 1;
     const metadata = body.metadata as StoredObject['metadata'];
-    const object = structuredClone({
+    const object = cloneJson({
       ...body,
       metadata: {
         ...metadata,
@@ -246,7 +247,7 @@ export class FakeApiServer {
     if (current === undefined) return this.notFound(path, name);
     const stale = this.staleness(current, isObject(body) ? body.metadata : undefined);
     if (stale !== null) return stale;
-    const next = mergePatch(structuredClone(this.prune(current)), body) as StoredObject;
+    const next = mergePatch(cloneJson(this.prune(current)), body) as StoredObject;
     if (query.fieldValidation === 'Strict' && !sameJson(next, this.prune(next)))
       return failure(422, 'Invalid', 'strict decoding error: unknown field', name);
     return this.write(path, key, current, next);
@@ -266,14 +267,14 @@ export class FakeApiServer {
       const rejection = this.admit(path.resource, applied);
       if (rejection !== '') return failure(403, 'Forbidden', rejection, name);
       const object = this.insert(path, key, applied);
-      this.appliedBy.set(manager, structuredClone(applied));
+      this.appliedBy.set(manager, cloneJson(applied));
       return { status: 201, body: shown(object) };
     }
     const stale = this.staleness(current, body.metadata);
     if (stale !== null) return stale;
-    const next = applyPatch(structuredClone(current), this.appliedBy.get(manager), applied) as StoredObject;
+    const next = applyPatch(cloneJson(current), this.appliedBy.get(manager), applied) as StoredObject;
     const respond = this.write(path, key, current, next);
-    if (respond.status < 300) this.appliedBy.set(manager, structuredClone(applied));
+    if (respond.status < 300) this.appliedBy.set(manager, cloneJson(applied));
     return respond;
   }
 
@@ -292,9 +293,9 @@ export class FakeApiServer {
 
   private write(path: ObjectPath, key: string, current: StoredObject, next: StoredObject): ApiResponse {
     const { resource, subresource } = path;
-    const proposed = structuredClone(next);
+    const proposed = cloneJson(next);
     if (subresource === 'status') {
-      const only = { ...structuredClone(current), status: proposed.status };
+      const only = { ...cloneJson(current), status: proposed.status };
       return this.stored(key, path, current, only);
     }
     if (withStatus.has(resource)) proposed.status = current.status;
@@ -352,7 +353,7 @@ export class FakeApiServer {
   }
 
   private notify(type: Change['type'], collection: string, object: StoredObject): void {
-    const change = { type, collection, object: structuredClone(object), version: this.version };
+    const change = { type, collection, object: cloneJson(object), version: this.version };
     this.changes.push(change);
     for (const listener of this.listeners) listener(change);
   }
@@ -360,7 +361,7 @@ export class FakeApiServer {
 
 /** Returns a copy of the object as sent to clients, without the internal `collection` field. */
 export function shown(object: StoredObject): StoredObject {
-  const copy = structuredClone(object);
+  const copy = cloneJson(object);
   Reflect.deleteProperty(copy, 'collection');
   return copy;
 }
