@@ -1,4 +1,4 @@
-// ESLint configuration: type-checked rules, directory layering, and size limits for files and functions.
+// ESLint configuration: type-checked rules for the source, directory layering, and size limits for files and functions.
 import eslint from '@eslint/js';
 import { defineConfig } from 'eslint/config';
 import { createNodeResolver, importX } from 'eslint-plugin-import-x';
@@ -44,7 +44,7 @@ export default defineConfig(
         'error',
         { ignoreArrowShorthand: true, ignoreVoidReturningFunctions: true },
       ],
-      // `z.NEVER` ends a failed Zod transform, and tests pass invalid arguments as `never`.
+      // `z.NEVER` ends a failed Zod transform.
       '@typescript-eslint/no-unsafe-never': 'off',
       // A leading underscore marks an intentionally unused name.
       '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_', varsIgnorePattern: '^_' }],
@@ -95,6 +95,8 @@ export default defineConfig(
       ],
     },
   },
+  // Tests need no type annotations, so the rules that require types do not apply to them.
+  { files: ['test/**/*.ts'], extends: [typescriptEslint.configs.disableTypeChecked] },
   {
     // A describe block is a list of independent tests, so its length does not hurt readability.
     files: ['test/**/*.test.ts'],

@@ -1,4 +1,4 @@
-# Runs all tests with new seeds. Each job prints the command that repeats it.
+# Runs the full level and a third of the shards, with new seeds. Each job prints the command that repeats it.
 name: Nightly
 
 on:
@@ -13,3 +13,7 @@ jobs:
   full:
     uses: ./.github/workflows/stages.yml
     with: { options: --full }
+
+  shards:
+    uses: ./.github/workflows/stages.yml
+    with: { options: --nightly }

@@ -23,8 +23,14 @@ jobs:
     uses: ./.github/workflows/stages.yml
     with: { options: --full }
 
+  shards:
+    permissions:
+      contents: read
+    uses: ./.github/workflows/stages.yml
+    with: { options: --shards }
+
   release:
-    needs: test
+    needs: [test, shards]
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     environment: release

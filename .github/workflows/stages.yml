@@ -28,7 +28,7 @@ jobs:
     name: ${{ matrix.stage }}
     needs: list
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
@@ -43,7 +43,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - uses: azure/setup-helm@v4
       - uses: helm/kind-action@v1
-        if: matrix.stage == 'kubernetes' || matrix.stage == 'soak'
+        if: startsWith(matrix.stage, 'kubernetes') || matrix.stage == 'soak'
         with: { install_only: true }
       - name: Allow the user namespaces that the disk and signal tests create
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0

@@ -2,7 +2,7 @@
 import { codeBlocks, readRepositoryFile, type CodeBlock } from './code-blocks.js';
 
 /**
- * - A name of a local procedure: run by that test in `test/system/backup/backup-procedures.slow.test.ts`.
+ * - A name of a local procedure: run by that test in `test/system/backup/backup-procedures.test.ts`.
  * - `kubernetes`: run by `test/cluster/scenarios/backup-procedures.ts`.
  * - `untested`: cannot be run. Its section must be labeled as untested.
  * - `illustration`: not a procedure.

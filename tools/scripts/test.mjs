@@ -1,42 +1,22 @@
-// Runs a test tier and prints the totals in the last line, as "N passed, N failed".
-//   npm test                    unit and integration tests, a smoke test on real processes, simulation seeds
-//   npm test -- --system        real processes, CLI, client, disk faults, development tools
-//   npm test -- --slow          browser, soak, restore, upgrade and other long tests
-//   npm test -- --simulation    2,000 simulation seeds, 2,000 availability seeds, fault profiles, mutations
-//   npm test -- --all           all of the above
-//   npm test -- ring storage    only the test files whose path contains one of the words
-//   npm test -- --cluster ...   scenarios on a Kubernetes cluster; see --cluster --help
+// Runs tests and prints the totals in the last line, as "N passed, N failed".
+//   npm test                         the default level: unit and integration tests, a failover on real processes,
+//                                    and simulation seeds
+//   npm test -- --level gate,full    the test files of these levels: default, gate, full or nightly
+//   npm test -- ring storage         the test files of any level whose path contains one of the words
+//   npm test -- --cluster ...        scenarios on a Kubernetes cluster; see --cluster --help
 import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { whatIsMissing } from '../../dist/test/support/optional-dependencies.js';
+import { findTests, levels } from './test/levels.mjs';
 
 const defaultSeeds = 10;
 const firstSeed = Number(process.env.KVORUM_TEST_SEED ?? 1);
 /** Each simulation thread has its own heap, so their number is limited. */
 const simulationThreads = Math.min(availableParallelism(), 4);
 const maxListedFailures = 30;
-
-/** The steps of each tier, by title. A step resolves to its counts and the names of its failures. */
-const tiers = {
-  default: {
-    'unit, integration and smoke tests': () => jest('--selectProjects', 'unit', 'integration', 'smoke'),
-    'simulation seeds': () => simulate('--from', firstSeed, '--seeds', defaultSeeds),
-  },
-  system: { 'system tests': () => jest('--selectProjects', 'system') },
-  slow: {
-    'exclusive tests': () => jest('--selectProjects', 'exclusive', '--runInBand'),
-    'slow tests': () => jest('--selectProjects', 'slow'),
-  },
-  simulation: {
-    'more simulation seeds': () => simulate('--from', firstSeed + defaultSeeds, '--seeds', 2_000),
-    'availability seeds': () => simulate('--workload', 'availability', '--from', firstSeed, '--seeds', 2_000),
-    'fault profiles': () => simulate('--from', firstSeed, '--fault-profiles'),
-    mutations: () => simulate('--mutations', '--everywhere'),
-  },
-};
 
 if (process.argv[2] === '--cluster') {
   process.argv.splice(2, 1);
@@ -45,28 +25,38 @@ if (process.argv[2] === '--cluster') {
   await runSteps(selectSteps());
 }
 
+/** Returns the steps by title. A step resolves to its counts and the names of its failures. */
 function selectSteps() {
-  const options = Object.fromEntries(
-    ['system', 'slow', 'simulation', 'all'].map((name) => [name, { type: 'boolean' }]),
-  );
-  let parsed;
   try {
-    parsed = parseArgs({ options, allowPositionals: true });
+    const { values, positionals } = parseArgs({
+      options: { level: { type: 'string' } },
+      allowPositionals: true,
+    });
+    const wanted = values.level?.split(',') ?? (positionals.length > 0 ? levels : ['default']);
+    const tests = selectTests(wanted, positionals);
+    if (positionals.length === 0 && wanted.some((level) => level !== 'default'))
+      for (const program of whatIsMissing()) console.log(`Skipping the tests that require ${program}`);
+    const { true: exclusive, false: concurrent } = Object.groupBy(tests, ({ isExclusive }) => isExclusive);
+    const simulates = positionals.length === 0 && wanted.includes('default');
+    return {
+      ...(concurrent && { tests: () => jest(concurrent) }),
+      ...(exclusive && { 'exclusive tests': () => jest(exclusive, '--runInBand') }),
+      ...(simulates && { 'simulation seeds': () => simulate('--from', firstSeed, '--seeds', defaultSeeds) }),
+    };
   } catch (error) {
-    console.error(
-      `${error.message}\nUsage: npm test -- [--system] [--slow] [--simulation] [--all] | PATH... | --cluster`,
-    );
-    process.exit(2);
+    console.error(`${error.message}\nUsage: npm test -- [--level ${levels.join(',')}] [WORD...] | --cluster`);
+    return process.exit(2);
   }
-  const { values, positionals } = parsed;
-  // Unlike a pattern, a path that matches no file fails the run.
-  if (positionals.length > 0 && positionals.every((word) => /^test\/.*\.test\.ts$/.test(word)))
-    return { tests: () => jest('--runTestsByPath', ...positionals) };
-  if (positionals.length > 0) return { tests: () => jest(...positionals) };
-  const names = Object.keys(values.all ? tiers : values);
-  if (names.length === 0) return tiers.default;
-  for (const program of whatIsMissing()) console.log(`Skipping the tests that require ${program}`);
-  return Object.assign({}, ...names.map((name) => tiers[name]));
+}
+
+/** Returns the tests of the `wanted` levels. If there are `words`, a test's path must contain one of them. */
+function selectTests(wanted, words) {
+  const unknown = wanted.find((level) => !levels.includes(level));
+  if (unknown !== undefined) throw new Error(`Unknown level '${unknown}'`);
+  const tests = findTests('.').filter(({ level }) => wanted.includes(level));
+  const unmatched = words.find((word) => !tests.some(({ file }) => file.includes(word)));
+  if (unmatched !== undefined) throw new Error(`No test file matches '${unmatched}'`);
+  return tests.filter(({ file }) => words.length === 0 || words.some((word) => file.includes(word)));
 }
 
 async function runSteps(steps) {
@@ -91,13 +81,16 @@ function formatCounts({ passed, failed, skipped }) {
   return `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
 }
 
-async function jest(...options) {
-  const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-jest-'));
-  const file = path.join(directory, 'report.json');
-  const program = 'node_modules/jest/bin/jest.js';
-  const { code } = await runNode([program, ...options, '--forceExit', '--json', `--outputFile=${file}`]);
+async function jest(tests, ...options) {
+  using directory = mkdtempDisposableSync(path.join(tmpdir(), 'kvorum-jest-'));
+  const file = path.join(directory.path, 'report.json');
+  const { code } = await runNode([
+    'node_modules/jest/bin/jest.js',
+    ...[...options, '--forceExit', '--json', `--outputFile=${file}`],
+    '--reporters=./tools/scripts/test/jest-reporter.mjs',
+    ...['--runTestsByPath', ...tests.map((test) => test.file)],
+  ]);
   const report = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
-  rmSync(directory, { recursive: true });
   if (report === undefined) return crashed('jest', code);
   for (const { name, assertionResults } of report.testResults) {
     if (assertionResults.some(({ status }) => status === 'pending'))

@@ -1,4 +1,8 @@
-/** Tests over real sockets that large requests and stalled streams cannot crowd out other clients. */
+/**
+ * Tests over real sockets that large requests and stalled streams cannot crowd out other clients.
+ *
+ * @level gate
+ */
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';

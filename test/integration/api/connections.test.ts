@@ -1,6 +1,8 @@
 /**
  * Tests HTTP connection handling: keep-alive, pipelining, half-close, slow clients, limits and graceful
  * shutdown.
+ *
+ * @level gate
  */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { ManualTimers } from '../../support/manual-timers.js';

@@ -2,6 +2,8 @@
  * Property test for authorization (noninterference). Two stores differ only in data that the client may not
  * read. Random requests must get identical responses from both, and must not change data that the client may
  * not change. The test also verifies that it detects an authorizer that skips a request type.
+ *
+ * @level gate
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import * as fc from 'fast-check';

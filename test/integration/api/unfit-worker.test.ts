@@ -1,4 +1,8 @@
-/** A worker that is degraded or isolated makes its clients reconnect, because a Service does not move them. */
+/**
+ * A worker that is degraded or isolated makes its clients reconnect, because a Service does not move them.
+ *
+ * @level gate
+ */
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { until } from '../../support/until.js';
 import { RunningApi } from './running-api.js';

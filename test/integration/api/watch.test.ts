@@ -1,5 +1,7 @@
 /**
  * Tests watch streams and long polls over real sockets. The tests deliver the store's watch events by hand.
+ *
+ * @level gate
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import type { Change } from '../../../node/cluster/watch/change.js';
@@ -100,9 +102,18 @@ describe('a watch stream', () => {
   });
 
   it('stops the watch when the client disconnects', async () => {
-    const [events, watching] = await open('key=a');
-    await events.close();
-    await until(() => watching.isStopped);
+    const connection = api.connect();
+    connection.send('GET /v1/watch?key=a HTTP/1.1\r\nHost: x\r\n\r\n');
+    const watching = await waitForWatch();
+    watching.sink.live();
+    await connection.untilReceived('200');
+    connection.socket.destroy();
+    // A client may close only its own direction, so the server notices the disconnect when a write fails.
+    let seq = 10;
+    await until(() => {
+      watching.sink.changes([change('put', 'a', (seq += 1))]);
+      return watching.isStopped;
+    });
   });
 
   it('with initial=true sends the current values first, and then skips changes that those values already reflect', async () => {

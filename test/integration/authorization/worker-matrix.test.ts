@@ -1,6 +1,8 @@
 /**
  * Sends every entry of the worker's authorization matrix with every set of permissions. A route, method,
  * parameter, header or body field without an entry in `worker-entries.ts` fails the first group of tests.
+ *
+ * @level gate
  */
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';

@@ -1,4 +1,8 @@
-/** Runs the Argo CD health check in GopherLua, which Argo CD embeds, on statuses that the operator plans. */
+/**
+ * Runs the Argo CD health check in GopherLua, which Argo CD embeds, on statuses that the operator plans.
+ *
+ * @level gate
+ */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect } from '@jest/globals';

@@ -2,6 +2,8 @@
  * Tests the Helm chart: lint, every shipped values file, stable object names, minimal RBAC permissions, and
  * the values schema. Helm is found through KVORUM_HELM or the PATH. Without it, the tests that render the
  * chart are reported as skipped.
+ *
+ * @level gate
  */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, readdirSync } from 'node:fs';

@@ -1,4 +1,8 @@
-/** Tests that the chart passes `cluster` values to the KvorumCluster, and rejects unknown ones. */
+/**
+ * Tests that the chart passes `cluster` values to the KvorumCluster, and rejects unknown ones.
+ *
+ * @level gate
+ */
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { expect, it } from '@jest/globals';

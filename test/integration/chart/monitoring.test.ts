@@ -2,6 +2,8 @@
  * Tests the chart's monitoring objects with all options enabled, and the example in manifests/monitoring: the
  * rules are valid and scoped to the release, the dashboards are unchanged, and each process is scraped once.
  * Helm is found through KVORUM_HELM or the PATH. Without it, the tests that render the chart are skipped.
+ *
+ * @level gate
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,8 @@
-/** Tests the chart's overrides, its backup objects, its aggregated roles and its use as a subchart. */
+/**
+ * Tests the chart's overrides, its backup objects, its aggregated roles and its use as a subchart.
+ *
+ * @level gate
+ */
 import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import path from 'node:path';

@@ -1,6 +1,8 @@
 /**
  * Tests database files locked by another process, such as a sqlite3 shell: the local store waits and loses no
  * data.
+ *
+ * @level full
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

@@ -2,6 +2,8 @@
  * Tests durability across power loss. The writer runs on a loop-mounted disk image, where unsynced data is
  * still in the page cache and not in the image. The test pauses the writer, copies the image, and opens the
  * copy. If mounting is not permitted, it copies the files instead, which only simulates a process crash.
+ *
+ * @level gate
  */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';

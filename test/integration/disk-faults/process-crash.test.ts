@@ -1,3 +1,4 @@
+/** @level gate */
 import { execFileSync, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { once } from 'node:events';

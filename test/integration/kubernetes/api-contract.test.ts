@@ -1,4 +1,8 @@
-/** Contract tests for the API server behavior that the operator relies on, using the production transport. */
+/**
+ * Contract tests for the API server behavior that the operator relies on, using the production transport.
+ *
+ * @level full
+ */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import type { ApiObject, ConfigMap, Lease } from '../../../operator/kubernetes/api/api-objects.js';
 import {

@@ -1,4 +1,8 @@
-/** Tests how the Kubernetes client transport reports network failures to the operator. */
+/**
+ * Tests how the Kubernetes client transport reports network failures to the operator.
+ *
+ * @level gate
+ */
 import http from 'node:http';
 import { createSecureServer } from 'node:http2';
 import { createServer, type AddressInfo, type Socket } from 'node:net';

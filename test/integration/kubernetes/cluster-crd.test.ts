@@ -1,6 +1,8 @@
 /**
  * Tests that the KvorumCluster CRD matches the code, and tests its validation on a real API server if one is
  * configured.
+ *
+ * @level gate
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { limitsOfCluster, parseKvorumCluster } from '../../../operator/kubernetes/objects/cluster-spec.js';

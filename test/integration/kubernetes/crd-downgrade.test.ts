@@ -1,4 +1,8 @@
-/** An administrator replaces the shared CRDs with older ones. */
+/**
+ * An administrator replaces the shared CRDs with older ones.
+ *
+ * @level full
+ */
 import { describe, expect, it, jest } from '@jest/globals';
 import { BackupRunner } from '../../../operator/backup/backup-runner.js';
 import type { ApiObject, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';

@@ -1,4 +1,8 @@
-/** Tests that a data loss is applied only while the KvorumCluster is known to confirm it. */
+/**
+ * Tests that a data loss is applied only while the KvorumCluster is known to confirm it.
+ *
+ * @level gate
+ */
 import { describe, expect, it } from '@jest/globals';
 import { crdPath } from '../../../operator/kubernetes/api/resource-paths.js';
 import { schemaOf } from '../../support/fake-api/fake-pruning.js';

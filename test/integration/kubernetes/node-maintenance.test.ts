@@ -1,4 +1,8 @@
-/** Tests node drains, the moving and replacing of workers, and hibernation on a model cluster. */
+/**
+ * Tests node drains, the moving and replacing of workers, and hibernation on a model cluster.
+ *
+ * @level gate
+ */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { MaintainedCluster } from './maintained-cluster.js';
 import { SafetyChecker } from './safety-checker.js';

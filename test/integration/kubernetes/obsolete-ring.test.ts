@@ -1,4 +1,8 @@
-/** An operator that finds a ring older than data format 4 leaves the running cluster as it is. */
+/**
+ * An operator that finds a ring older than data format 4 leaves the running cluster as it is.
+ *
+ * @level gate
+ */
 import { expect, it } from '@jest/globals';
 import type { ConfigMap } from '../../../operator/kubernetes/api/api-objects.js';
 import { killOperators, newModel, stored, until } from './secured-model.js';

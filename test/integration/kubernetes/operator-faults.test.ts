@@ -1,7 +1,9 @@
 /**
  * Tests the operator under faults: it is killed around its writes, starts with stale state, or runs twice
  * concurrently. It must always converge to the same state, and never leave a partition with fewer than two
- * in-sync voters. See operator-faults.slow.test.ts for more faults.
+ * in-sync voters. See operator-fault-sweep.test.ts for more faults.
+ *
+ * @level full
  */
 import { describe, expect, it } from '@jest/globals';
 import { isPodReady } from '../../../operator/kubernetes/api/api-objects.js';

@@ -1,4 +1,8 @@
-/** Tests failovers by an operator that does not hold the Lease, and the transfer of the Lease to it. */
+/**
+ * Tests failovers by an operator that does not hold the Lease, and the transfer of the Lease to it.
+ *
+ * @level gate
+ */
 import { expect, it, jest } from '@jest/globals';
 import { isPodReady } from '../../../operator/kubernetes/api/api-objects.js';
 import { ModelCluster } from './model-cluster.js';

@@ -1,5 +1,7 @@
 /**
  * Tests copied and swapped data directories: no data is lost, and only the owning worker uses a directory.
+ *
+ * @level gate
  */
 import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

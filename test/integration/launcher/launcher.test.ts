@@ -1,6 +1,8 @@
 /**
  * Tests the launcher with real processes: startup, restarts, graceful shutdown and exclusive use of the data
  * directory.
+ *
+ * @level full
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';

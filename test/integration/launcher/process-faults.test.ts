@@ -1,4 +1,8 @@
-/** Tests that a process keeps running if its output is not read, or if it cannot start a child process. */
+/**
+ * Tests that a process keeps running if its output is not read, or if it cannot start a child process.
+ *
+ * @level gate
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 import { afterEach, expect, it, jest } from '@jest/globals';

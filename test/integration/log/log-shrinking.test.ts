@@ -1,4 +1,8 @@
-/** Tests that the log file returns unused space to the disk. */
+/**
+ * Tests that the log file returns unused space to the disk.
+ *
+ * @level gate
+ */
 import { statSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';

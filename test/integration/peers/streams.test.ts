@@ -1,4 +1,8 @@
-/** Tests peer connections over real sockets: handshakes, reconnects, limits and malformed input. */
+/**
+ * Tests peer connections over real sockets: handshakes, reconnects, limits and malformed input.
+ *
+ * @level full
+ */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import {
   peerFrameCodec,

@@ -1,4 +1,8 @@
-/** Damages the pages that hold idempotency records, and checks that no record silently disappears. */
+/**
+ * Damages the pages that hold idempotency records, and checks that no record silently disappears.
+ *
+ * @level gate
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';

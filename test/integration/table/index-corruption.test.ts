@@ -1,4 +1,8 @@
-/** Flips bits in parts of the table file that have no checksum, and checks that no row silently disappears. */
+/**
+ * Flips bits in parts of the table file that have no checksum, and checks that no row silently disappears.
+ *
+ * @level gate
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
@@ -10,7 +14,13 @@ import { TableFile } from '../../../node/storage/table/table-file.js';
 import { TableScrubber } from '../../../node/storage/table/table-scrub.js';
 import { until } from '../../support/until.js';
 import { bytesOf, entry, promise, sync } from '../local-store/entries.js';
-import { apply, createTempDirectory, open, removeTempDirectory, submitDone } from '../local-store/temp-directory.js';
+import {
+  apply,
+  createTempDirectory,
+  open,
+  removeTempDirectory,
+  submitDone,
+} from '../local-store/temp-directory.js';
 
 const partitions = [1, 2, 3];
 /** Long keys give the index two levels. */

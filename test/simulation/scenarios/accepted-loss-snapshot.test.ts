@@ -1,3 +1,4 @@
+/** @level gate */
 import { expect, it } from '@jest/globals';
 import { ScenarioCluster } from './scenario-cluster.js';
 

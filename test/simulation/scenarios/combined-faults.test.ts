@@ -1,4 +1,8 @@
-/** Progress and readiness when a second fault follows one that the cluster has already handled. */
+/**
+ * Progress and readiness when a second fault follows one that the cluster has already handled.
+ *
+ * @level gate
+ */
 import { afterEach, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { inSyncVoters } from '../../../core/control/status/out-of-sync-partitions.js';

@@ -1,4 +1,8 @@
-/** The token that confirms a data loss, while incremental heartbeats have omitted the last writes. */
+/**
+ * The token that confirms a data loss, while incremental heartbeats have omitted the last writes.
+ *
+ * @level gate
+ */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { present } from '../present.js';
 import { ScenarioCluster } from './scenario-cluster.js';

@@ -1,4 +1,8 @@
-/** A voter replacement completes or is abandoned, whichever participant fails at whichever step. */
+/**
+ * A voter replacement completes or is abandoned, whichever participant fails at whichever step.
+ *
+ * @level gate
+ */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { PermanentFaultInjector, type PermanentFault } from '../permanent-fault.js';
 import { present } from '../present.js';

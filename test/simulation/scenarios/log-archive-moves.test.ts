@@ -1,4 +1,8 @@
-/** The log archive while scaling replaces all replicas of a partition with ones that are built from snapshots. */
+/**
+ * The log archive while scaling replaces all replicas of a partition with ones that are built from snapshots.
+ *
+ * @level gate
+ */
 import { afterEach, expect, it } from '@jest/globals';
 import { present } from '../present.js';
 import { ScenarioCluster } from './scenario-cluster.js';

@@ -1,4 +1,8 @@
-/** The log archive when its controller or its interval changes while clients write. */
+/**
+ * The log archive when its controller or its interval changes while clients write.
+ *
+ * @level gate
+ */
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { present } from '../present.js';
 import { ScenarioCluster } from './scenario-cluster.js';

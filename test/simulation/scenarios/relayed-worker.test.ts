@@ -1,4 +1,8 @@
-/** Replica moves and repairs while the controller reaches one worker only through the others. */
+/**
+ * Replica moves and repairs while the controller reaches one worker only through the others.
+ *
+ * @level gate
+ */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { nextFormat } from '../../support/next-format.js';
 import { checkVersions } from '../checkers/version-witness.js';

@@ -1,4 +1,8 @@
-/** Failovers and handovers while the ring store or the Lease holder is unavailable. */
+/**
+ * Failovers and handovers while the ring store or the Lease holder is unavailable.
+ *
+ * @level gate
+ */
 import { afterEach, expect, it } from '@jest/globals';
 import { checkVersions } from '../checkers/version-witness.js';
 import { present } from '../present.js';

@@ -1,3 +1,4 @@
+/** @level gate */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from '@jest/globals';
 import { runScenario } from './scenario.js';

@@ -1,4 +1,8 @@
-/** TTLs and job claims in an otherwise idle partition, on a simulated cluster with simulated time. */
+/**
+ * TTLs and job claims in an otherwise idle partition, on a simulated cluster with simulated time.
+ *
+ * @level gate
+ */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
 import {

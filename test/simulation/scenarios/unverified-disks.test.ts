@@ -1,4 +1,8 @@
-/** Rolls back a disk during a ring store outage, in which no controller can verify it. */
+/**
+ * Rolls back a disk during a ring store outage, in which no controller can verify it.
+ *
+ * @level gate
+ */
 import { afterEach, expect, it } from '@jest/globals';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import { present } from '../present.js';

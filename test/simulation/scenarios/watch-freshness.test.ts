@@ -1,4 +1,8 @@
-/** Watches on an isolated worker, on a simulated cluster with simulated time. */
+/**
+ * Watches on an isolated worker, on a simulated cluster with simulated time.
+ *
+ * @level gate
+ */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { disableRule, enableAllRules } from '../../../core/safety-rules.js';
 import type { WatchRequest } from '../../../node/ports.js';

@@ -1,6 +1,8 @@
 /**
  * Generated hostile requests against a real cluster. It has several workers, because some input fails only
  * when it is encoded for a peer. Every request must succeed or get a 4xx, and no process may exit.
+ *
+ * @level full
  */
 import { Agent, request } from 'node:http';
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';

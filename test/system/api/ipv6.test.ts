@@ -1,4 +1,8 @@
-/** Tests a cluster that listens only on IPv6. */
+/**
+ * Tests a cluster that listens only on IPv6.
+ *
+ * @level full
+ */
 import { afterEach, expect, jest } from '@jest/globals';
 import { itWith } from '../../support/conditional-tests.js';
 import { longTimeouts, ProcessCluster } from '../harness/cluster.js';

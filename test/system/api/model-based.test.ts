@@ -3,6 +3,8 @@
  * as in the reference model. Several sequences run concurrently, on disjoint keys in shared partitions.
  *
  * `KVORUM_MODEL_RUNS` sets the number of sequences per round, and `KVORUM_TEST_SEED` the seed.
+ *
+ * @level gate
  */
 import { beforeAll, expect, it } from '@jest/globals';
 import * as fc from 'fast-check';

@@ -1,4 +1,8 @@
-/** Runs the configuration in the production checklist with a real nginx in front of the HTTP API. */
+/**
+ * Runs the configuration in the production checklist with a real nginx in front of the HTTP API.
+ *
+ * @level gate
+ */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';

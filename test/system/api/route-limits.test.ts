@@ -1,6 +1,8 @@
 /**
  * Misuses every route in every way, one at a time. `npm run bench -- misbehaving-clients` runs the same cases
  * concurrently under a memory limit.
+ *
+ * @level full
  */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

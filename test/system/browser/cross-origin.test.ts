@@ -1,4 +1,8 @@
-/** Tests cross-origin requests to a worker from a real browser: they either all succeed or all fail. */
+/**
+ * Tests cross-origin requests to a worker from a real browser: they either all succeed or all fail.
+ *
+ * @level full
+ */
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';

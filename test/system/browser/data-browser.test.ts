@@ -1,6 +1,8 @@
 /**
  * Tests the data browser against a real cluster: browsing, editing and concurrent edits. Stored data is
  * untrusted, so it must only be rendered as text.
+ *
+ * @level full
  */
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser, Page } from 'playwright-core';

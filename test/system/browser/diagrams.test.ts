@@ -1,4 +1,8 @@
-/** Renders every Mermaid diagram of the documentation in a real browser. */
+/**
+ * Renders every Mermaid diagram of the documentation in a real browser.
+ *
+ * @level full
+ */
 import { readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';

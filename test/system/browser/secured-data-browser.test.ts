@@ -1,4 +1,8 @@
-/** Tests the data browser with TLS and token authentication, both directly and through `kvorum ui`. */
+/**
+ * Tests the data browser with TLS and token authentication, both directly and through `kvorum ui`.
+ *
+ * @level full
+ */
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser, Page } from 'playwright-core';
 import { fetchWithCa } from '../../../cli/connection/custom-ca-fetch.js';

@@ -1,4 +1,8 @@
-/** Tests the status page of a standby operator, and of an active operator that has no cluster yet. */
+/**
+ * Tests the status page of a standby operator, and of an active operator that has no cluster yet.
+ *
+ * @level full
+ */
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser } from 'playwright-core';

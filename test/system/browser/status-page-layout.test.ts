@@ -1,4 +1,8 @@
-/** Checks the status page for accessibility violations and horizontal overflow in every cluster state. */
+/**
+ * Checks the status page for accessibility violations and horizontal overflow in every cluster state.
+ *
+ * @level full
+ */
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser } from 'playwright-core';
 import { describeWith } from '../../support/conditional-tests.js';

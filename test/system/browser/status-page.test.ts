@@ -1,4 +1,8 @@
-/** Tests the status page in a browser against a real cluster, including how it shows a worker failure. */
+/**
+ * Tests the status page in a browser against a real cluster, including how it shows a worker failure.
+ *
+ * @level full
+ */
 import { afterAll, afterEach, beforeAll, expect, it, jest } from '@jest/globals';
 import type { Browser } from 'playwright-core';
 import { ProcessCluster } from '../harness/cluster.js';

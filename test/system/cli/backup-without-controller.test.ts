@@ -1,4 +1,8 @@
-/** The exit codes of the backup commands when the controller restarts or is down. */
+/**
+ * The exit codes of the backup commands when the controller restarts or is down.
+ *
+ * @level gate
+ */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

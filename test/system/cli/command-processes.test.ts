@@ -1,4 +1,8 @@
-/** `kvorum lock` and `kvorum consume` stop all processes of their command. The cluster is in memory. */
+/**
+ * `kvorum lock` and `kvorum consume` stop all processes of their command. The cluster is in memory.
+ *
+ * @level gate
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,8 @@
-/** The controller's port has no TLS, so the CLI must not send the token there to read public status. */
+/**
+ * The controller's port has no TLS, so the CLI must not send the token there to read public status.
+ *
+ * @level gate
+ */
 import { execFile } from 'node:child_process';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -1,4 +1,8 @@
-/** The CLI reads `KVORUM_TOKEN_FILE` and `KVORUM_CA`, and reloads them while it runs. */
+/**
+ * The CLI reads `KVORUM_TOKEN_FILE` and `KVORUM_CA`, and reloads them while it runs.
+ *
+ * @level gate
+ */
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { RunningApi } from '../../integration/api/running-api.js';

@@ -1,4 +1,8 @@
-/** Tests the ranges, dry runs, conflict reports and watch cursors of the CLI against a real cluster. */
+/**
+ * Tests the ranges, dry runs, conflict reports and watch cursors of the CLI against a real cluster.
+ *
+ * @level gate
+ */
 import type { ChildProcess } from 'node:child_process';
 import { beforeAll, expect, it } from '@jest/globals';
 import { connect, count } from '@kvorum/client';

@@ -1,4 +1,8 @@
-/** `kvorum export`, `import` and `verify` with pipes, changing files and large files. */
+/**
+ * `kvorum export`, `import` and `verify` with pipes, changing files and large files.
+ *
+ * @level gate
+ */
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';

@@ -1,4 +1,8 @@
-/** Tests the commands that bypass the client library, when the first of their endpoints is faulty. */
+/**
+ * Tests the commands that bypass the client library, when the first of their endpoints is faulty.
+ *
+ * @level gate
+ */
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { RunningApi } from '../../integration/api/running-api.js';
 import { hostileServer, serverFaults } from '../client/hostile-server.js';

@@ -1,4 +1,8 @@
-/** Tests the commands of `kubectl kvorum` that use only the Kubernetes API, against a fake API server. */
+/**
+ * Tests the commands of `kubectl kvorum` that use only the Kubernetes API, against a fake API server.
+ *
+ * @level full
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

@@ -1,4 +1,8 @@
-/** Runs the documented migration from a default cluster to one with more partitions. */
+/**
+ * Runs the documented migration from a default cluster to one with more partitions.
+ *
+ * @level full
+ */
 import { afterAll, expect, it, jest } from '@jest/globals';
 import { claim, connect, enqueue, snapshot } from '@kvorum/client';
 import { memoryStore } from '@kvorum/client/testing';

@@ -1,4 +1,8 @@
-/** Tests the `kvorum` CLI against real worker processes. */
+/**
+ * Tests the `kvorum` CLI against real worker processes.
+ *
+ * @level full
+ */
 import { spawnSync, type ChildProcess } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

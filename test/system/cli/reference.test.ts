@@ -1,3 +1,4 @@
+/** @level gate */
 import { accessSync, constants, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from '@jest/globals';

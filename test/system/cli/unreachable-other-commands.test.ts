@@ -1,4 +1,8 @@
-/** Extends the exit code checks of `unreachable.test.ts` to all other commands that contact a cluster. */
+/**
+ * Extends the exit code checks of `unreachable.test.ts` to all other commands that contact a cluster.
+ *
+ * @level full
+ */
 import { fork } from 'node:child_process';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

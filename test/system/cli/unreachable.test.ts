@@ -1,6 +1,8 @@
 /**
  * Tests that an unreachable cluster is never mistaken for a missing key, by running five commands against
  * each kind of failure. `unreachable-other-commands.test.ts` covers the remaining commands.
+ *
+ * @level full
  */
 import { afterEach, describe, expect, it, jest } from '@jest/globals';
 import { hostileServer, serverFaults, type HostileServer } from '../client/hostile-server.js';

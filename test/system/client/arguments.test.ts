@@ -1,6 +1,8 @@
 /**
  * Tests that no argument or option is ignored. The calls are generated from the type declarations of the package's
  * exports, so a new function or option is covered automatically.
+ *
+ * @level gate
  */
 import path from 'node:path';
 import { expect, it } from '@jest/globals';

@@ -1,6 +1,8 @@
 /**
  * Tests that the client reports write outcomes correctly when requests and responses are lost, or requests
  * arrive long after their call has returned.
+ *
+ * @level gate
  */
 import { describe, expect, it } from '@jest/globals';
 import { connect, KvorumError, type Applied, type Fetch } from '@kvorum/client';

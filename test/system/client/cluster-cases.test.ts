@@ -1,4 +1,8 @@
-/** Runs the client cases against real worker processes. */
+/**
+ * Runs the client cases against real worker processes.
+ *
+ * @level gate
+ */
 import { beforeAll, expect, it } from '@jest/globals';
 import { connect } from '@kvorum/client';
 import { sharedCluster, type SharedCluster } from '../harness/shared-cluster.js';

@@ -1,4 +1,8 @@
-/** `consume` and `claim` with an in-memory store behind an unreliable network. */
+/**
+ * `consume` and `claim` with an in-memory store behind an unreliable network.
+ *
+ * @level gate
+ */
 import { afterEach, expect, it, jest } from '@jest/globals';
 import {
   enqueue,

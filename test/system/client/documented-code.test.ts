@@ -1,3 +1,4 @@
+/** @level gate */
 import { afterAll, describe, expect, it } from '@jest/globals';
 import { compileErrors, documentsWithCode, writeExamples, removeExamples } from './documented-code.js';
 

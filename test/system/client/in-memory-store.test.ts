@@ -1,4 +1,8 @@
-/** Tests that the in-memory store provides the same guarantees as a real cluster. */
+/**
+ * Tests that the in-memory store provides the same guarantees as a real cluster.
+ *
+ * @level full
+ */
 import { describe, expect, it } from '@jest/globals';
 import { connect, UnavailableError } from '@kvorum/client';
 import { memoryStore, MemoryStore } from '@kvorum/client/testing';

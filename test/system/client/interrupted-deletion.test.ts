@@ -1,4 +1,8 @@
-/** A deletion whose first attempt has an unknown outcome, and whose retry fails its condition. */
+/**
+ * A deletion whose first attempt has an unknown outcome, and whose retry fails its condition.
+ *
+ * @level gate
+ */
 import { describe, expect, it } from '@jest/globals';
 import {
   batch,

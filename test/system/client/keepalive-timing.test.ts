@@ -1,4 +1,8 @@
-/** Tests keepalive timing: how long a lock is guaranteed to be held according to the local clocks. */
+/**
+ * Tests keepalive timing: how long a lock is guaranteed to be held according to the local clocks.
+ *
+ * @level gate
+ */
 import { describe, expect, it, jest } from '@jest/globals';
 import { LockLostError, withLock } from '@kvorum/client';
 import { memoryStore } from '@kvorum/client/testing';

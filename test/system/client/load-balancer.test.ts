@@ -1,4 +1,8 @@
-/** Tests a client whose only endpoint is a load balancer, which does not move open connections. */
+/**
+ * Tests a client whose only endpoint is a load balancer, which does not move open connections.
+ *
+ * @level gate
+ */
 import { createServer } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { expect, it } from '@jest/globals';

@@ -1,4 +1,8 @@
-/** The built client package, used from ES module and CommonJS projects. */
+/**
+ * The built client package, used from ES module and CommonJS projects.
+ *
+ * @level full
+ */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

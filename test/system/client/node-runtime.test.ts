@@ -1,4 +1,8 @@
-/** Tests the client's Node.js transport, and its token and CA files, against real sockets. */
+/**
+ * Tests the client's Node.js transport, and its token and CA files, against real sockets.
+ *
+ * @level gate
+ */
 import { execFile } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import http from 'node:http';

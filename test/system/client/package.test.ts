@@ -1,4 +1,8 @@
-/** Tests the published client package: bundle size, absence of dependencies, and version. */
+/**
+ * Tests the published client package: bundle size, absence of dependencies, and version.
+ *
+ * @level gate
+ */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';

@@ -1,4 +1,8 @@
-/** Runs the long-running helpers behind a real nginx that is restarted with wrong configurations. */
+/**
+ * Runs the long-running helpers behind a real nginx that is restarted with wrong configurations.
+ *
+ * @level full
+ */
 import { once } from 'node:events';
 import { expect, it } from '@jest/globals';
 import { connect, consume, enqueue, lease, mirror, watch, withLock, type Lock } from '@kvorum/client';

@@ -1,6 +1,8 @@
 /**
  * Tests the client against real worker processes. `KVORUM_TEST_CLIENT_WRITES=10000` makes the last test
  * longer.
+ *
+ * @level full
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+/** @level gate */
 import { describe, expect, it } from '@jest/globals';
 import {
   recordAttempt,

@@ -1,6 +1,8 @@
 /**
  * Tests read routing in a session: any replica may serve a read, unless it could be behind what the session
  * has seen.
+ *
+ * @level gate
  */
 import { describe, expect, it } from '@jest/globals';
 import * as client from '@kvorum/client';

@@ -1,4 +1,8 @@
-/** Runs the program of the shop tutorial while a worker is killed. */
+/**
+ * Runs the program of the shop tutorial while a worker is killed.
+ *
+ * @level full
+ */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from '@jest/globals';

@@ -1,4 +1,8 @@
-/** Tests slow requests and responses with fake timers. */
+/**
+ * Tests slow requests and responses with fake timers.
+ *
+ * @level gate
+ */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { bytes, connect, type Fetch } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';

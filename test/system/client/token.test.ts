@@ -1,4 +1,8 @@
-/** Tests bearer token authentication in the client. */
+/**
+ * Tests bearer token authentication in the client.
+ *
+ * @level gate
+ */
 import { describe, expect, it } from '@jest/globals';
 import { AccessError, connect, type Fetch } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';

@@ -1,4 +1,8 @@
-/** Transactions whose reads are overtaken by another writer. */
+/**
+ * Transactions whose reads are overtaken by another writer.
+ *
+ * @level gate
+ */
 import { describe, expect, it } from '@jest/globals';
 import { connect, InvalidValueError, json, transaction } from '@kvorum/client';
 import { MemoryStore } from '@kvorum/client/testing';

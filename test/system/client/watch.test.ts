@@ -1,4 +1,8 @@
-/** Tests watches, mirrors and locks under network faults and history compaction. */
+/**
+ * Tests watches, mirrors and locks under network faults and history compaction.
+ *
+ * @level gate
+ */
 import { afterEach, describe, expect, it, jest } from '@jest/globals';
 import {
   AccessError,

@@ -1,4 +1,8 @@
-/** Tests recovery after all processes are killed, and after a data directory is deleted or rolled back. */
+/**
+ * Tests recovery after all processes are killed, and after a data directory is deleted or rolled back.
+ *
+ * @level gate
+ */
 import { cp, rm } from 'node:fs/promises';
 import { readdirSync } from 'node:fs';
 import path from 'node:path';

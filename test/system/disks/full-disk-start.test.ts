@@ -1,4 +1,8 @@
-/** Tests that a worker restarts and serves its data when its disk is completely full. */
+/**
+ * Tests that a worker restarts and serves its data when its disk is completely full.
+ *
+ * @level full
+ */
 import { afterEach, expect, jest } from '@jest/globals';
 import { ProcessCluster } from '../harness/cluster.js';
 import { SmallDisks } from './small-disks.js';

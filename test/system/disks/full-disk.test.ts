@@ -1,6 +1,8 @@
 /**
  * Tests real worker processes on disks that really fill up: writes are rejected with 507, reads continue, and
  * writes resume automatically when space is freed.
+ *
+ * @level full
  */
 import { afterEach, expect, it, jest } from '@jest/globals';
 import type { RestartSafety } from '../../../core/control/status/restart-safety.js';

@@ -1,6 +1,8 @@
 /**
  * Tests a worker whose database files are locked by another process, such as a `sqlite3` shell. The other
  * workers serve its partitions, and it recovers automatically.
+ *
+ * @level full
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';

@@ -1,4 +1,8 @@
-/** Tests workers whose database files are deleted or replaced while they run. */
+/**
+ * Tests workers whose database files are deleted or replaced while they run.
+ *
+ * @level full
+ */
 import { copyFileSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';

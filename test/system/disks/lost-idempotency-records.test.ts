@@ -1,4 +1,8 @@
-/** Tests retries on a cluster in which one worker's table has silently lost its idempotency records. */
+/**
+ * Tests retries on a cluster in which one worker's table has silently lost its idempotency records.
+ *
+ * @level full
+ */
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it, jest } from '@jest/globals';
 import Database from 'better-sqlite3';

@@ -1,6 +1,8 @@
 /**
  * Tests a quarantined local store that occupies more than half of its disk, which leaves no space for the
  * rebuild. It is deleted only once the other workers are known to have all of its data.
+ *
+ * @level full
  */
 import { afterEach, expect, jest } from '@jest/globals';
 import { ProcessCluster, sleep } from '../harness/cluster.js';

@@ -1,4 +1,8 @@
-/** Tests that stale disks, and disks from another cluster, are detected, quarantined and rebuilt. */
+/**
+ * Tests that stale disks, and disks from another cluster, are detected, quarantined and rebuilt.
+ *
+ * @level full
+ */
 import { readdirSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { sleep } from '../harness/cluster.js';

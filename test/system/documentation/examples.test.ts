@@ -1,4 +1,8 @@
-/** Runs each example application as a user would, and kills the primary of its keys while it runs. */
+/**
+ * Runs each example application as a user would, and kills the primary of its keys while it runs.
+ *
+ * @level full
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createConnection, createServer } from 'node:net';

@@ -1,4 +1,8 @@
-/** Runs the documented shell commands in interactive bash and zsh against a real cluster. */
+/**
+ * Runs the documented shell commands in interactive bash and zsh against a real cluster.
+ *
+ * @level full
+ */
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

@@ -1,4 +1,8 @@
-/** `kvorum import --format` with dumps from real etcd and Consul servers. */
+/**
+ * `kvorum import --format` with dumps from real etcd and Consul servers.
+ *
+ * @level full
+ */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,8 @@
-/** Runs the unmodified `@keyv/test-suite` against the built client package. */
+/**
+ * Runs the unmodified `@keyv/test-suite` against the built client package.
+ *
+ * @level full
+ */
 import { execFile } from 'node:child_process';
 import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';

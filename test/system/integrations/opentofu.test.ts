@@ -1,4 +1,8 @@
-/** OpenTofu with its state in a real cluster. */
+/**
+ * OpenTofu with its state in a real cluster.
+ *
+ * @level full
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,8 @@
-/** Tests that a cluster started with `nohup` or as a service outlives the terminal that started it. */
+/**
+ * Tests that a cluster started with `nohup` or as a service outlives the terminal that started it.
+ *
+ * @level full
+ */
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { isAlive, longTimeouts, ProcessCluster } from '../harness/cluster.js';
 

@@ -1,4 +1,8 @@
-/** Runs the sequence of `kind:demo` on a local cluster, with a real Prometheus and the dashboards of the chart. */
+/**
+ * Runs the sequence of `kind:demo` on a local cluster, with a real Prometheus and the dashboards of the chart.
+ *
+ * @level nightly
+ */
 import { once } from 'node:events';
 import { createServer, request, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -1,4 +1,8 @@
-/** Runs `kind:up`, `kind:demo` and `kind:down` against stubs of kind, kubectl, Helm and the container engine. */
+/**
+ * Runs `kind:up`, `kind:demo` and `kind:down` against stubs of kind, kubectl, Helm and the container engine.
+ *
+ * @level full
+ */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';

@@ -1,4 +1,8 @@
-/** Tests signal handling in a process that runs as PID 1 with the `NODE_OPTIONS` of the container image. */
+/**
+ * Tests signal handling in a process that runs as PID 1 with the `NODE_OPTIONS` of the container image.
+ *
+ * @level gate
+ */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';

@@ -1,3 +1,4 @@
+/** @level full */
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { workerMetricDeclarations } from '../../../node/telemetry/metrics/worker-metrics.js';

@@ -1,4 +1,8 @@
-/** Checks that every kind of write counts toward the quorum latency and the request rate of the dashboard. */
+/**
+ * Checks that every kind of write counts toward the quorum latency and the request rate of the dashboard.
+ *
+ * @level full
+ */
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { longTimeouts, ProcessCluster } from '../harness/cluster.js';
 

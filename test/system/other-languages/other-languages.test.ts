@@ -1,6 +1,8 @@
 /**
  * Runs the documented Python, Go and Java code unchanged. While it runs, the primary of its key is killed, and
  * its token and CA are replaced.
+ *
+ * @level full
  */
 import { spawn } from 'node:child_process';
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

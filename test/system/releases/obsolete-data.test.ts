@@ -1,4 +1,8 @@
-/** Real processes reject the data of release 0.3.0, explain the upgrade path, and change nothing. */
+/**
+ * Real processes reject the data of release 0.3.0, explain the upgrade path, and change nothing.
+ *
+ * @level gate
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
 import path from 'node:path';

@@ -1,4 +1,8 @@
-/** Tests a cluster that is configured to confirm every read with a quorum. */
+/**
+ * Tests a cluster that is configured to confirm every read with a quorum.
+ *
+ * @level gate
+ */
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { longTimeouts, ProcessCluster } from '../harness/cluster.js';
 

@@ -1,6 +1,8 @@
 /**
  * Tests process crashes and pauses under load: no acknowledged write is lost, and histories stay
  * linearizable.
+ *
+ * @level gate
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { ProcessCluster, sleep } from '../harness/cluster.js';

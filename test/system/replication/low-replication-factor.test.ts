@@ -1,6 +1,8 @@
 /**
  * Tests restarting a single-worker cluster with more workers: it adds replicas while serving requests, and
  * does not claim to tolerate a worker failure until it does.
+ *
+ * @level full
  */
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { longTimeouts, ProcessCluster } from '../harness/cluster.js';

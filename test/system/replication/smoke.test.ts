@@ -1,4 +1,8 @@
-/** Smoke test: a cluster of real processes with the default settings survives the loss of a worker. */
+/**
+ * Smoke test: a cluster of real processes with the default settings survives the loss of a worker.
+ *
+ * @level default
+ */
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { connect } from '@kvorum/client';
 import { ProcessCluster } from '../harness/cluster.js';

@@ -1,6 +1,8 @@
 /**
  * Tests ServiceAccount authorization with real workers, operator components and an in-process API server.
  * Grants and revocations reach every worker, and stay in effect while the operator is down.
+ *
+ * @level full
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

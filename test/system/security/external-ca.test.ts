@@ -1,4 +1,8 @@
-/** Certificates that the operator signs with a CA created by OpenSSL pass OpenSSL's strict verification. */
+/**
+ * Certificates that the operator signs with a CA created by OpenSSL pass OpenSSL's strict verification.
+ *
+ * @level gate
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

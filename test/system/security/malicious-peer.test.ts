@@ -1,6 +1,8 @@
 /**
  * Tests attackers who can reach the peer ports, with and without the cluster key. They try to erase data,
  * quarantine local stores and block writes.
+ *
+ * @level full
  */
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { longTimeouts, ProcessCluster } from '../harness/cluster.js';

@@ -1,4 +1,8 @@
-/** End-to-end tests of `npm start -- --tls` with the CLI and the client library. */
+/**
+ * End-to-end tests of `npm start -- --tls` with the CLI and the client library.
+ *
+ * @level full
+ */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -1,4 +1,8 @@
-/** A primary must reject a transaction before it loads enough stored values to exhaust its memory. */
+/**
+ * A primary must reject a transaction before it loads enough stored values to exhaust its memory.
+ *
+ * @level gate
+ */
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { longTimeouts, ProcessCluster } from '../harness/cluster.js';
 import { until } from '../../support/until.js';

@@ -1,4 +1,8 @@
-/** Cross-partition transactions on real processes, in combination with the other features of the API. */
+/**
+ * Cross-partition transactions on real processes, in combination with the other features of the API.
+ *
+ * @level gate
+ */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

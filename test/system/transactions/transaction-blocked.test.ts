@@ -1,4 +1,8 @@
-/** Follows the runbook of KvorumTransactionBlocked on a real cluster whose coordinator partition has no quorum. */
+/**
+ * Follows the runbook of KvorumTransactionBlocked on a real cluster whose coordinator partition has no quorum.
+ *
+ * @level full
+ */
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { partitionOf } from '../../../core/ring/hash.js';
 import type { RingRecord } from '../../../core/ring/ring-record.js';

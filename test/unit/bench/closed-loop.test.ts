@@ -1,4 +1,8 @@
-/** Tests how the closed-loop load generator counts operations and failures. */
+/**
+ * Tests how the closed-loop load generator counts operations and failures.
+ *
+ * @level gate
+ */
 import { expect, it } from '@jest/globals';
 import { ClosedLoop, measure } from '../../../tools/bench/harness/closed-loop.js';
 

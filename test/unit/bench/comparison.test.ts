@@ -1,4 +1,8 @@
-/** Tests how the comparison selects benchmarks, evaluates results and presents them. */
+/**
+ * Tests how the comparison selects benchmarks, evaluates results and presents them.
+ *
+ * @level gate
+ */
 import { describe, expect, it } from '@jest/globals';
 import {
   comparisonRow,

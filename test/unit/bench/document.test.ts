@@ -1,4 +1,8 @@
-/** Checks that benchmark results are inserted into a document without changing its hand-written text. */
+/**
+ * Checks that benchmark results are inserted into a document without changing its hand-written text.
+ *
+ * @level gate
+ */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

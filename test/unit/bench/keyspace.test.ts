@@ -1,4 +1,8 @@
-/** Tests the order in which a benchmark loads its keys. */
+/**
+ * Tests the order in which a benchmark loads its keys.
+ *
+ * @level gate
+ */
 import { describe, expect, it } from '@jest/globals';
 import { Keyspace } from '../../../tools/bench/harness/keyspace.js';
 

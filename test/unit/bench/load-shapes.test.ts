@@ -1,4 +1,8 @@
-/** Tests the key distribution and the fixed-rate schedule of the load generator. */
+/**
+ * Tests the key distribution and the fixed-rate schedule of the load generator.
+ *
+ * @level gate
+ */
 import { expect, it } from '@jest/globals';
 import { times } from '../../../tools/bench/harness/indexing.js';
 import { measureAtRate } from '../../../tools/bench/harness/open-loop.js';

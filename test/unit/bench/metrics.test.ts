@@ -1,4 +1,8 @@
-/** Tests how the benchmarks scrape and query Prometheus metrics. */
+/**
+ * Tests how the benchmarks scrape and query Prometheus metrics.
+ *
+ * @level gate
+ */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it } from '@jest/globals';

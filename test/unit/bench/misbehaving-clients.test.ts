@@ -1,4 +1,8 @@
-/** Tests the pass criteria of the scenario with misbehaving clients. */
+/**
+ * Tests the pass criteria of the scenario with misbehaving clients.
+ *
+ * @level gate
+ */
 import { expect, it } from '@jest/globals';
 import { Responses } from '../../../tools/bench/harness/open-loop.js';
 import { evaluate, type Impact } from '../../../tools/bench/scenarios/misbehaving-clients.js';

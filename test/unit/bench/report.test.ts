@@ -1,4 +1,8 @@
-/** Tests the tables, targets and charts that all scenarios share. */
+/**
+ * Tests the tables, targets and charts that all scenarios share.
+ *
+ * @level gate
+ */
 import { expect, it } from '@jest/globals';
 import { abbreviate } from '../../../tools/bench/report/svg-text.js';
 import { axisMax, lineChart, renderCharts } from '../../../tools/bench/report/svg.js';

@@ -1,4 +1,8 @@
-/** Tests the planning measurement and the extrapolation of the scalability scenario. */
+/**
+ * Tests the planning measurement and the extrapolation of the scalability scenario.
+ *
+ * @level gate
+ */
 import { describe, expect, it } from '@jest/globals';
 import { formatTables } from '../../../tools/bench/report/table.js';
 import { checkPlanning, extrapolate, measurePlanning } from '../../../tools/bench/scenarios/scalability.js';

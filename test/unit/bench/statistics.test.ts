@@ -1,4 +1,8 @@
-/** Tests the statistics that the benchmarks report. */
+/**
+ * Tests the statistics that the benchmarks report.
+ *
+ * @level gate
+ */
 import { describe, expect, it } from '@jest/globals';
 import { LatencyHistogram } from '../../../tools/bench/harness/latency-histogram.js';
 import { fitLine, summarizeRatios, summarize } from '../../../tools/bench/harness/statistics.js';

@@ -1,4 +1,8 @@
-/** Tests the targets of the sustained load scenario with synthetic results. */
+/**
+ * Tests the targets of the sustained load scenario with synthetic results.
+ *
+ * @level gate
+ */
 import { expect, it } from '@jest/globals';
 import { renderCharts } from '../../../tools/bench/report/svg.js';
 import {

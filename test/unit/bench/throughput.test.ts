@@ -1,4 +1,8 @@
-/** Tests the plan, targets and tables of the throughput scenario with synthetic results. */
+/**
+ * Tests the plan, targets and tables of the throughput scenario with synthetic results.
+ *
+ * @level gate
+ */
 import { describe, expect, it } from '@jest/globals';
 import { renderCharts } from '../../../tools/bench/report/svg.js';
 import { formatTables } from '../../../tools/bench/report/table.js';

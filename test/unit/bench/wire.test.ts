@@ -1,4 +1,8 @@
-/** Tests how the load generator encodes requests to etcd and Redis and decodes their responses. */
+/**
+ * Tests how the load generator encodes requests to etcd and Redis and decodes their responses.
+ *
+ * @level gate
+ */
 import { describe, expect, it } from '@jest/globals';
 import * as fc from 'fast-check';
 import {

@@ -1,6 +1,8 @@
 /**
  * Uses Prometheus's promtool to check that each alert fires only when it should, and checks that each has a
  * runbook.
+ *
+ * @level gate
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';

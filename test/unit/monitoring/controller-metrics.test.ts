@@ -1,4 +1,8 @@
-/** Checks the controller's metrics on which alerts depend, during faults in a fake cluster. */
+/**
+ * Checks the controller's metrics on which alerts depend, during faults in a fake cluster.
+ *
+ * @level gate
+ */
 import { describe, expect, it } from '@jest/globals';
 import { registerControllerMetrics } from '../../../operator/metrics/controller-collector.js';
 import { Metrics } from '../../../platform/metrics/metrics.js';

@@ -1,4 +1,8 @@
-/** Checks that the metrics and log events that the runbooks and the operations guides mention exist. */
+/**
+ * Checks that the metrics and log events that the runbooks and the operations guides mention exist.
+ *
+ * @level gate
+ */
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from '@jest/globals';

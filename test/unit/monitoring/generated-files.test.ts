@@ -1,6 +1,8 @@
 /**
  * Checks that the dashboards are well formed and shipped with the chart, and that every expression uses only
  * exported series and labels. `npm run check` verifies that the generated files are up to date.
+ *
+ * @level gate
  */
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';

@@ -1,4 +1,8 @@
-/** Tests how a worker's transaction statistics are exported. */
+/**
+ * Tests how a worker's transaction statistics are exported.
+ *
+ * @level gate
+ */
 import { expect, it } from '@jest/globals';
 import { ReplicaStats } from '../../../core/replication/state/replica-stats.js';
 import type { OpenTransactions } from '../../../core/replication/transactions/transaction-stats.js';

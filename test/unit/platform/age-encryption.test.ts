@@ -1,6 +1,8 @@
 /**
  * Tests encryption and decryption in the age format, and interoperability with the `age` tool if it is
  * installed.
+ *
+ * @level gate
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,8 @@
 /**
  * Checks that every code block of docs/how-to/backup.md and docs/how-to/restore.md is classified, and that
  * their Kubernetes examples match the schemas.
+ *
+ * @level gate
  */
 import { describe, expect, it } from '@jest/globals';
 import { parse } from 'yaml';

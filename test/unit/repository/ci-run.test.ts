@@ -1,4 +1,8 @@
-/** Tests how `.ci/run` selects stages and evaluates their results. The commands of the stages are stubs. */
+/**
+ * Tests how `.ci/run` selects stages and evaluates their results. The commands of the stages are stubs.
+ *
+ * @level gate
+ */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -35,24 +39,36 @@ it('starts the gate with npm test and a fixed seed', () => {
   expect(/^ran .*/m.exec(stdout)?.[0]).toBe('ran npm test --silent with seed 1');
 });
 
-it.each([[[]], [['--full']]])('runs each stage of %j separately and prints its duration', (options) => {
-  const stages = run([...options, '--list'])
-    .stdout.trim()
-    .split('\n');
-  expect(stages).toContain('kubernetes');
-  for (const stage of stages) {
-    const { status, stdout } = run([...options, stage]);
-    expect(status).toBe(0);
-    expect(stdout.match(/^\S+(?= +\d+ min \d\d s {2}ok$)/gm)).toEqual([stage, 'total']);
-  }
+it.each([[[]], [['--full']], [['--shards']]])(
+  'runs each stage of %j separately and prints its duration',
+  (options) => {
+    const stages = run([...options, '--list'])
+      .stdout.trim()
+      .split('\n');
+    expect(stages.join()).toContain('kubernetes');
+    for (const stage of stages) {
+      const { status, stdout } = run([...options, stage]);
+      expect(status).toBe(0);
+      expect(stdout).toMatch(/^[1-9]\d* passed, 0 failed, 0 skipped$/m);
+      expect(stdout.match(/^\S+(?= +\d+ min \d\d s {2}ok$)/gm)).toEqual([stage, 'total']);
+    }
+  },
+);
+
+it('runs every shard once in three nights', () => {
+  const list = (option, day = 0) => {
+    writeFileSync(path.join(scripts, 'date'), `#!/bin/sh\necho ${86_400 * day}\n`, { mode: 0o755 });
+    return run([option, '--list']).stdout.trim().split('\n');
+  };
+  expect([7, 8, 9].flatMap((day) => list('--nightly', day)).sort()).toEqual(list('--shards').sort());
 });
 
 it('prints the new seed of a full run, and accepts it to repeat the run', () => {
-  const { stdout } = run(['--full', 'test']);
+  const { stdout } = run(['--full', 'system']);
   const seed = /KVORUM_TEST_SEED=(\d+)/.exec(stdout)?.[1] ?? '';
   expect(stdout).toContain(`with seed ${seed}\n`);
-  expect(run(['--full', 'test']).stdout).not.toContain(`with seed ${seed}\n`);
-  expect(run(['--full', 'test'], { KVORUM_TEST_SEED: seed }).stdout).toContain(`with seed ${seed}\n`);
+  expect(run(['--full', 'system']).stdout).not.toContain(`with seed ${seed}\n`);
+  expect(run(['--full', 'system'], { KVORUM_TEST_SEED: seed }).stdout).toContain(`with seed ${seed}\n`);
 });
 
 it.each([

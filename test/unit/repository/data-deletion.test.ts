@@ -1,6 +1,8 @@
 /**
  * Checks that docs/internals/data-deletion.md lists every source file that deletes or renames persistent
  * data, and that everything it lists exists.
+ *
+ * @level gate
  */
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';

@@ -1,6 +1,8 @@
 /**
  * Tests the documentation linter of `npm run check`, which reports broken links and commands that cannot be
  * pasted into a shell.
+ *
+ * @level gate
  */
 import path from 'node:path';
 import { describe, expect, it } from '@jest/globals';

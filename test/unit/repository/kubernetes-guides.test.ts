@@ -1,4 +1,8 @@
-/** Checks the examples in the Kubernetes and security guides, and the reference of phases and conditions. */
+/**
+ * Checks the examples in the Kubernetes and security guides, and the reference of phases and conditions.
+ *
+ * @level gate
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

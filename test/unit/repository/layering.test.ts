@@ -1,6 +1,8 @@
 /**
  * Checks that the linter rejects layering violations: end to end with the real configuration for `core`, and
  * case by case for the rule itself.
+ *
+ * @level full
  */
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';

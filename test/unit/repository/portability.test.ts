@@ -1,4 +1,8 @@
-/** Tests that the scripts work without Git, and reject native Windows. */
+/**
+ * Tests that the scripts work without Git, and reject native Windows.
+ *
+ * @level gate
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,5 +1,7 @@
 /**
  * Tests the release script with the real Changesets CLI, on a copy of the files that it changes.
+ *
+ * @level full
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import {

@@ -1,4 +1,8 @@
-/** Checks that docs/reference/configuration.md mentions only existing settings, and the minimums of limits. */
+/**
+ * Checks that docs/reference/configuration.md mentions only existing settings, and the minimums of limits.
+ *
+ * @level gate
+ */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from '@jest/globals';

@@ -1,3 +1,4 @@
+/** @level gate */
 import { describe, expect, it } from '@jest/globals';
 import { faultProfileFor } from '../../simulation/fault-profiles.js';
 import { runSeed } from '../../simulation/run.js';

@@ -1,3 +1,4 @@
+/** @level gate */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +8,13 @@ import { safetyRules } from '../../../core/safety-rules.js';
 import { clientMutations } from '../../simulation/applications/client-mutations.js';
 import { findSites, parseSites } from '../../simulation/mutation-sites.js';
 import { findMutations, mutationName } from '../../simulation/mutations.js';
-import { disablesEverywhere, MutationSearch, seedOrder } from '../../simulation/mutation-search.js';
+import {
+  disablesEverywhere,
+  MutationSearch,
+  seedOrder,
+  skipReason,
+} from '../../simulation/mutation-search.js';
+import { loadScript } from '../../support/scripts.js';
 
 const text = `
 /** Asks isRuleEnabled("ack-after-durable"), but only in words. */
@@ -105,4 +112,12 @@ describe('the mutations that disable safety rules for mutation testing', () => {
     }
     expect(search.outcome).toMatchObject({ detection: { seed: 2, found: 'TTL late' }, controlFailures: [] });
   });
+});
+
+it('the gate runs every test that detects a mutation in place of the simulation', () => {
+  const tests = loadScript('test/levels.mjs').findTests('.');
+  const inGate = tests.filter(({ level }) => ['default', 'gate'].includes(level)).map(({ file }) => file);
+  const named = findMutations().flatMap((mutation) => skipReason(mutation)?.replace('covered by ', '') ?? []);
+  expect(named).not.toEqual([]);
+  expect(named.filter((name) => !inGate.includes(`${name}.test.ts`))).toEqual([]);
 });

@@ -1,3 +1,4 @@
+/** @level gate */
 import { expect, it } from '@jest/globals';
 import { availabilityProfile } from '../../simulation/availability/availability-profile.js';
 import { runSeed } from '../../simulation/run.js';

@@ -1,4 +1,8 @@
-/** Tests that an image of a simulated disk includes log corruption that no start has detected yet. */
+/**
+ * Tests that an image of a simulated disk includes log corruption that no start has detected yet.
+ *
+ * @level gate
+ */
 import { describe, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';
 import { entry } from '../../integration/local-store/entries.js';

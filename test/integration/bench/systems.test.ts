@@ -1,6 +1,8 @@
 /**
  * Tests the benchmark's clients against real instances of the compared systems. The load generator implements
  * their protocols itself, so a bug in it would invalidate the comparison.
+ *
+ * @level nightly
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import type { Comparison } from '../../../tools/bench/comparison/results.js';

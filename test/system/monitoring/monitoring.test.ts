@@ -2,6 +2,8 @@
  * Tests the dashboards and alerts with a real Prometheus and a real cluster under load. On a healthy cluster
  * every expression returns data. After a fault the relevant alerts fire, and they clear on recovery. The
  * alerting rules are the shipped ones, with shortened durations.
+ *
+ * @level full
  */
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';

@@ -1,4 +1,8 @@
-/** A running operator survives every JSON type in every field of the objects that users can edit. */
+/**
+ * A running operator survives every JSON type in every field of the objects that users can edit.
+ *
+ * @level nightly
+ */
 import { expect, it, jest } from '@jest/globals';
 import { restartAnnotation } from '../../../operator/kubernetes/objects/observed-state.js';
 import { decodeRingConfigMapData } from '../../../operator/kubernetes/ring-store/ring-encoding.js';

@@ -1,6 +1,8 @@
 /**
  * Runs the workloads and checkers of the simulation against real processes, while workers and the controller
  * are killed and restarted. `KVORUM_TEST_SOAK_SECONDS` sets the duration.
+ *
+ * @level nightly
  */
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { runtimeFetch } from '../../../client/src/transport/fetch.js';

@@ -1,4 +1,8 @@
-/** Random sequences of overlapping maintenance operations must finish, and must neither break a quorum nor block a repair. */
+/**
+ * Random sequences of overlapping maintenance operations must finish, and must neither break a quorum nor block a repair.
+ *
+ * @level nightly
+ */
 import { beforeAll, expect, it } from '@jest/globals';
 import * as fc from 'fast-check';
 import { MaintainedCluster } from './maintained-cluster.js';

@@ -1,6 +1,8 @@
 /**
  * The current release starts on data directories, and restores backups, that it and earlier releases wrote.
  * All processes run with a clock that shows one hour after the fixture was generated.
+ *
+ * @level full
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';

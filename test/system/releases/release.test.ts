@@ -1,4 +1,8 @@
-/** Builds the release artifacts with the release script, and uses them as a user without a checkout would. */
+/**
+ * Builds the release artifacts with the release script, and uses them as a user without a checkout would.
+ *
+ * @level nightly
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

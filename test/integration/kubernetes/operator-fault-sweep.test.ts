@@ -1,6 +1,8 @@
 /**
  * Extends operator-faults.test.ts with more faults: the operator is killed before its first write to an
  * object and around later writes, restarts at other times, and misses watch events.
+ *
+ * @level nightly
  */
 import { describe, expect, it } from '@jest/globals';
 import { runVariants, killVariants, withStaleCache, type Variant } from './fault-runner.js';

@@ -2,6 +2,8 @@
  * Transfers money between partitions while real processes are killed and paused, the cluster is scaled, and
  * backups are taken. Every snapshot and every recovery point must have the same total.
  * `KVORUM_TEST_SOAK_SECONDS` sets the minimum duration. A run always includes every kind of fault.
+ *
+ * @level nightly
  */
 import { execFile } from 'node:child_process';
 import path from 'node:path';

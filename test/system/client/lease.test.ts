@@ -1,6 +1,9 @@
 /**
  * Tests a large lease against real worker processes. The cluster must sustain 200 renewals per second, so the test
  * cannot share the CPU with another one.
+ *
+ * @level full
+ * @exclusive
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { connect, count, lease } from '@kvorum/client';

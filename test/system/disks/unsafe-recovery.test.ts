@@ -2,6 +2,8 @@
  * Tests unsafe recovery after every disk is restored from a snapshot taken at a different time. Each disk
  * lacks writes that its peers saw it acknowledge, so the cluster cannot determine what is missing. An
  * administrator confirms the data loss with the token from the status.
+ *
+ * @level full
  */
 import { rmSync } from 'node:fs';
 import { afterEach, expect, it, jest } from '@jest/globals';

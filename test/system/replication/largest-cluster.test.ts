@@ -1,4 +1,8 @@
-/** Demonstrates the worker limit: a real controller process manages that many workers within its memory limit. */
+/**
+ * Demonstrates the worker limit: a real controller process manages that many workers within its memory limit.
+ *
+ * @level nightly
+ */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, expect, it } from '@jest/globals';

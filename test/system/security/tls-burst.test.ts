@@ -2,6 +2,9 @@
  * Tests a burst of 2,000 TLS connections, as after a network outage. No primary may fail over, and reads must
  * continue. Few read leases may expire; the exact number depends on the CPU load. The test runs alone,
  * because a worker that other tests starve of CPU misses heartbeats regardless of the burst.
+ *
+ * @level full
+ * @exclusive
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,8 @@
-/** A cluster is upgraded to a test-only release one process at a time, and rolled back. */
+/**
+ * A cluster is upgraded to a test-only release one process at a time, and rolled back.
+ *
+ * @level full
+ */
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { directoryDigests } from '../../support/directory-digests.js';

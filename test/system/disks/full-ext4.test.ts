@@ -1,4 +1,8 @@
-/** Fills the ext4 volumes of a cluster through its API, and tests each way to recover. */
+/**
+ * Fills the ext4 volumes of a cluster through its API, and tests each way to recover.
+ *
+ * @level nightly
+ */
 import { randomBytes, randomUUID } from 'node:crypto';
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { describeWith } from '../../support/conditional-tests.js';

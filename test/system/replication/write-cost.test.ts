@@ -2,6 +2,8 @@
  * Checks the cost of a write and of an idle second against budgets. The counts (entries and syncs per write,
  * peer bytes, wakeups) do not depend on the host's load. CPU time does slightly, so its budget is several
  * times the normal value and catches only large regressions.
+ *
+ * @level nightly
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { readdir, readFile } from 'node:fs/promises';
