@@ -1,7 +1,7 @@
 /**
  * Reads from sockets into one buffer shared by the whole process. By default, Node allocates a 64 KiB buffer
- * for every read and passes it through a stream, which takes about 10% of a server's time with small
- * requests.
+ * for every read and passes it through a stream, which adds 20 to 30% to a worker's CPU time for small
+ * requests (`npm run bench -- cpu`).
  *
  * Node's `onread` option avoids this, but is available only for outgoing sockets, not accepted ones. This
  * module therefore sets the internal fields behind that option. It does so only on the Node.js version on which

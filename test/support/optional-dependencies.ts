@@ -1,6 +1,6 @@
 /**
- * Optional test dependencies beyond Node.js: how to detect and install each. `npm test` lists the missing
- * ones at startup, and the tests that require them are reported as skipped.
+ * Optional test dependencies beyond Node.js: how to detect and install each. `npm test -- --level` lists the
+ * missing ones at startup, and the tests that require them are reported as skipped.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
