@@ -9,7 +9,7 @@ export default {
         'platform/default-signals.ts',
         'tools/bench/programs/*.ts',
         'tools/scripts/*.mjs',
-        'tools/scripts/release/bundle-cli.mjs',
+        'tools/scripts/{release/bundle-cli,test/jest-reporter}.mjs',
         '{tools/bench,charts,test}/**/*.mjs',
         'test/**/*.test.ts',
         'test/system/client/{all-cases,runtimes}.ts',
