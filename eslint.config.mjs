@@ -19,13 +19,11 @@ export default defineConfig(
     extends: [typescriptEslint.configs.strictTypeChecked, typescriptEslint.configs.stylisticTypeChecked],
     plugins: { kvorum: layeringPlugin, 'import-x': importX },
     settings: {
-      'import-x/extensions': ['.ts', '.tsx'],
       'import-x/resolver-next': [createNodeResolver({ extensionAlias: { '.js': ['.ts', '.tsx', '.js'] } })],
     },
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
     rules: {
       'kvorum/layering': 'error',
-      'import-x/no-cycle': ['error', { ignoreExternal: true }],
       eqeqeq: 'error',
       'no-console': 'error',
       'import-x/no-duplicates': ['error', { 'prefer-inline': true }],

@@ -1,4 +1,4 @@
-// Knip reports unused files, exports and dependencies. Files that are started by path are listed as entries.
+// Knip reports import cycles, and unused files, exports and dependencies. Files that are started by path are entries.
 export default {
   workspaces: {
     '.': {
@@ -30,5 +30,6 @@ export default {
   },
   // Tests and benchmarks run system programs, which are not npm packages.
   exclude: ['binaries'],
+  rules: { cycles: 'error' },
   ignoreExportsUsedInFile: true,
 };

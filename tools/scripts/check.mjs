@@ -1,4 +1,4 @@
-// Static checks: types of the source, lint, formatting, unused code, documentation and generated files.
+// Static checks: types of the source, lint, formatting, unused code, import cycles, documentation and generated files.
 //   npm run check               runs all checks
 //   npm run check -- types      runs only the named checks
 //   npm run check -- --fix      also applies the fixes of ESLint and Prettier
@@ -14,13 +14,14 @@ const { values, positionals } = parseArgs({ options: { fix: { type: 'boolean' } 
 // ESLint's cache can hide a finding that a change causes in another file. CI has no cache, and reports it.
 const cache = (tool) => ['--cache', '--cache-location', `node_modules/.cache/${tool}`];
 const lintOptions = ['--max-warnings', '0', ...cache('eslint'), ...(values.fix ? ['--fix'] : [])];
-const formatOptions = [values.fix ? '--write' : '--check', '--log-level', 'warn', ...cache('prettier')];
+const formatOptions = [values.fix ? '--write' : '--check', '--log-level', 'warn', '--cache'];
 
 const checks = {
   types: () => run('node_modules/@typescript/native/bin/tsc', '--build'),
   lint: () => run('node_modules/eslint/bin/eslint.js', '.', ...lintOptions),
   format: () => run('node_modules/prettier/bin/prettier.cjs', '.', ...formatOptions),
   unused: () => run('node_modules/knip/bin/knip.js', '--no-progress', ...cache('knip')),
+  cycles: () => run('node_modules/knip/bin/knip.js', '--no-progress', '--cycles', ...cache('knip')),
   style: () => report(checkStyle(root)),
   documents: () => report(checkDocuments(root)),
   generated: () => run('tools/scripts/generate.mjs', '--check'),
