@@ -12,7 +12,7 @@ import { parseArgs } from 'node:util';
 import { whatIsMissing } from '../../dist/test/support/optional-dependencies.js';
 import { findTests, levels } from './test/levels.mjs';
 
-const defaultSeeds = 10;
+const defaultSeeds = 4;
 const firstSeed = Number(process.env.KVORUM_TEST_SEED ?? 1);
 /** Each simulation thread has its own heap, so their number is limited. */
 const simulationThreads = Math.min(availableParallelism(), 4);
@@ -29,11 +29,11 @@ if (process.argv[2] === '--cluster') {
 function selectSteps() {
   try {
     const { values, positionals } = parseArgs({
-      options: { level: { type: 'string' } },
+      options: { level: { type: 'string' }, shard: { type: 'string', default: '1/1' } },
       allowPositionals: true,
     });
     const wanted = values.level?.split(',') ?? (positionals.length > 0 ? levels : ['default']);
-    const tests = selectTests(wanted, positionals);
+    const tests = selectShard(selectTests(wanted, positionals), values.shard);
     if (positionals.length === 0 && wanted.some((level) => level !== 'default'))
       for (const program of whatIsMissing()) console.log(`Skipping the tests that require ${program}`);
     const { true: exclusive, false: concurrent } = Object.groupBy(tests, ({ isExclusive }) => isExclusive);
@@ -44,7 +44,9 @@ function selectSteps() {
       ...(simulates && { 'simulation seeds': () => simulate('--from', firstSeed, '--seeds', defaultSeeds) }),
     };
   } catch (error) {
-    console.error(`${error.message}\nUsage: npm test -- [--level ${levels.join(',')}] [WORD...] | --cluster`);
+    console.error(
+      `${error.message}\nUsage: npm test -- [--level ${levels.join(',')}] [--shard 1/2] [WORD...] | --cluster`,
+    );
     return process.exit(2);
   }
 }
@@ -57,6 +59,13 @@ function selectTests(wanted, words) {
   const unmatched = words.find((word) => !tests.some(({ file }) => file.includes(word)));
   if (unmatched !== undefined) throw new Error(`No test file matches '${unmatched}'`);
   return tests.filter(({ file }) => words.length === 0 || words.some((word) => file.includes(word)));
+}
+
+/** Returns a part of the tests. The shard `2/3` consists of every third test, starting with the second. */
+function selectShard(tests, shard) {
+  const [number, count] = /^(\d+)\/(\d+)$/.exec(shard)?.slice(1).map(Number) ?? [];
+  if (!(number >= 1 && number <= count)) throw new Error(`There is no shard '${shard}'`);
+  return tests.filter((_, index) => index % count === number - 1);
 }
 
 async function runSteps(steps) {

@@ -1,3 +1,4 @@
+/** @level gate */
 import { expect, it } from '@jest/globals';
 import type { Condition, PodView } from '../kubernetes.js';
 import { Observer } from './observer.js';

@@ -1,4 +1,8 @@
-/** Tests the admission rules that all listeners share, over real sockets. */
+/**
+ * Tests the admission rules that all listeners share, over real sockets.
+ *
+ * @level gate
+ */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';

@@ -1,4 +1,8 @@
-/** Automatic batching in the client, against the real HTTP API. */
+/**
+ * Automatic batching in the client, against the real HTTP API.
+ *
+ * @level gate
+ */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import {
   bytes,

@@ -1,6 +1,8 @@
 /**
  * Tests blocking requests and range deletes over real sockets. The tests deliver the store's watch events by
  * hand.
+ *
+ * @level gate
  */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';
 import { once } from 'node:events';

@@ -1,4 +1,8 @@
-/** The Keyv adapter and the express-session store, used through the real libraries. */
+/**
+ * The Keyv adapter and the express-session store, used through the real libraries.
+ *
+ * @level gate
+ */
 import { once } from 'node:events';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';

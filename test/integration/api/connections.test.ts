@@ -2,7 +2,7 @@
  * Tests HTTP connection handling: keep-alive, pipelining, half-close, slow clients, limits and graceful
  * shutdown.
  *
- * @level gate
+ * @level full
  */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { ManualTimers } from '../../support/manual-timers.js';

@@ -1,6 +1,8 @@
 /**
  * Injects exceptions into each stage of request handling. Those in parsing and authentication fail one
  * request; failed assertions and exceptions in the `Store` terminate the process.
+ *
+ * @level gate
  */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { AssertionError } from '../../../core/assert.js';

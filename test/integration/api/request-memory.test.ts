@@ -1,4 +1,8 @@
-/** Tests that every kind of request reserves memory from the worker's budget, and returns it. */
+/**
+ * Tests that every kind of request reserves memory from the worker's budget, and returns it.
+ *
+ * @level gate
+ */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { memoryPools, type MemoryBudget } from '../../../core/memory/memory-budget.js';
 import type { Change } from '../../../node/cluster/watch/change.js';

@@ -1,4 +1,8 @@
-/** Tests that small requests cannot make a worker buffer large responses. */
+/**
+ * Tests that small requests cannot make a worker buffer large responses.
+ *
+ * @level gate
+ */
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { MultiplexReader } from '../../../client/src/transport/multiplex.js';
 import type { HttpCaller, Route } from '../../../node/rest/endpoint.js';

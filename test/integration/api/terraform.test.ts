@@ -1,4 +1,8 @@
-/** The Terraform state backend: locking, retries, limits and access control. */
+/**
+ * The Terraform state backend: locking, retries, limits and access control.
+ *
+ * @level gate
+ */
 import { createHash, randomBytes } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from '@jest/globals';

@@ -1,7 +1,7 @@
 /**
  * A worker that is degraded or isolated makes its clients reconnect, because a Service does not move them.
  *
- * @level gate
+ * @level full
  */
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { until } from '../../support/until.js';

@@ -1,4 +1,8 @@
-/** The controller's authorization matrix, in local mode and in Kubernetes mode. */
+/**
+ * The controller's authorization matrix, in local mode and in Kubernetes mode.
+ *
+ * @level gate
+ */
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { ClientTls } from '../../../node/rest/server/client-tls.js';
 import { createBackupAuthorizer } from '../../../operator/backup/backup-authorizer.js';

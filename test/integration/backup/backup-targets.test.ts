@@ -1,7 +1,7 @@
 /**
  * Tests the behavior that all backup targets share, and the failure modes of each.
  *
- * @level gate
+ * @level full
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

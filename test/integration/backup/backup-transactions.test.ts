@@ -1,4 +1,8 @@
-/** Backups and restore points that are taken at each stage of a cross-partition transaction. */
+/**
+ * Backups and restore points that are taken at each stage of a cross-partition transaction.
+ *
+ * @level gate
+ */
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { crc32 } from 'node:zlib';

@@ -1,6 +1,8 @@
 /**
  * Tests the files of the log archive: a worker writes them during client writes, and the tests read them back
  * at each restore point.
+ *
+ * @level gate
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';

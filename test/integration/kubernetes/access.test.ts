@@ -1,4 +1,8 @@
-/** Tests how the operator turns KvorumAccess objects into the access policy that every worker enforces. */
+/**
+ * Tests how the operator turns KvorumAccess objects into the access policy that every worker enforces.
+ *
+ * @level gate
+ */
 import { expect, it, jest } from '@jest/globals';
 import { parsePolicy, type CompiledPolicy } from '../../../platform/access/compiled-policy.js';
 import { ModelCluster, namespace } from './model-cluster.js';

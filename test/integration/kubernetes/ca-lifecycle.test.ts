@@ -1,4 +1,8 @@
-/** The CA on Kubernetes: retention, rotation, a CA that the administrator provides, and copies of its ConfigMap. */
+/**
+ * The CA on Kubernetes: retention, rotation, a CA that the administrator provides, and copies of its ConfigMap.
+ *
+ * @level gate
+ */
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, it, jest } from '@jest/globals';
 import type { ConfigMap, Secret } from '../../../operator/kubernetes/api/api-objects.js';

@@ -1,4 +1,8 @@
-/** Client authentication and TLS on Kubernetes: the defaults, changes of mode, and the certificate. */
+/**
+ * Client authentication and TLS on Kubernetes: the defaults, changes of mode, and the certificate.
+ *
+ * @level gate
+ */
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, it, jest } from '@jest/globals';
 import type { ConfigMap, Secret } from '../../../operator/kubernetes/api/api-objects.js';

@@ -1,7 +1,7 @@
 /**
  * Tests that a data loss is applied only while the KvorumCluster is known to confirm it.
  *
- * @level gate
+ * @level full
  */
 import { describe, expect, it } from '@jest/globals';
 import { crdPath } from '../../../operator/kubernetes/api/resource-paths.js';

@@ -1,4 +1,8 @@
-/** No missing permission, Secret or invalid value makes the operator weaken the security of a cluster. */
+/**
+ * No missing permission, Secret or invalid value makes the operator weaken the security of a cluster.
+ *
+ * @level gate
+ */
 import { describe, expect, it, jest } from '@jest/globals';
 import type { ApiObject, StatefulSet } from '../../../operator/kubernetes/api/api-objects.js';
 import type { ApiRequest } from '../../../operator/kubernetes/api/api-transport.js';

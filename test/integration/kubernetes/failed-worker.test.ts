@@ -1,4 +1,8 @@
-/** Tests maintenance on a model cluster while a worker stays down, although its node is healthy or seems to be. */
+/**
+ * Tests maintenance on a model cluster while a worker stays down, although its node is healthy or seems to be.
+ *
+ * @level gate
+ */
 import { afterEach, describe, expect, it, jest } from '@jest/globals';
 import { MaintainedCluster } from './maintained-cluster.js';
 import { SafetyChecker } from './safety-checker.js';

@@ -1,4 +1,8 @@
-/** Tests an operator that starts while the spec of an existing cluster is invalid. */
+/**
+ * Tests an operator that starts while the spec of an existing cluster is invalid.
+ *
+ * @level gate
+ */
 import { expect, it } from '@jest/globals';
 import { ModelCluster } from './model-cluster.js';
 

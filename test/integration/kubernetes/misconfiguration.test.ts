@@ -1,4 +1,8 @@
-/** Tests that the status names the cause of a misconfiguration, and that correcting it is enough to recover. */
+/**
+ * Tests that the status names the cause of a misconfiguration, and that correcting it is enough to recover.
+ *
+ * @level gate
+ */
 import { describe, expect, it, jest } from '@jest/globals';
 import type { Pod, StatefulSet, VolumeClaim } from '../../../operator/kubernetes/api/api-objects.js';
 import { ModelCluster } from './model-cluster.js';

@@ -1,7 +1,7 @@
 /**
  * Tests node drains, the moving and replacing of workers, and hibernation on a model cluster.
  *
- * @level gate
+ * @level full
  */
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { MaintainedCluster } from './maintained-cluster.js';

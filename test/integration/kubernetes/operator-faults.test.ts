@@ -3,7 +3,7 @@
  * concurrently. It must always converge to the same state, and never leave a partition with fewer than two
  * in-sync voters. See operator-fault-sweep.test.ts for more faults.
  *
- * @level full
+ * @level nightly
  */
 import { describe, expect, it } from '@jest/globals';
 import { isPodReady } from '../../../operator/kubernetes/api/api-objects.js';

@@ -1,6 +1,8 @@
 /**
  * Tests that `watchProcessExit` distinguishes a process that exited from broken connections and from an
  * unreachable one.
+ *
+ * @level gate
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';

@@ -1,4 +1,8 @@
-/** Tests that the active operator separates operator pods that share a failure domain. */
+/**
+ * Tests that the active operator separates operator pods that share a failure domain.
+ *
+ * @level gate
+ */
 import { expect, it, jest } from '@jest/globals';
 import { isTerminating } from '../../../operator/kubernetes/api/api-objects.js';
 import { workerSelector } from '../../../operator/kubernetes/objects/object-names.js';

@@ -1,7 +1,7 @@
 /**
  * Tests failovers by an operator that does not hold the Lease, and the transfer of the Lease to it.
  *
- * @level gate
+ * @level full
  */
 import { expect, it, jest } from '@jest/globals';
 import { isPodReady } from '../../../operator/kubernetes/api/api-objects.js';

@@ -1,4 +1,8 @@
-/** Tests the labels that exclude a cluster's ring and volumes from Velero backups. */
+/**
+ * Tests the labels that exclude a cluster's ring and volumes from Velero backups.
+ *
+ * @level gate
+ */
 import { expect, it, jest } from '@jest/globals';
 import { ModelCluster } from './model-cluster.js';
 

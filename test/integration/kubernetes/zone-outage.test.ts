@@ -1,4 +1,8 @@
-/** The reported status after the operator has moved all replicas out of a zone that cannot run a worker. */
+/**
+ * The reported status after the operator has moved all replicas out of a zone that cannot run a worker.
+ *
+ * @level gate
+ */
 import { expect, it } from '@jest/globals';
 import { MaintainedCluster } from './maintained-cluster.js';
 

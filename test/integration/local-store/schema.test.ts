@@ -35,7 +35,10 @@ describe.each([
     migrateSchema(database, applicationId, migrations);
     migrateForDataFormat(latestDataFormat(), database, migrations);
     for (const view of views) recreateViewIfChanged(database, view);
-    const golden = new URL(`../../../../test/integration/local-store/golden/${name}-schema.sql`, import.meta.url);
+    const golden = new URL(
+      `../../../../test/integration/local-store/golden/${name}-schema.sql`,
+      import.meta.url,
+    );
     if (rewrite) writeFileSync(golden, schemaOf(database));
     expect(schemaOf(database)).toBe(readFileSync(golden, 'utf8'));
     expect(database.pragma('user_version', { simple: true })).toBe(last);

@@ -1,7 +1,7 @@
 /**
  * Tests that the log file returns unused space to the disk.
  *
- * @level gate
+ * @level full
  */
 import { statSync } from 'node:fs';
 import path from 'node:path';

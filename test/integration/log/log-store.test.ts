@@ -1,4 +1,4 @@
-/** @level gate */
+/** @level full */
 import { statSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';

@@ -1,6 +1,8 @@
 /**
  * Tests the status page over real sockets: its static files, its event stream, and its limits on excess or
  * slow viewers.
+ *
+ * @level gate
  */
 import { connect, type AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';

@@ -1,4 +1,8 @@
-/** Tests the controller's connections to workers over real sockets. */
+/**
+ * Tests the controller's connections to workers over real sockets.
+ *
+ * @level gate
+ */
 import { createServer } from 'node:net';
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { healthyReport } from '../../support/healthy-report.js';

@@ -1,7 +1,7 @@
 /**
  * Flips bits in parts of the table file that have no checksum, and checks that no row silently disappears.
  *
- * @level gate
+ * @level full
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

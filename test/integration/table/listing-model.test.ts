@@ -1,6 +1,8 @@
 /**
  * Compares listings with a sorted map, from the query parameters to the JSON text. The workers run on SQLite, and
  * random writes leave the keys spread over their tables and their unapplied entries.
+ *
+ * @level gate
  */
 import { afterEach, expect, it } from '@jest/globals';
 import { defaultLimits } from '../../../core/limits.js';

@@ -7,7 +7,13 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import Database from 'better-sqlite3';
 import { SharedReadTransaction } from '../../../node/storage/table/shared-read-transaction.js';
 import { append, bytesOf, entries, sync, textOf } from '../local-store/entries.js';
-import { apply, createTempDirectory, open, removeTempDirectory, submitDone } from '../local-store/temp-directory.js';
+import {
+  apply,
+  createTempDirectory,
+  open,
+  removeTempDirectory,
+  submitDone,
+} from '../local-store/temp-directory.js';
 
 describe('SharedReadTransaction', () => {
   let directory: string;

@@ -1,7 +1,7 @@
 /**
  * A voter replacement completes or is abandoned, whichever participant fails at whichever step.
  *
- * @level gate
+ * @level full
  */
 import { afterEach, describe, expect, it } from '@jest/globals';
 import { PermanentFaultInjector, type PermanentFault } from '../permanent-fault.js';

@@ -1,7 +1,7 @@
 /**
  * Replica moves and repairs while the controller reaches one worker only through the others.
  *
- * @level gate
+ * @level full
  */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import { nextFormat } from '../../support/next-format.js';

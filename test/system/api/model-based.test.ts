@@ -4,7 +4,7 @@
  *
  * `KVORUM_MODEL_RUNS` sets the number of sequences per round, and `KVORUM_TEST_SEED` the seed.
  *
- * @level gate
+ * @level full
  */
 import { beforeAll, expect, it } from '@jest/globals';
 import * as fc from 'fast-check';

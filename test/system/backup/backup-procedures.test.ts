@@ -3,7 +3,7 @@
  * from the pages, and checks their effect on the data.
  * `test/support/backup-guide.ts` assigns each code block to a procedure.
  *
- * @level full
+ * @level nightly
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

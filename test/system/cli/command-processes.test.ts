@@ -1,7 +1,7 @@
 /**
  * `kvorum lock` and `kvorum consume` stop all processes of their command. The cluster is in memory.
  *
- * @level gate
+ * @level full
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

@@ -2,7 +2,7 @@
  * Imports a file that `kvorum export` of release 0.3.0 wrote, which is the only way to migrate its data. The
  * value of each job in the file names its state at the time of the export.
  *
- * @level gate
+ * @level full
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';

@@ -1,7 +1,7 @@
 /**
  * Tests the commands of `kubectl kvorum` that use only the Kubernetes API, against a fake API server.
  *
- * @level full
+ * @level nightly
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

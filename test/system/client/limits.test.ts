@@ -2,7 +2,7 @@
  * Tests that every call terminates, whatever the server does, and correctly reports whether it may have been
  * applied. A call that hangs fails its test by timeout.
  *
- * @level gate
+ * @level full
  */
 import { afterEach, describe, expect, it, jest } from '@jest/globals';
 import * as client from '@kvorum/client';

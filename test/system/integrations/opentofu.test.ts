@@ -1,7 +1,7 @@
 /**
  * OpenTofu with its state in a real cluster.
  *
- * @level full
+ * @level nightly
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -3,7 +3,7 @@
  * every expression returns data. After a fault the relevant alerts fire, and they clear on recovery. The
  * alerting rules are the shipped ones, with shortened durations.
  *
- * @level full
+ * @level nightly
  */
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';

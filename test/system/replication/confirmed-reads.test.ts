@@ -1,7 +1,7 @@
 /**
  * Tests a cluster that is configured to confirm every read with a quorum.
  *
- * @level gate
+ * @level full
  */
 import { afterEach, expect, it, jest } from '@jest/globals';
 import { longTimeouts, ProcessCluster } from '../harness/cluster.js';

@@ -2,7 +2,7 @@
  * Tests process crashes and pauses under load: no acknowledged write is lost, and histories stay
  * linearizable.
  *
- * @level gate
+ * @level full
  */
 import { afterAll, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import { ProcessCluster, sleep } from '../harness/cluster.js';

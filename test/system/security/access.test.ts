@@ -2,7 +2,7 @@
  * End-to-end tests of `npm start -- --access-policy-file FILE`: token authentication, and changed, invalid or deleted
  * policy files.
  *
- * @level gate
+ * @level full
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

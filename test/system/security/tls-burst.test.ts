@@ -3,7 +3,7 @@
  * continue. Few read leases may expire; the exact number depends on the CPU load. The test runs alone,
  * because a worker that other tests starve of CPU misses heartbeats regardless of the burst.
  *
- * @level full
+ * @level nightly
  * @exclusive
  */
 import { spawn } from 'node:child_process';

@@ -1,7 +1,7 @@
 /**
  * A primary must reject a transaction before it loads enough stored values to exhaust its memory.
  *
- * @level gate
+ * @level full
  */
 import { afterAll, beforeAll, expect, it, jest } from '@jest/globals';
 import { longTimeouts, ProcessCluster } from '../harness/cluster.js';

@@ -2,7 +2,7 @@
  * Runs retention over 400 simulated days and checks it against an independent specification of its
  * guarantees.
  *
- * @level full
+ * @level nightly
  */
 import { afterEach, expect, it } from '@jest/globals';
 import * as fc from 'fast-check';

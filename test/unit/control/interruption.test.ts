@@ -2,6 +2,8 @@
  * Checks that the cluster converges despite interruptions: each ring compare-and-swap in turn conflicts, is
  * lost, or succeeds without a response; the controller is killed at each step of a failover; or two
  * controllers run concurrently.
+ *
+ * @level gate
  */
 import { describe, expect, it } from '@jest/globals';
 import { recoveryEpochSafetyMargin } from '../../../core/control/ring/epoch-clock.js';

@@ -2,7 +2,7 @@
  * Fuzzes the parsers and planners by putting every JSON type in every field of the objects that users can
  * edit.
  *
- * @level full
+ * @level nightly
  */
 import { expect, it, jest } from '@jest/globals';
 import { toPersistedRing, RingJsonError } from '../../../core/ring/ring-json.js';

@@ -1,4 +1,8 @@
-/** Cross-partition transactions in combination with other features, limits and malformed input. */
+/**
+ * Cross-partition transactions in combination with other features, limits and malformed input.
+ *
+ * @level gate
+ */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import type { PeerMessageOf } from '../../../core/protocol/messages/peer-message.js';
 import {

@@ -1,6 +1,8 @@
 /**
  * Scripted executions of the cross-partition transaction protocol. Each one must pass, and must fail when any of
  * the safety rules that it lists is disabled.
+ *
+ * @level gate
  */
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
 import type { WriteOutcome } from '../../../core/protocol/model/operation.js';
