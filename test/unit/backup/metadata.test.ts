@@ -4,7 +4,7 @@
  * @level gate
  */
 import { Readable } from 'node:stream';
-import { crc32, crc32 } from 'node:zlib';
+import { crc32 } from 'node:zlib';
 import { describe, expect, it } from '@jest/globals';
 import {
   encodeRestorePoint,
