@@ -22,18 +22,17 @@ export async function undoFaults(
 }
 
 /**
- * Deletes the namespaces whose names start with `prefix`, and the cluster roles of their releases. Their pods are
+ * Deletes the namespaces `PREFIX-NUMBER` and `PREFIX-NUMBER-*`, and the cluster roles of their releases. Their pods are
  * killed at once.
  *
  * @param wait - Whether to wait until the names can be used again.
  */
 export async function deleteNamespaces(prefix: string, { wait = false } = {}): Promise<void> {
-  const list = async (kinds: string, start: string) =>
-    (await run('kubectl', ['get', kinds, '--output=name']))
-      .split('\n')
-      .filter((name) => name.split('/')[1]?.startsWith(start));
-  const namespaces = await list('namespaces', prefix);
-  const objects = [...namespaces, ...(await list('clusterroles,clusterrolebindings', `kvorum:${prefix}`))];
+  const isOwn = new RegExp(`^[^/]+/(kvorum:)?${RegExp.escape(prefix)}-\\d+([-:]|$)`);
+  const list = async (kinds: string) =>
+    (await run('kubectl', ['get', kinds, '--output=name'])).split('\n').filter((name) => isOwn.test(name));
+  const namespaces = await list('namespaces');
+  const objects = [...namespaces, ...(await list('clusterroles,clusterrolebindings'))];
   if (objects.length === 0) return;
   await run('kubectl', ['delete', ...objects, '--ignore-not-found', '--wait=false']);
   for (const name of namespaces) {

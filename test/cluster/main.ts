@@ -23,7 +23,7 @@ const { values: options, positionals } = parseArgs({
     level: { type: 'string', default: 'gate' },
     shard: { type: 'string', default: '1/1' },
     list: { type: 'boolean', default: false },
-    namespace: { type: 'string', default: 'kvorum-test' },
+    'namespace-prefix': { type: 'string', default: 'kvorum-test' },
     release: { type: 'string', default: 'kv' },
     set: { type: 'string', multiple: true, default: [] },
     fields: { type: 'string', default: '' },
@@ -49,7 +49,8 @@ function help(): number {
   --level LEVEL,LEVEL     scenarios to run if none is named: ${levels.join(', ')} (default gate)
   --shard NUMBER/COUNT    run only one of COUNT parts of them, such as 2/6
   --list                  print the selected scenarios with their levels, minutes and required variables
-  --namespace PREFIX      the run creates and deletes the namespaces PREFIX-* (default kvorum-test)
+  --namespace-prefix TEXT the run creates and deletes the namespaces TEXT-1, TEXT-2 and so on, and those whose names
+                          start with one of these and a hyphen (default kvorum-test)
   --release NAME          Helm release name (default kv)
   --set KEY=VALUE         additional chart value, as for helm
   --fields NAME,NAME      rows of test/cluster/spec-changes.ts to test in spec-changes (default all)
@@ -87,7 +88,7 @@ async function main(): Promise<number> {
   }
   const rows: Row[] = [];
   const leftOut: string[] = [];
-  const prefix = `${options.namespace}-`;
+  const prefix = options['namespace-prefix'];
   await deleteNamespaces(prefix, { wait: true });
   const nodes = await new Kubernetes('default', options.release).nodeNames();
   for (const [index, scenario] of chosen.entries()) {
@@ -100,12 +101,14 @@ async function main(): Promise<number> {
     }
     log(`[${index + 1}/${chosen.length}] ${scenario.name}`);
     const startedAt = performance.now();
-    const trial = new Trial(new Kubernetes(`${prefix}${index + 1}`, options.release), installation(), log);
+    const trial = new Trial(new Kubernetes(`${prefix}-${index + 1}`, options.release), installation(), log);
     await recordError(trial, `${scenario.name} (setup or placement)`, () => runScenario(trial, scenario));
-    await recordError(trial, `${scenario.name} (cleanup)`, async () => {
-      if (trial.rows.some(hasFailed)) await undoFaults(trial.kubernetes, scenario, nodes);
-      if (!options.keep || scenario !== chosen.at(-1)) await deleteNamespaces(prefix);
-    });
+    if (trial.rows.some(hasFailed))
+      await recordError(trial, `${scenario.name} (undo)`, () =>
+        undoFaults(trial.kubernetes, scenario, nodes),
+      );
+    if (!options.keep || scenario !== chosen.at(-1))
+      await recordError(trial, `${scenario.name} (cleanup)`, () => deleteNamespaces(prefix));
     rows.push(...trial.rows);
     const verdict = trial.rows.some(hasFailed) ? 'FAILED' : 'passed';
     log(`${verdict} ${scenario.name} in ${Math.round((performance.now() - startedAt) / 1_000)} s`);

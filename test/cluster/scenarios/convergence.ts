@@ -14,9 +14,9 @@ interface Listed {
 const backupClaim = 'cluster.backup.target.persistentVolumeClaim.claimName=backups';
 const restoreTargetMs = 15_000;
 
-/** Upgrades clusters of several sizes with Helm. Without a next image, only the resources change. */
+/** Upgrades clusters of several sizes with Helm. */
 export async function upgradeSizes(trial: Trial): Promise<void> {
-  const { image, nextImage } = trial.installation;
+  const { nextImage } = trial.installation;
   for (const workers of [1, 2, 4]) {
     const namespace = `${trial.kubernetes.namespace}-${workers}`;
     const own = trial.with(new Kubernetes(namespace, trial.kubernetes.release));
@@ -28,14 +28,14 @@ export async function upgradeSizes(trial: Trial): Promise<void> {
       await cluster.writeKeys();
       const before = (await kubernetes.pods('worker')).map(({ metadata }) => metadata.uid);
       await cluster.step('upgrade', async () => {
-        await cluster.helmUpgrade([size, 'cluster.resources.limits.memory=900Mi'], [], nextImage || image);
+        await cluster.helmUpgrade([size, 'cluster.resources.limits.memory=900Mi'], [], nextImage);
         await cluster.converge();
       });
       const kept = (await kubernetes.pods('worker')).filter(({ metadata }) => before.includes(metadata.uid));
       if (kept.length > 0) throw new Error(`${kept.length} workers were not replaced`);
       await cluster.checkKeys();
     });
-    await deleteNamespaces(namespace);
+    await deleteNamespaces(trial.kubernetes.namespace);
   }
 }
 

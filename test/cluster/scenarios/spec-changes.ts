@@ -86,10 +86,9 @@ async function install(cluster: SmallCluster): Promise<Fixtures> {
     'pvc',
     `data-${release}-worker-0`,
   );
-  const { image, nextImage } = trial.installation;
   return {
     release,
-    image: nextImage || image,
+    image: trial.installation.nextImage,
     storageClass: claim.spec.storageClassName,
     s3Endpoint: endpoint,
   };

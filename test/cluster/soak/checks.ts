@@ -55,6 +55,8 @@ export const usageLimits = [
     metric: file('log'),
     bytes: 3 * defaultLimits.historyBytes + 256 * mebibyte,
   },
+  // The idempotency records may take a quarter of the 10 GiB volume. The keys of the soak are negligible.
+  { name: 'table', component: 'worker', metric: file('table'), bytes: 2_560 * mebibyte },
   // The threshold of the metric's description: twice the size at which a checkpoint truncates the file.
   { name: 'log WAL', component: 'worker', metric: file('log_wal'), bytes: 128 * mebibyte },
   { name: 'table WAL', component: 'worker', metric: file('table_wal'), bytes: 128 * mebibyte },
