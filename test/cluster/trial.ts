@@ -27,7 +27,7 @@ export interface Row {
 }
 
 export interface Expectation {
-  /** Requests per second that the load generator sends. Defaults to 300. */
+  /** Requests per second that the load generator sends. Defaults to 300, or to 100 with `failsNothing`. */
   ratePerSecond?: number;
   /**
    * No request may fail. During a `Disturbance`, requests may time out but must not fail earlier, because the
@@ -81,6 +81,11 @@ export interface Installation {
 }
 
 const loadPlan = { ratePerSecond: 300, keys: 96, timeoutMs: 6_000 };
+/**
+ * While pods start, the full rate and Kubernetes need more than two cores. Starved workers then become degraded, which
+ * fails requests.
+ */
+const gentleRatePerSecond = 100;
 const warmUpMs = 2_000;
 const replicationTimeoutMs = 300_000;
 const loadPod = 'load';
@@ -214,7 +219,8 @@ export class Trial {
     try {
       await this.kubernetes.waitUntilReplicated(replicationTimeoutMs);
       const load = await this.loadOnSomeNode();
-      const { retries, ratePerSecond = loadPlan.ratePerSecond } = expectation;
+      const defaultRate = expectation.failsNothing === true ? gentleRatePerSecond : loadPlan.ratePerSecond;
+      const { retries, ratePerSecond = defaultRate } = expectation;
       const plan = { ...(await this.plan(retries)), ratePerSecond };
       plan.targets = expectation.targets ?? plan.targets;
       await load.start(plan);

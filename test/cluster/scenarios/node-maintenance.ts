@@ -174,7 +174,7 @@ export function hibernation(trial: Trial): Promise<void> {
 
 /** Runs `act` under a load that, like the client library, sends idempotency keys and retries a broken connection. */
 function withoutFailures(trial: Trial, name: string, act: () => Promise<void>): Promise<void> {
-  return trial.underLoad(name, { failsNothing: true, ratePerSecond: 100, retries: 1 }, async () => {
+  return trial.underLoad(name, { failsNothing: true, retries: 1 }, async () => {
     const faultAt = performance.now();
     await act();
     return { faultAt };

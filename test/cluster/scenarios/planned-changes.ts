@@ -175,9 +175,7 @@ export async function scaleTo(trial: Trial, workers: number): Promise<void> {
 }
 
 export function scale(trial: Trial): Promise<void> {
-  // At the default rate, six workers and Kubernetes need more than two cores, and starved workers become degraded.
-  const expectation = { failsNothing: true, retries: 0, ratePerSecond: 100 };
-  return trial.underLoad('scale 4 → 6 → 4', expectation, async () => {
+  return trial.underLoad('scale 4 → 6 → 4', { failsNothing: true, retries: 0 }, async () => {
     const faultAt = performance.now();
     const notes: string[] = [];
     for (const workers of [6, 4]) {
