@@ -3,10 +3,8 @@
  * tests nothing, so a long batch fails if any count is zero.
  */
 
-/** Minimum batch size, in seeds, at which every fault and branch must occur at least once. */
-export const coverageSeedsMin = 500;
-/** The same minimum for the transaction workload, whose shorter seeds inject fewer faults each. */
-export const transactionCoverageSeedsMin = 2_000;
+/** Minimum batch size, in seeds, at which every fault and branch must occur. The rarest do in one of 250 seeds. */
+export const coverageSeedsMin = 2_000;
 
 const faults = [
   'message lost',

@@ -5,7 +5,7 @@
  */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { runJob, workloads, type SeedJob } from './batch.js';
-import { coverageSeedsMin, expectedCoverage, transactionCoverageSeedsMin } from './coverage.js';
+import { coverageSeedsMin, expectedCoverage } from './coverage.js';
 import { findMutations, mutationName, type Mutation } from './mutations.js';
 import { failuresShownMax, runJobs } from './progress.js';
 import { distinctFaultProfiles } from './fault-profiles.js';
@@ -73,8 +73,7 @@ async function runMany(options: Options): Promise<boolean> {
   }));
   const { passed, failed, coverage } = await runJobs(jobs, options);
   const expected = expectedCoverage(workload);
-  const seedsMin = workload === 'transactions' ? transactionCoverageSeedsMin : coverageSeedsMin;
-  const missing = seeds >= seedsMin ? coverage.missing(expected) : [];
+  const missing = seeds >= coverageSeedsMin ? coverage.missing(expected) : [];
   console.log(`Coverage:\n${coverage.table(expected)}`);
   if (missing.length > 0) console.log(`FAILED coverage: never occurred: ${missing.join(', ')}`);
   console.log(`${passed} passed, ${failed} failed`);
