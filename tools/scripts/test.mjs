@@ -64,7 +64,8 @@ function selectTests(wanted, words) {
 /** Returns a part of the tests. The shard `2/3` consists of every third test, starting with the second. */
 function selectShard(tests, shard) {
   const [number, count] = /^(\d+)\/(\d+)$/.exec(shard)?.slice(1).map(Number) ?? [];
-  if (!(number >= 1 && number <= count)) throw new Error(`There is no shard '${shard}'`);
+  if (!(number >= 1 && number <= Math.min(count, tests.length)))
+    throw new Error(`There is no shard '${shard}'`);
   return tests.filter((_, index) => index % count === number - 1);
 }
 
